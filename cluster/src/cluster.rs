@@ -22,6 +22,7 @@ mod pause;
 mod primary;
 mod programs;
 mod readiness;
+mod rejections;
 mod reset;
 mod setup;
 mod start;
@@ -36,6 +37,7 @@ pub use outcome::{
 };
 pub use primary::{NotPrimary, PrimaryAnswer};
 
+use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
 use crate::network::Network;
@@ -97,7 +99,6 @@ struct Shared {
     layout: Vec<NodeInfo>,
     start_groups: Vec<Vec<String>>,
     nodes: Vec<Node>,
-    http: reqwest::Client,
     exit_sender: UnboundedSender<UnexpectedExit>,
     /// Whether the `setup` command has succeeded.
     is_set_up: AtomicBool,
@@ -116,19 +117,20 @@ impl Cluster {
         let layout = spec.system.layout(&spec.nodes).context(&spec.system.name)?;
         let start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
         let network = Arc::new(spec.site.start_network(&spec.system, &layout, spec.seed)?);
-        let nodes = (1..=spec.nodes.len())
-            .map(|number| Node::new(&spec, &dir, &network, &layout, number, &create_machine))
+        let nodes = (1..)
+            .zip(access::create(&spec.system, &layout, &network, &dir)?)
+            .map(|(number, access)| {
+                Node::new(&spec, &dir, &network, &layout, number, access, &create_machine)
+            })
             .collect::<Result<_, _>>()?;
         drop(create_machine);
         let (exit_sender, exits) = unbounded_channel();
-        let http = readiness::http_client().context("cannot create the HTTP client for readiness probes")?;
         let shared = Arc::new(Shared {
             spec,
             network,
             layout,
             start_groups,
             nodes,
-            http,
             exit_sender,
             is_set_up: AtomicBool::new(false),
         });
@@ -514,6 +516,14 @@ impl Cluster {
     /// If there is no such node.
     pub fn ip(&self, node: &str) -> Ipv4Addr {
         self.shared.network.ip(node)
+    }
+
+    /// The TLS and login settings for connections to a node.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn access(&self, node: &str) -> &Arc<Access> {
+        &self.node(node).access
     }
 
     /// The readiness probe for a node's first start.

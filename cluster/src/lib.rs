@@ -24,6 +24,7 @@
 // On other systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
+mod access;
 mod capabilities;
 pub mod clock;
 pub mod cluster;
@@ -42,6 +43,7 @@ pub mod sandbox;
 mod site;
 mod threads;
 
+pub use access::Access;
 pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{

@@ -1,7 +1,7 @@
 //! Log files of nodes: one per output stream, with a timestamp before each line.
 //!
 //! A line looks like `31.418042 text`, where the timestamp is in seconds since the start of the run. Bytes
-//! are kept unchanged, valid UTF-8 or not; only line length and file size are limited. Each stream has a
+//! other than secrets are kept unchanged, valid UTF-8 or not; only line length and file size are limited. Each stream has a
 //! dedicated reader thread, so that timestamps do not depend on the load of the runtime. Lines from the same
 //! read share a timestamp.
 //!
@@ -14,6 +14,7 @@ pub(crate) use watch::Watches;
 pub use watch::{LogMatch, LogStream, LogWatch};
 
 use history::text::visible;
+use protocols::secret;
 use std::fs::File;
 use std::io::{self, PipeReader, Read, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -50,7 +51,12 @@ pub fn note(mut file: &File, at: Duration, text: &str) -> io::Result<()> {
 
 /// Formats a log line with its timestamp, for lines that do not arrive through a pipe.
 pub(crate) fn stamped(text: &[u8], at: Duration) -> Vec<u8> {
-    [format!("{} ", Stamp(at)).as_bytes(), text, b"\n"].concat()
+    [
+        format!("{} ", Stamp(at)).as_bytes(),
+        &secret::mask_bytes(text),
+        b"\n",
+    ]
+    .concat()
 }
 
 /// Copies a stream into a log on a new thread, until all writers have closed the stream. The returned
@@ -209,7 +215,10 @@ impl LineStamper {
             return;
         }
         on_line(&self.pending[self.text_from..]);
-        out.append(&mut self.pending);
+        let (stamp, text) = self.pending.split_at(self.text_from);
+        out.extend_from_slice(stamp);
+        out.extend_from_slice(&secret::mask_bytes(text));
+        self.pending.clear();
         if self.cut_bytes > 0 {
             out.extend_from_slice(format!(" {NOTE_MARK} {} more bytes cut", self.cut_bytes).as_bytes());
         }

@@ -39,6 +39,12 @@ pub(crate) trait Machine: Debug + Send + Sync {
     /// Writes and syncs the descriptor's files, so that they survive a power failure.
     fn write_files(&self, recipe: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error>;
 
+    /// Makes the node's generated certificates available as `{tls}`, if `dir` exists and the machine does not
+    /// see it.
+    fn copy_certificates(&self, _dir: &Path) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Restores the data directory to its state before `write_files`. The node must be down.
     fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error>;
 

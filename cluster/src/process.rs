@@ -577,9 +577,9 @@ pub(crate) fn shell_command(command: &CommandLine, dir: &Path, inherits: bool) -
     text
 }
 
-/// Quotes a word for a POSIX shell where necessary.
+/// Quotes a word for a POSIX shell where necessary, and masks its secrets.
 pub(crate) fn shell_quote(word: &str) -> String {
-    history::text::command(&[word.to_owned()])
+    history::text::command(&[protocols::secret::mask(word).into_owned()])
 }
 
 #[cfg(test)]

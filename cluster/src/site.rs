@@ -63,6 +63,8 @@ impl Placement {
             ));
         }
         (self.backend().info().check)(nodes, &all_ports(&layout))?;
+        let is_attached = matches!(self, Placement::Hosts(list) if list.has_service());
+        crate::access::check(system, is_attached)?;
         if let Placement::Hosts(_) = self {
             system.node.all().try_for_each(check_descriptor)?;
         }

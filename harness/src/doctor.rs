@@ -77,6 +77,7 @@ impl Target {
     pub fn new(options: &Request, placement: &Placement) -> Result<Target> {
         let name = &options.system;
         let mut system = systems::find_configured(name, options.program.as_deref(), &options.set)?;
+        system.load_secrets()?;
         if let (Some(first), None, None) = (system.node.versions.first(), &options.program, &options.image) {
             system.node = system.node.in_version(first).node;
         }
@@ -84,6 +85,7 @@ impl Target {
         systems::require_installed(&system, placement)?;
         let find_workload = |workload: &str| {
             let chosen = workload::choose(name, Some(&workload::section(workload)), &system)?;
+            systems::check_client_access(&system, &chosen.operations)?;
             let recipe = system.workloads.get(&chosen.section);
             anyhow::Ok(Workload {
                 served_by: recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by),
@@ -109,6 +111,15 @@ impl Target {
                         skipped.push((workload.name, "has no {key}, so it needs a new cluster"));
                     }
                     Ok(workload) => workloads.push(workload),
+                    Err(_)
+                        if system
+                            .operations(name)
+                            .ok()
+                            .flatten()
+                            .is_some_and(|it| systems::check_client_access(&system, &it).is_err()) =>
+                    {
+                        skipped.push((name.clone(), "has a client program without TLS and logins"));
+                    }
                     Err(error) => invalid_workloads.push(format!("{error:#}")),
                 }
             }

@@ -131,6 +131,7 @@ impl Plan {
         let servers = layout.iter().filter(|node| node.serves_clients);
         let servers: Vec<String> = servers.map(|node| node.name.clone()).collect();
         let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
+        systems::check_client_access(&system, &chosen.operations)?;
         let has_rounds = chosen.is_keyless() && chosen.kind.model == Model::Decree && !config.no_rounds;
         let seed = config.seed_number().unwrap_or_else(draw_seed);
         config.seed = Some(Seed::Number(seed));

@@ -162,7 +162,7 @@ impl Recorder {
     ) {
         let mut event = operation.invocation;
         let start_ns = event.time;
-        (event.kind, event.value, event.error) = (kind, value, error);
+        (event.kind, event.value, event.error) = (kind, value, error.map(masked));
         let mut state = lock(&self.state);
         event.time = self.now_ns();
         match kind {
@@ -260,6 +260,11 @@ impl Recorder {
     }
 }
 
+/// A text from a node or a client, without secrets.
+fn masked(text: String) -> String {
+    protocols::secret::mask(&text).into_owned()
+}
+
 /// An invocation that has neither its index nor its time yet.
 fn invocation(process: u64, f: &str, key: Option<u64>, value: Value, node: &str) -> Event {
     Event {
@@ -284,7 +289,14 @@ impl nemesis::Journal for Recorder {
         lock(&self.state).primary.clone()
     }
 
-    fn note(&self, note: Note) {
+    fn note(&self, mut note: Note) {
+        match &mut note {
+            Note::Fault(fault) => fault.evidence = fault.evidence.take().map(masked),
+            Note::PrimaryLog { line: text, .. } | Note::InvalidOutput { problem: text, .. } => {
+                *text = masked(std::mem::take(text));
+            }
+            _ => {}
+        }
         let mut state = lock(&self.state);
         let time_ns = self.now_ns();
         if let Note::Fault(fault) = &note {

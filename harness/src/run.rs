@@ -24,12 +24,14 @@ pub mod open_files;
 mod primary_monitor;
 mod program;
 mod rounds;
+mod scrub;
 pub mod site;
 mod stderr_tail;
 mod subscribers;
 mod testbed;
 
 pub use detached::{DetachedCluster, PortForwards};
+pub use scrub::scrub;
 
 use crate::plan::Plan;
 use crate::ui::events::{Event, Events};

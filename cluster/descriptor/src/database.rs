@@ -9,6 +9,7 @@ use crate::node_info::{AddressTemplate, fill_address};
 use crate::template::Template;
 use crate::validated::validated;
 use crate::{Invalid, NodeInfo};
+use protocols::secret::percent_encode;
 use protocols::sql::{self, Dialect};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -29,7 +30,7 @@ pub struct Database {
 impl Database {
     /// The URL of one node's server.
     pub fn url(&self, node: &NodeInfo, ip: &str) -> String {
-        fill_address(&self.url.template, node, ip)
+        fill_address(&self.url.template.with_secrets(&percent_encode), node, ip)
     }
 
     /// The servers' SQL dialect.
@@ -55,8 +56,12 @@ impl TryFrom<String> for UrlTemplate {
             ports: vec![1],
             ..NodeInfo::new("n1", 2)
         };
-        let dialect = sql::check_url(&fill_address(&template, &node, "10.0.0.1"))
-            .map_err(|error| invalid!("{error}"))?;
+        let dialect = sql::check_url(&fill_address(
+            &template.with_secrets(&|_| "secret".to_owned()),
+            &node,
+            "10.0.0.1",
+        ))
+        .map_err(|error| invalid!("{error}"))?;
         Ok(Self { template, dialect })
     }
 }

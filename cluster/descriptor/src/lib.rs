@@ -2,12 +2,13 @@
 //! testable without any Rust code.
 //!
 //! [`System::parse`] validates the whole descriptor up front, so that descriptor errors cannot surface during
-//! a run. The other functions build commands and requests, and interpret responses. They do no I/O: the
-//! `cluster` crate starts the nodes, and the `harness` crate runs the clients.
+//! a run. The other functions build commands and requests, and interpret responses. They open no connection:
+//! the `cluster` crate starts the nodes, and the `harness` crate runs the clients.
 //!
 //! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` table; `workload` for the
 //! `[workload]` tables; `role` and `layout` for heterogeneous nodes; `template` for `{variables}`; `settings`
-//! for `{settings.x}`; [`compose`] for the conversion of Compose files.
+//! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; [`compose`]
+//! for the conversion of Compose files.
 
 pub mod compose;
 mod database;
@@ -22,11 +23,13 @@ mod operations;
 mod pattern;
 mod port;
 mod role;
+mod secret;
 mod settings;
 pub mod suggest;
 mod template;
 pub mod text_file;
 mod validated;
+mod when;
 mod workload;
 
 pub use database::Database;
@@ -37,20 +40,25 @@ pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
 pub use node::image::{HealthCheck, Image, ImageUser, check_directory, check_host_name, check_not_reserved};
 pub use node::image::{SharedDirectory, host_files};
+pub use node::login::LoginRecipe;
 pub use node::member::{MemberChange, MemberRecipe, NodeIdentity};
 pub use node::primary::{HttpCondition, PrimaryProbe, PrimaryRecipe, RespCondition};
 pub use node::readiness::{Readiness, ReadyProbe};
 pub use node::start::{FirstNode, OtherNodes, StopSignal};
+pub use node::tls::TlsRecipe;
 pub use node::version::{Version, VersionRecipe, check_name as check_version_name};
-pub use node::{CommandLine, NodeRecipe, NodeVariables, PORTS_MAX, PeerList};
+pub use node::{CommandLine, NodeRecipe, NodeVariables, PORTS_MAX, PeerList, TLS_DIRECTORY};
 pub use node_info::NodeInfo;
 pub use node_names::{NODES_MAX, NodeNames, ROLE_NAMES, check_node_name};
 pub use operations::Operations;
 pub use pattern::compile_pattern;
+pub use protocols::connector::HttpRequest;
 pub use role::Role;
+pub use secret::{Secret, fill_secrets};
 pub use settings::Settings;
+pub use when::When;
 pub use workload::answer::MatchedRule;
-pub use workload::http_operation::{HttpOperation, HttpRequest, KeyPlace, RequestVariables};
+pub use workload::http_operation::{HttpOperation, KeyPlace, RequestVariables};
 pub use workload::promises::{DeliveryOrder, Redelivery, WorkloadPromises};
 pub use workload::reply::ReplySet;
 pub use workload::resp_operation::RespOperation;
@@ -112,6 +120,12 @@ pub struct System {
     /// Values for {settings.name} anywhere in the descriptor. `--set name=value` overrides a value.
     #[serde(default)]
     pub settings: BTreeMap<String, String>,
+    /// Keys of `node` that apply only with [node.tls] or [node.login].
+    #[serde(default)]
+    pub when: When,
+    /// The secrets that the descriptor refers to; see [`System::load_secrets`].
+    #[serde(skip)]
+    pub secrets: BTreeSet<Secret>,
     /// Workloads by name. Each has an operation for every function, or a client program.
     #[serde(default, rename = "workload")]
     pub workloads: BTreeMap<String, WorkloadRecipe>,
@@ -281,6 +295,8 @@ impl System {
             toml::de::DeTable::parse(&filled).map_err(|error| locate(String::new(), &error))?;
         workload::variant::complete(document.get_mut());
         let at = |offset, reason| error_at(position(&filled, offset), String::new(), reason);
+        settings.complete(document.get_mut());
+        let secrets = when::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
         let nodes_offset = roles
@@ -309,6 +325,7 @@ impl System {
             .map_err(|reason| at(nodes_offset, reason.to_string()))?;
         Ok(System {
             text: text.to_owned(),
+            secrets,
             ..system
         })
     }

@@ -3,7 +3,7 @@
 //! Read next: `descriptor` for the keys, `variables` and `fill` for templates, `differences` for roles and
 //! overrides, `image` for container images, `version` for upgrades, `companion` for additional programs,
 //! `file` for initial files, `start` for the start order, `readiness` for readiness probes, and `primary` and
-//! `member` for the requests that faults use.
+//! `member` for the requests that faults use. `tls` and `login` configure the connections of clients.
 
 pub(crate) mod companion;
 mod descriptor;
@@ -11,10 +11,12 @@ mod differences;
 pub(crate) mod file;
 mod fill;
 pub(crate) mod image;
+pub(crate) mod login;
 pub(crate) mod member;
 pub(crate) mod primary;
 pub(crate) mod readiness;
 pub(crate) mod start;
+pub(crate) mod tls;
 mod variables;
 pub(crate) mod version;
 
@@ -28,10 +30,12 @@ use crate::error::invalid;
 use crate::node::companion::CompanionRecipe;
 use crate::node::file::{FileRecipe, NodeFilter};
 use crate::node::image::Image;
+use crate::node::login::LoginRecipe;
 use crate::node::member::MemberRecipe;
 use crate::node::primary::{PrimaryProbe, PrimaryRecipe};
 use crate::node::readiness::{Readiness, ReadyProbe};
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
+use crate::node::tls::TlsRecipe;
 use crate::node::version::VersionRecipe;
 use crate::port::Port;
 use crate::template::Template;
@@ -42,6 +46,9 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
+
+/// Name of the directory `{tls}`, which is next to `{data}`.
+pub const TLS_DIRECTORY: &str = "tls";
 
 /// How to start a node and detect that it is ready.
 #[derive(Debug, Clone, Default)]
@@ -72,6 +79,10 @@ pub struct NodeRecipe {
     others: OtherNodes,
     /// How clients connect to the node's SQL server, if it is one.
     pub database: Option<Database>,
+    /// How clients encrypt their connections.
+    pub tls: Option<TlsRecipe>,
+    /// How clients log in.
+    pub login: Option<LoginRecipe>,
     ports: Vec<Port>,
     /// Whether the nodes listen on 127.0.0.1 and address each other there by port.
     pub is_on_localhost: bool,

@@ -47,6 +47,11 @@ impl Port {
 }
 
 impl NodeInfo {
+    /// The values of a list of ports for this node.
+    pub(crate) fn ports_of(&self, ports: &[Port]) -> Vec<u16> {
+        ports.iter().map(|port| self.port_or_first(Some(port))).collect()
+    }
+
     /// The value of an optional `port` key for this node. Defaults to the node's first port.
     pub(crate) fn port_or_first(&self, port: Option<&Port>) -> u16 {
         port.map_or(self.port(), |port| port.of(self).unwrap_or(0))

@@ -17,13 +17,15 @@ use toml::de::{DeTable, DeValue};
 const ROLE_KEYS: [&str; 3] = ["nodes", "serves_clients", "votes"];
 
 /// The keys of `[node]` that describe the whole cluster.
-const CLUSTER_KEYS: [&str; 7] = [
+const CLUSTER_KEYS: [&str; 9] = [
     "aliases",
     "database",
     "directory_sync",
     "localhost",
+    "login",
     "member",
     "primary",
+    "tls",
     "version",
 ];
 

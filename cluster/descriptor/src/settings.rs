@@ -3,18 +3,27 @@
 //!
 //! Settings are substituted in the text before it is parsed. That is safe because a value cannot terminate
 //! the enclosing string, and errors keep their positions.
+//!
+//! `--set tls.KEY=value` and `--set login.KEY=value` set keys of `[node.tls]` and `[node.login]` in any descriptor.
 
 use crate::Invalid;
 use crate::error::invalid;
+use crate::secret::Secret;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 /// The prefix of a reference to a setting.
 const PREFIX: &str = "{settings.";
 
 /// Values that override a descriptor's settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Settings(BTreeMap<String, String>);
+pub struct Settings {
+    values: BTreeMap<String, String>,
+    /// The keys of `[node.tls]` and `[node.login]`, by table and key.
+    node_keys: BTreeMap<(String, String), String>,
+}
 
 impl Settings {
     /// Parses `name=value` pairs. If a name is repeated, the last value wins.
@@ -22,19 +31,49 @@ impl Settings {
     /// # Errors
     /// If a pair is malformed. The error names the first such pair.
     pub fn parse(given: &[String]) -> Result<Settings, Invalid> {
-        let parse = |text: &String| -> Result<(String, String), Invalid> {
-            let (name, value) = text
-                .split_once('=')
-                .filter(|(name, _)| is_name(name))
-                .ok_or_else(|| invalid!("{text:?} is not a setting; write name=value"))?;
-            check_value(value).map_err(|reason| invalid!("{name}: {reason}"))?;
-            Ok((name.to_owned(), value.to_owned()))
-        };
-        given
-            .iter()
-            .map(parse)
-            .collect::<Result<_, Invalid>>()
-            .map(Settings)
+        let mut settings = Settings::default();
+        for text in given {
+            let malformed = || invalid!("{text:?} is not a setting; write name=value");
+            let (name, value) = text.split_once('=').ok_or_else(malformed)?;
+            match name.split_once('.') {
+                Some((table @ ("tls" | "login"), key)) if is_name(key) => {
+                    let is_reference = Secret::split(value).is_some_and(|(_, rest)| rest.is_empty());
+                    if matches!(key, "password" | "token") && !is_reference {
+                        return Err(invalid!(
+                            "{name}: a run stores its command line, so write {{env.NAME}} or {{file(PATH)}} instead of the secret"
+                        ));
+                    }
+                    settings
+                        .node_keys
+                        .insert((table.to_owned(), key.to_owned()), value.to_owned());
+                }
+                None if is_name(name) => {
+                    check_value(value).map_err(|reason| invalid!("{name}: {reason}"))?;
+                    settings.values.insert(name.to_owned(), value.to_owned());
+                }
+                _ => return Err(malformed()),
+            }
+        }
+        Ok(settings)
+    }
+
+    /// Sets the keys of `[node.tls]` and `[node.login]` in a parsed descriptor.
+    pub(super) fn complete(&self, descriptor: &mut DeTable<'_>) {
+        let string = |text: &str| DeValue::String(text.to_owned().into());
+        for ((table, key), text) in &self.node_keys {
+            let value = match (key.as_str(), text.parse()) {
+                ("generate" | "verify", Ok(flag)) => DeValue::Boolean(flag),
+                ("ports", _) => DeValue::Array(
+                    text.split(',')
+                        .map(|port| Spanned::new(0..0, string(port)))
+                        .collect(),
+                ),
+                _ => string(text),
+            };
+            if let Some(table) = subtable(descriptor, "node").and_then(|node| subtable(node, table)) {
+                table.insert(Spanned::new(0..0, key.clone().into()), Spanned::new(0..0, value));
+            }
+        }
     }
 
     /// Substitutes the settings in a descriptor.
@@ -42,7 +81,7 @@ impl Settings {
     /// # Errors
     /// The byte offset of an unknown or invalid setting, and the reason.
     pub(super) fn fill<'a>(&self, text: &'a str) -> Result<Cow<'a, str>, (usize, String)> {
-        if self.0.is_empty() && !text.contains(PREFIX) {
+        if self.values.is_empty() && !text.contains(PREFIX) {
             return Ok(Cow::Borrowed(text));
         }
         let Some(mut values) = defaults(text) else {
@@ -50,7 +89,7 @@ impl Settings {
             return Ok(Cow::Borrowed(text));
         };
         let table = text.find("[settings]").unwrap_or(0);
-        for (name, value) in &self.0 {
+        for (name, value) in &self.values {
             let Some(default) = values.get_mut(name) else {
                 let known: Vec<&str> = values.keys().map(String::as_str).collect();
                 let known = match known.is_empty() {
@@ -68,6 +107,18 @@ impl Settings {
             return Err((table, format!("settings.{name}: {reason}")));
         }
         replace(text, &values).map(Cow::Owned)
+    }
+}
+
+/// The table with this name, which is created if necessary. `None` if the key has another type.
+fn subtable<'a, 'i>(parent: &'a mut DeTable<'i>, name: &str) -> Option<&'a mut DeTable<'i>> {
+    if !parent.contains_key(name) {
+        let empty = Spanned::new(0..0, DeValue::Table(DeTable::new()));
+        parent.insert(Spanned::new(0..0, name.to_owned().into()), empty);
+    }
+    match parent.get_mut(name)?.get_mut() {
+        DeValue::Table(table) => Some(table),
+        _ => None,
     }
 }
 

@@ -3,14 +3,17 @@
 //! A variable is a name in braces, made of lower-case letters, digits and _. All other braces are
 //! plain text, so JSON needs no escaping: `{"value": {value}}`. Every field of a descriptor has its
 //! own set of variables, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
-//! text in parentheses after its variables are replaced.
+//! text in parentheses after its variables are replaced. Every field also accepts secrets; see `secret`.
 
 use super::validated::validated;
 use crate::Invalid;
 use crate::error::invalid;
+use crate::secret::Secret;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use protocols::secret::{hide_temporary, is_in};
 use protocols::sql::Dialect;
+use std::borrow::Cow;
 
 /// Placeholder for a variable while a template is validated.
 pub const MARK: char = '\0';
@@ -52,6 +55,7 @@ enum Part<V> {
     Variable(V),
     /// `{role.NAME}`.
     Role(String),
+    Secret(Secret),
     /// The base64 encoding of another template. Base64 parts cannot be nested, because the first closing
     /// delimiter ends the outer part.
     Base64(Template<V>),
@@ -86,6 +90,7 @@ impl<V: Variable> std::fmt::Display for Template<V> {
                 write!(f, "{{{name}}}")
             }
             Part::Role(name) => write!(f, "{{role.{name}}}"),
+            Part::Secret(secret) => write!(f, "{secret}"),
             Part::Base64(inner) => write!(f, "{}{inner}{}", BASE64_MARKS[0], BASE64_MARKS[1]),
         })
     }
@@ -116,6 +121,14 @@ impl<V: Variable> Template<V> {
                     parts.push(Part::Text(std::mem::take(&mut literal)));
                 }
                 parts.push(Part::Role(role.to_owned()));
+                rest = after;
+                continue;
+            }
+            if let Some((secret, after)) = Secret::split(from_brace) {
+                if !literal.is_empty() {
+                    parts.push(Part::Text(std::mem::take(&mut literal)));
+                }
+                parts.push(Part::Secret(secret));
                 rest = after;
                 continue;
             }
@@ -164,7 +177,15 @@ impl<V: Variable> Template<V> {
             Part::Text(text) => text.clone(),
             Part::Variable(variable) => value_of(*variable),
             Part::Role(name) => format!("{{role.{name}}}"),
-            Part::Base64(inner) => escape(BASE64.encode(inner.fill(value_in_base64))),
+            Part::Secret(secret) => secret.value(),
+            Part::Base64(inner) => {
+                let plain = inner.fill(value_in_base64);
+                let encoded = BASE64.encode(&plain);
+                if is_in(plain.as_bytes()) {
+                    hide_temporary(&encoded);
+                }
+                escape(encoded)
+            }
         });
         parts.collect()
     }
@@ -179,7 +200,10 @@ impl<V: Variable> Template<V> {
         let mut json = String::new();
         for part in &self.0 {
             let is_in_string = ends_in_string(&json);
-            let part = Template(vec![part.clone()]);
+            let part = match part {
+                Part::Secret(secret) if is_in_string => Template::literal(&json_escaped(&secret.value())),
+                part => Template(vec![part.clone()]),
+            };
             json += &part.fill_as(
                 &|variable| value_of(variable, is_in_string),
                 value_in_base64,
@@ -200,12 +224,24 @@ impl<V: Variable> Template<V> {
         Template(parts.collect())
     }
 
+    /// Replaces each secret outside base64 parts with its escaped value.
+    pub fn with_secrets(&self, escape: &dyn Fn(&str) -> String) -> Cow<'_, Template<V>> {
+        if !self.0.iter().any(|part| matches!(part, Part::Secret(_))) {
+            return Cow::Borrowed(self);
+        }
+        let parts = self.0.iter().map(|part| match part {
+            Part::Secret(secret) => Part::Text(escape(&secret.value())),
+            other => other.clone(),
+        });
+        Cow::Owned(Template(parts.collect()))
+    }
+
     /// The names in `{role.NAME}`.
     pub fn roles(&self) -> Vec<&str> {
         let roles = self.0.iter().flat_map(|part| match part {
             Part::Role(name) => vec![name.as_str()],
             Part::Base64(inner) => inner.roles(),
-            Part::Text(_) | Part::Variable(_) => Vec::new(),
+            Part::Text(_) | Part::Variable(_) | Part::Secret(_) => Vec::new(),
         });
         roles.collect()
     }
@@ -218,7 +254,8 @@ impl<V: Variable> Template<V> {
     /// Replaces every variable with its value as an SQL literal.
     pub fn fill_sql(&self, dialect: Dialect, value_of: impl Fn(V) -> String) -> String {
         let quoted = |variable| dialect.quote(&value_of(variable));
-        self.fill_as(&quoted, &value_of, &|base64| dialect.quote(&base64))
+        self.with_secrets(&|secret| dialect.quote(secret))
+            .fill_as(&quoted, &value_of, &|base64| dialect.quote(&base64))
     }
 
     /// The text with a [`MARK`] in place of every variable.
@@ -230,7 +267,7 @@ impl<V: Variable> Template<V> {
     /// The variables of the template, in order.
     pub fn variables(&self) -> Vec<V> {
         let variables = self.0.iter().flat_map(|part| match part {
-            Part::Text(_) | Part::Role(_) => Vec::new(),
+            Part::Text(_) | Part::Role(_) | Part::Secret(_) => Vec::new(),
             Part::Variable(variable) => vec![*variable],
             Part::Base64(inner) => inner.variables(),
         });

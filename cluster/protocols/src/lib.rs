@@ -1,12 +1,15 @@
-//! The wire protocols that clients and probes use to talk to a system under test. HTTP comes from libraries.
+//! The wire protocols that clients and probes use to talk to a system under test.
 //!
-//! [`sql`] implements PostgreSQL and MySQL, [`resp`] implements Redis, and [`maelstrom`] implements messages
-//! on stdin and stdout. Servers are untrusted: every parser limits the size of its input.
+//! [`connector`] opens connections with TLS and sends HTTP requests. [`sql`] implements PostgreSQL and MySQL,
+//! [`resp`] implements Redis, and [`maelstrom`] implements messages on stdin and stdout. [`secret`] keeps
+//! passwords out of the output. Servers are untrusted: every parser limits the size of its input.
 
 mod completion;
+pub mod connector;
 pub mod json;
 pub mod maelstrom;
 pub mod resp;
+pub mod secret;
 pub mod sql;
 pub mod unsolicited;
 

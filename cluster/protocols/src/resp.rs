@@ -7,12 +7,14 @@
 //! array's declared length does not preallocate memory. This module exists because other RESP libraries
 //! preallocate, or recurse into nested arrays.
 //!
-//! The `descriptor` crate interprets the replies. Callers open the connections.
+//! The `descriptor` crate interprets the replies.
 
+use crate::connector::{Connector, Rejection, Stream};
 use crate::json;
 use history::text::visible;
 use serde_json::Value;
-use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
+use std::io;
+use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, BufReader};
 
 /// Size limit of a reply.
 pub const REPLY_BYTES_MAX: usize = 1 << 20;
@@ -68,6 +70,12 @@ impl Reply {
         }
     }
 
+    /// The rejection that the reply implies, if the server demands a login.
+    pub fn rejection(&self) -> Option<Rejection> {
+        let is_demand = matches!(self, Reply::Error(text) if text.starts_with("NOAUTH"));
+        is_demand.then(|| Rejection::no_login(self.printable().trim_end_matches('.')))
+    }
+
     /// Formats the reply in one line, in the notation of the protocol: `-READONLY You can't ...`.
     pub fn printable(&self) -> String {
         let text = match self {
@@ -80,6 +88,48 @@ impl Reply {
         };
         visible(&text, PRINTED_CHARS_MAX)
     }
+}
+
+/// Opens a connection, and logs in with `AUTH` if the connector has a password for the port.
+///
+/// # Errors
+/// If the connection or the login fails; see [`Rejection::of`].
+pub async fn connect(connector: &Connector, host: &str, port: u16) -> io::Result<Stream> {
+    let mut stream = connector.connect(host, port).await?;
+    let Some((user, password)) = connector
+        .login(port)
+        .and_then(|it| Some((&it.user, it.password.as_deref()?)))
+    else {
+        return Ok(stream);
+    };
+    let words: Vec<&str> = ["AUTH"]
+        .into_iter()
+        .chain(user.as_deref())
+        .chain([password])
+        .collect();
+    stream.send(&command(words.into_iter())).await?;
+    // A larger buffer could swallow an extra reply, which the caller has to see.
+    match read_reply(&mut BufReader::with_capacity(1, &mut stream)).await {
+        Ok(reply @ Reply::Error(_)) => Err(Rejection::login(reply.printable().trim_end_matches('.')).into()),
+        Ok(_) => Ok(stream),
+        Err(ReplyError::Io(error)) => Err(error),
+        Err(malformed) => Err(io::Error::other(malformed)),
+    }
+}
+
+/// Sends a command over a new connection and reads the reply.
+///
+/// # Errors
+/// As [`connect`] and [`read_reply`].
+pub async fn ask(
+    connector: &Connector,
+    host: &str,
+    port: u16,
+    words: &[String],
+) -> Result<Reply, ReplyError> {
+    let mut stream = connect(connector, host, port).await?;
+    stream.send(&command(words.iter().map(String::as_str))).await?;
+    read_reply(&mut BufReader::new(stream)).await
 }
 
 /// Encodes a command, which is an array of words.

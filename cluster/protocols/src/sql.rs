@@ -17,6 +17,7 @@ mod url;
 pub use dialect::Dialect;
 pub use url::{address, check_url, shell_command};
 
+use crate::connector::{Connector, Rejected, Rejection};
 use crate::json::{self, JsonError};
 use crate::unsolicited::Unsolicited;
 use history::text::visible;
@@ -136,7 +137,7 @@ pub enum SqlError {
     /// The server reported an error.
     #[error("{0}")]
     Server(#[from] ServerError),
-    /// No TCP connection could be opened.
+    /// No connection could be opened, or the certificate or the login was rejected.
     #[error("{0}")]
     Connect(#[from] io::Error),
     /// The connection was lost, or the response cannot be parsed.
@@ -148,6 +149,25 @@ pub enum SqlError {
 }
 
 impl SqlError {
+    /// The certificate or login error, if this is one.
+    pub fn rejection(&self) -> Option<Rejection> {
+        /// MySQL's error for a connection without TLS, with `require_secure_transport`.
+        const INSECURE_TRANSPORT: u16 = 3159;
+        match self {
+            SqlError::Server(error) if error.number == Some(INSECURE_TRANSPORT) => {
+                Some(Rejection::new(Rejected::Tls, format!("{error}; add [node.tls]")))
+            }
+            // The class "invalid authorization specification". An account may also demand TLS.
+            SqlError::Server(error) if error.sqlstate.starts_with("28") => Some(Rejection::new(
+                Rejected::Login,
+                format!(
+                    "the login was refused: {error}; check [node.login], [node.tls] and the `url` of [node.database]"
+                ),
+            )),
+            error => Rejection::of(error).cloned(),
+        }
+    }
+
     /// The error for a result with more than [`RESULT_BYTES_MAX`] bytes.
     fn too_long() -> SqlError {
         SqlError::Lost(format!("the result is longer than {RESULT_BYTES_MAX} bytes"))
@@ -157,21 +177,22 @@ impl SqlError {
     fn lost(error: io::Error) -> SqlError {
         match error.kind() {
             io::ErrorKind::UnexpectedEof => SqlError::Lost("the server closed the connection".to_owned()),
+            _ if Rejection::of(&error).is_some() => SqlError::Connect(error),
             _ => SqlError::Lost(error.to_string()),
         }
     }
 }
 
 impl Connection {
-    /// Connects to the server at a URL, without TLS.
+    /// Connects to the server at a URL. The connector's user and password replace the URL's.
     ///
     /// # Errors
     /// If the server cannot be reached or refuses the connection. No statement was sent.
-    pub async fn open(url: &str) -> Result<Connection, SqlError> {
-        let url = ServerUrl::parse(url).map_err(|error| SqlError::Lost(error.to_string()))?;
+    pub async fn open(connector: &Connector, url: &str) -> Result<Connection, SqlError> {
+        let url = with_login(connector, url)?;
         let protocol = match url.dialect {
-            Dialect::Postgres => Protocol::Postgres(postgres::Connection::open(&url).await?),
-            Dialect::MySql => Protocol::MySql(mysql::Connection::open(&url).await?),
+            Dialect::Postgres => Protocol::Postgres(postgres::Connection::open(connector, &url).await?),
+            Dialect::MySql => Protocol::MySql(mysql::Connection::open(connector, &url).await?),
         };
         Ok(Connection {
             protocol,
@@ -244,6 +265,16 @@ impl Connection {
     }
 }
 
+/// Parses a URL, and applies the connector's login to it.
+fn with_login(connector: &Connector, url: &str) -> Result<ServerUrl, SqlError> {
+    let mut url = ServerUrl::parse(url).map_err(|error| SqlError::Lost(error.to_string()))?;
+    if let Some(login) = connector.login(url.address.port()) {
+        url.login.user = login.user.clone().unwrap_or(url.login.user);
+        url.login.password = login.password.clone().or(url.login.password);
+    }
+    Ok(url)
+}
+
 /// Whether a statement definitely returns a result set. `SELECT ... INTO` does not.
 fn returns_result_set(statement: &str) -> bool {
     let is = |word: &str, name: &str| word.eq_ignore_ascii_case(name);
@@ -276,11 +307,12 @@ impl Listener {
     /// # Errors
     /// If the server cannot be reached, or rejects a statement.
     pub async fn open(
+        connector: &Connector,
         url: &str,
         statements: &[String],
     ) -> Result<(Listener, Vec<StatementResult>), SqlError> {
-        let url = ServerUrl::parse(url).map_err(|error| SqlError::Lost(error.to_string()))?;
-        let mut connection = postgres::Connection::open(&url).await?;
+        let url = with_login(connector, url)?;
+        let mut connection = postgres::Connection::open(connector, &url).await?;
         let mut results = Vec::new();
         for statement in statements {
             results.push(connection.listen(statement).await?.result);
@@ -302,8 +334,8 @@ impl Listener {
 ///
 /// # Errors
 /// If the connection or the query fails.
-pub async fn ask(url: &str, question: &str) -> Result<bool, SqlError> {
-    let result = Connection::open(url).await?.query(question).await?;
+pub async fn ask(connector: &Connector, url: &str, question: &str) -> Result<bool, SqlError> {
+    let result = Connection::open(connector, url).await?.query(question).await?;
     Ok(is_yes(&result))
 }
 

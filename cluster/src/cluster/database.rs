@@ -2,7 +2,8 @@
 
 use super::Shared;
 use crate::error::{Error, failure};
-use descriptor::NodeInfo;
+use descriptor::{NodeInfo, fill_secrets};
+use protocols::connector::Connector;
 use protocols::sql::{Connection, SqlError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -18,18 +19,20 @@ impl Shared {
             return Ok(());
         };
         let url = |node: &NodeInfo| database.url(node, &self.network.ip(&node.name).to_string());
-        let servers = self.layout.iter().filter(|node| node.serves_clients);
-        let servers: Vec<(&str, String)> = servers.map(|node| (node.name.as_str(), url(node))).collect();
+        let servers = self.nodes.iter().filter(|node| node.info.serves_clients);
+        let servers: Vec<_> = servers
+            .map(|node| (node.name.as_str(), &node.access.connector, url(&node.info)))
+            .collect();
         let limit = node.ready.timeout.max(SETUP_MAX);
         set_up(&servers, &database.setup, limit, node.ready.interval).await
     }
 }
 
-/// Executes statements on `servers`, given as names and URLs. If a server refuses a statement, the next
-/// server continues from there after `pause`, until `limit` expires: the primary may be changing, or a server
+/// Executes statements on `servers`, given as names, connectors and URLs. If a server refuses a statement, the
+/// next server continues from there after `pause`, until `limit` expires: the primary may be changing, or a server
 /// may still be joining its cluster.
 async fn set_up(
-    servers: &[(&str, String)],
+    servers: &[(&str, &Connector, String)],
     statements: &[String],
     limit: Duration,
     pause: Duration,
@@ -37,11 +40,11 @@ async fn set_up(
     let deadline = Instant::now() + limit;
     let mut done = 0;
     let mut refusal = None;
-    for (name, url) in servers.iter().cycle() {
+    for (name, connector, url) in servers.iter().cycle() {
         let Some(statement) = statements.get(done) else {
             break;
         };
-        let attempt = timeout_at(deadline, execute(url, statements, &mut done)).await;
+        let attempt = timeout_at(deadline, execute(connector, url, statements, &mut done)).await;
         let failed = |reason: String| {
             let statement = statements.get(done).unwrap_or(statement);
             failure!(
@@ -55,7 +58,12 @@ async fn set_up(
                 tracing::info!("{name} refuses to set up the database: {error}");
                 refusal = Some(failed(error.to_string()));
             }
-            Ok(Err(error)) => return Err(failed(error.to_string())),
+            Ok(Err(error)) => {
+                return Err(match error.rejection() {
+                    Some(rejection) => failure!("cannot connect to {name}: {rejection}"),
+                    None => failed(error.to_string()),
+                });
+            }
             Err(_) => {
                 let silence = || failed(format!("no response within {} s", limit.as_secs()));
                 return Err(refusal.unwrap_or_else(silence));
@@ -70,14 +78,19 @@ async fn set_up(
 fn is_refusal(error: &SqlError) -> bool {
     match error {
         SqlError::Server(error) => error.is_refusal(),
-        SqlError::Connect(_) => true,
+        SqlError::Connect(_) => error.rejection().is_none(),
         SqlError::Lost(_) | SqlError::Mismatch(_) => false,
     }
 }
 
 /// Executes the statements after the first `done`, and increments `done` for each success.
-async fn execute(url: &str, statements: &[String], done: &mut usize) -> Result<(), SqlError> {
-    let mut connection = Connection::open(url).await?;
+async fn execute(
+    connector: &Connector,
+    url: &str,
+    statements: &[String],
+    done: &mut usize,
+) -> Result<(), SqlError> {
+    let mut connection = Connection::open(connector, url).await?;
     // A new session has none of the earlier settings, so repeat them.
     let is_setting = |statement: &&String| {
         let word = statement.split_whitespace().next().unwrap_or_default();
@@ -86,10 +99,10 @@ async fn execute(url: &str, statements: &[String], done: &mut usize) -> Result<(
             .any(|setting| word.eq_ignore_ascii_case(setting))
     };
     for setting in statements[..*done].iter().filter(is_setting) {
-        connection.query(setting).await?;
+        connection.query(&fill_secrets(setting)).await?;
     }
     while let Some(statement) = statements.get(*done) {
-        connection.query(statement).await?;
+        connection.query(&fill_secrets(statement)).await?;
         *done += 1;
     }
     Ok(())
@@ -133,9 +146,9 @@ mod tests {
     }
 
     async fn set_up_at(servers: Vec<Vec<Vec<u8>>>, limit_ms: u64) -> Result<(), String> {
-        let mut urls = Vec::new();
+        let (mut urls, connector) = (Vec::new(), Connector::default());
         for (responses, name) in servers.into_iter().zip(["n1", "n2"]) {
-            urls.push((name, server(responses).await));
+            urls.push((name, &connector, server(responses).await));
         }
         let statements = ["CREATE TABLE a", "CREATE TABLE b"].map(str::to_owned);
         let limit = Duration::from_millis(limit_ms);

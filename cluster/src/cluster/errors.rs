@@ -3,6 +3,7 @@
 use super::NodeState;
 use descriptor::StatusSet;
 use history::text::visible;
+use protocols::connector::Rejection;
 use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
@@ -73,6 +74,15 @@ pub enum StartError {
         /// The last lines of stderr, or of stdout if stderr is empty, without control characters.
         stderr: Vec<String>,
     },
+    /// The node's certificate is wrong, or the node refused the client's certificate or login. The node was
+    /// killed, unless it is an attached service.
+    #[error("cannot connect to {node}: {rejection}")]
+    Rejected {
+        /// The node.
+        node: String,
+        /// The cause.
+        rejection: Rejection,
+    },
     /// The `setup` command did not succeed in time.
     #[error(
         "cannot set up the cluster: {command}, in {node}: {reason}; see nodes/{node}/setup.stderr.log and setup.stdout.log"
@@ -128,6 +138,9 @@ pub enum ReadinessError {
     /// characters.
     #[error("{0}")]
     UnexpectedResponse(String),
+    /// A certificate or the login was rejected.
+    #[error("{0}")]
+    Rejected(Rejection),
     /// Any other error, without control characters.
     #[error("{0}")]
     Other(String),
@@ -135,6 +148,9 @@ pub enum ReadinessError {
 
 impl ReadinessError {
     pub(super) fn io(error: &io::Error) -> ReadinessError {
+        if let Some(rejection) = Rejection::of(error) {
+            return ReadinessError::Rejected(rejection.clone());
+        }
         match error.kind() {
             io::ErrorKind::ConnectionRefused => ReadinessError::Refused,
             io::ErrorKind::ConnectionReset => ReadinessError::Reset,

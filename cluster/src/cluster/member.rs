@@ -86,7 +86,8 @@ impl Shared {
         if state != NodeState::Up {
             return Err(failure!("{} is {state}", node.name));
         }
-        let exchange = self.exchange(request, recipe.timeout).await;
+        let exchange = tokio::time::timeout(recipe.timeout, node.access.connector.exchange(request)).await;
+        let exchange = exchange.map_err(|_| self.member_error(index, &"operation timed out"))?;
         exchange.map_err(|reason| self.member_error(index, &reason))
     }
 

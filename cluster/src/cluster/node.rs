@@ -7,6 +7,7 @@ use super::programs::{Programs, make_program_absolute};
 use super::readiness::Probes;
 use super::values::Values;
 use super::{ClusterSpec, NodeState, StartError};
+use crate::access::Access;
 use crate::error::{Error, failure};
 use crate::log::Watches;
 use crate::machine::{Machine, MachineSpec, NodeDisk};
@@ -14,7 +15,7 @@ use crate::network::Network;
 use crate::process::{End, Exit, Process, ProcessSpec, Program, ProgramSpec, describe_status};
 use crate::site::MachineFactory;
 use crate::threads::lock;
-use descriptor::{CommandLine, NodeInfo, NodeRecipe, PrimaryProbe};
+use descriptor::{CommandLine, NodeInfo, NodeRecipe, PrimaryProbe, TLS_DIRECTORY};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddrV4;
@@ -37,6 +38,7 @@ pub struct Node {
     version: AtomicUsize,
     /// The command that sets up the cluster. It runs only on the first node that has a setup command.
     pub setup: Option<CommandLine>,
+    pub access: Arc<Access>,
     pub readiness: Probes,
     /// The probe that checks whether the node is the primary, if the descriptor defines one.
     pub primary: Option<PrimaryProbe>,
@@ -134,6 +136,7 @@ impl Node {
         network: &Network,
         layout: &[NodeInfo],
         number: usize,
+        access: Access,
         create_machine: &MachineFactory<'_>,
     ) -> Result<Node, Error> {
         let info = &layout[number - 1];
@@ -153,6 +156,7 @@ impl Node {
         };
         let mut machine = create_machine(&machine_spec, network)?;
 
+        machine.copy_certificates(&dir.join(TLS_DIRECTORY))?;
         let values = Values::new(network, info, machine.paths(), &Membership::all(layout));
         let variables = values.variables();
         machine.write_files(recipe, recipe.files(&variables))?;
@@ -176,6 +180,7 @@ impl Node {
             programs,
             version: AtomicUsize::new(0),
             setup,
+            access: Arc::new(access),
             readiness: Probes {
                 first_start: recipe.ready_probe(&variables, ip),
                 restart: recipe
@@ -335,13 +340,16 @@ impl Node {
         question: &str,
         epoch: Instant,
     ) -> Result<ExitStatus, Error> {
-        let mut program = Program::start(&ProgramSpec {
-            argv: argv.to_vec(),
-            dir: &self.dir,
-            log: &self.dir.join(format!("{question}.log")),
-            epoch,
-            name: &format!("{} {question}?", self.name),
-        })
+        let mut program = Program::start_with(
+            &self.access.environment,
+            &ProgramSpec {
+                argv: argv.to_vec(),
+                dir: &self.dir,
+                log: &self.dir.join(format!("{question}.log")),
+                epoch,
+                name: &format!("{} {question}?", self.name),
+            },
+        )
         .map_err(|error| failure!("{}: {error}", argv[0]))?;
         // Dropping the program, as after a timeout, kills it.
         Ok(program.ended().await.status)

@@ -4,19 +4,14 @@
 //! because an old primary may not have noticed yet that it was replaced. The caller must handle that case.
 
 use super::node::Node;
-use super::readiness::{innermost, send_command};
 use super::{NodeState, Shared};
-use crate::error::{Error, failure};
 use crate::process::describe_status;
-use descriptor::{HttpRequest, PrimaryProbe};
+use descriptor::PrimaryProbe;
 use history::text::visible;
-use protocols::sql;
+use protocols::{resp, secret, sql};
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Maximum size of a response body.
-const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 120;
 
@@ -71,7 +66,7 @@ impl Shared {
         if state != NodeState::Up {
             return Err(NotPrimary::Silent(state.to_string()));
         }
-        let request = self.ask(node, probe, recipe.timeout);
+        let request = self.ask(node, probe);
         let answer = tokio::time::timeout(recipe.timeout, request).await;
         answer.unwrap_or_else(|_| {
             let reason = format!("no response within {} ms", recipe.timeout.as_millis());
@@ -80,23 +75,22 @@ impl Shared {
     }
 
     /// Sends the probe to a node and checks the response.
-    async fn ask(&self, node: &Node, probe: &PrimaryProbe, timeout: Duration) -> Result<(), NotPrimary> {
+    async fn ask(&self, node: &Node, probe: &PrimaryProbe) -> Result<(), NotPrimary> {
+        let connector = &node.access.connector;
+        let denied =
+            |reason: descriptor::Invalid| NotPrimary::Denied(secret::mask(&reason.to_string()).into_owned());
         match probe {
             PrimaryProbe::Http(request, expected) => {
-                let answer = self.exchange(request, timeout).await;
-                let (status, body) = answer.map_err(|error| NotPrimary::Silent(error.to_string()))?;
-                expected
-                    .check(status, &body)
-                    .map_err(|reason| NotPrimary::Denied(reason.to_string()))
+                let answer = connector.exchange(request).await;
+                let (status, body) = answer.map_err(|error| NotPrimary::Silent(short(error)))?;
+                expected.check(status, &body).map_err(denied)
             }
             PrimaryProbe::Resp(address, words, expected) => {
-                let reply = send_command(*address, words).await;
+                let reply = resp::ask(connector, &address.ip().to_string(), address.port(), words).await;
                 let reply = reply.map_err(|error| NotPrimary::Silent(short(error)))?;
-                expected
-                    .check(&reply)
-                    .map_err(|reason| NotPrimary::Denied(reason.to_string()))
+                expected.check(&reply).map_err(denied)
             }
-            PrimaryProbe::Sql(url, question) => match sql::ask(url, question).await {
+            PrimaryProbe::Sql(url, question) => match sql::ask(connector, url, question).await {
                 Ok(true) => Ok(()),
                 Ok(false) => Err(NotPrimary::Denied(
                     "the query result is false or empty".to_owned(),
@@ -113,35 +107,8 @@ impl Shared {
             }
         }
     }
-
-    /// Sends an HTTP request and returns the status and body of the response.
-    pub(super) async fn exchange(
-        &self,
-        request: &HttpRequest,
-        timeout: Duration,
-    ) -> Result<(u16, Vec<u8>), Error> {
-        let method = reqwest::Method::from_bytes(request.method.as_bytes())
-            .expect("methods are checked when the descriptor is read");
-        let mut builder = self.http.request(method, &request.url).timeout(timeout);
-        for (name, value) in &request.headers {
-            builder = builder.header(name, value);
-        }
-        if let Some(body) = &request.body {
-            builder = builder.body(body.clone());
-        }
-        let reason = |error: reqwest::Error| failure!("{}", short(innermost(&error)));
-        let mut response = builder.send().await.map_err(reason)?;
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(reason)? {
-            if body.len() + chunk.len() > BODY_BYTES_MAX {
-                return Err(failure!("the response is longer than {BODY_BYTES_MAX} bytes"));
-            }
-            body.extend_from_slice(&chunk);
-        }
-        Ok((response.status().as_u16(), body))
-    }
 }
 
 fn short(reason: impl std::fmt::Display) -> String {
-    visible(&reason.to_string(), REASON_CHARS_MAX)
+    visible(&secret::mask(&reason.to_string()), REASON_CHARS_MAX)
 }

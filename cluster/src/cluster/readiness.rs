@@ -1,24 +1,27 @@
 //! Waits for a node to become ready, as defined by `[node.ready]` in the descriptor.
 
 use super::node::Node;
-use super::{ClusterSpec, ReadinessError};
+use super::rejections::{RETRY_PAUSE, Rejections};
+use super::{ClusterSpec, ReadinessError, Shared};
 use crate::network::{EndpointId, MaelstromClient};
 use crate::process::{Exit, describe_status};
-use descriptor::{Readiness, ReadyProbe};
+use descriptor::{HttpRequest, Readiness, ReadyProbe};
 use history::text::visible;
+use protocols::connector::Connector;
 use protocols::sql::{self, SqlError};
 use protocols::{maelstrom, resp};
-use std::error::Error;
 use std::io;
 use std::net::SocketAddrV4;
-use std::time::Instant;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
+use std::time::{Duration, Instant};
+use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
 /// Maximum length of a quoted response, in characters.
 const RESPONSE_CHARS_MAX: usize = 200;
 /// Maximum size of the response to a text probe.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
+/// Minimum time limit of a probe that includes a TLS handshake or a login.
+const HANDSHAKES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The readiness probes of a node.
 #[derive(Debug)]
@@ -37,25 +40,6 @@ impl Probes {
             _ => self.first_start.clone(),
         }
     }
-}
-
-/// Builds the HTTP client for requests to nodes. It opens a new connection for each request, because an idle
-/// connection may belong to a process that no longer exists.
-pub fn http_client() -> reqwest::Result<reqwest::Client> {
-    // Fails only if a provider is installed already.
-    #[expect(
-        deprecated,
-        reason = "the provider with post-quantum algorithms takes minutes to compile"
-    )]
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
-        // Nodes are reached without TLS, so skip loading the system's certificates.
-        .tls_certs_only([])
-        .retry(reqwest::retry::never())
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
-        .pool_max_idle_per_host(0)
-        .build()
 }
 
 /// Sends Maelstrom's `init` message to a node, then `topology` if the workload needs it. Each message is sent
@@ -94,46 +78,56 @@ pub async fn initialize(
     Ok(())
 }
 
-/// Probes a node until it is ready. On timeout, returns the error of the last attempt. `epoch` is time zero
-/// of the run's clock.
-pub async fn wait(
-    http: &reqwest::Client,
+/// Probes a node until it is ready. On timeout, or after a fatal rejection, returns the error of the last
+/// attempt.
+pub(super) async fn wait(
+    shared: &Shared,
     node: &Node,
-    epoch: Instant,
     probe: &ReadyProbe,
     ready: &Readiness,
 ) -> Result<(), ReadinessError> {
-    let mut last_try = ReadinessError::TimedOut(ready.try_timeout);
+    let is_https = matches!(probe, ReadyProbe::Get { url, .. } if url.starts_with("https://"));
+    let try_timeout = match node.access.connector.is_plain() && !is_https {
+        true => ready.try_timeout,
+        false => ready.try_timeout.max(HANDSHAKES_TIMEOUT),
+    };
+    let mut last_try = ReadinessError::TimedOut(try_timeout);
+    let mut rejections = Rejections::new(shared, node);
     let probing = async {
         loop {
-            let attempt = probe_once(http, node, epoch, probe);
-            last_try = match tokio::time::timeout(ready.try_timeout, attempt).await {
-                Ok(Ok(())) => return,
+            let attempt = probe_once(node, shared.spec.epoch, probe);
+            last_try = match tokio::time::timeout(try_timeout, attempt).await {
+                Ok(Ok(())) => return true,
                 Ok(Err(error)) => error,
-                Err(_) => ReadinessError::TimedOut(ready.try_timeout),
+                Err(_) => ReadinessError::TimedOut(try_timeout),
+            };
+            let pause = match &last_try {
+                ReadinessError::Rejected(rejection) if rejections.is_fatal(rejection) => return false,
+                ReadinessError::Rejected(_) => ready.interval.max(RETRY_PAUSE),
+                _ => ready.interval,
             };
             // Nodes do not announce that they are ready, so polling is the only way.
-            tokio::time::sleep(ready.interval).await;
+            tokio::time::sleep(pause).await;
         }
     };
-    let in_time = tokio::time::timeout(ready.timeout, probing).await.is_ok();
-    if in_time { Ok(()) } else { Err(last_try) }
+    let is_ready = tokio::time::timeout(ready.timeout, probing).await == Ok(true);
+    if is_ready { Ok(()) } else { Err(last_try) }
 }
 
 /// Sends a probe once and checks the response.
-async fn probe_once(
-    http: &reqwest::Client,
-    node: &Node,
-    epoch: Instant,
-    probe: &ReadyProbe,
-) -> Result<(), ReadinessError> {
+async fn probe_once(node: &Node, epoch: Instant, probe: &ReadyProbe) -> Result<(), ReadinessError> {
+    let connector = &node.access.connector;
     match probe {
         ReadyProbe::Get { url, status } => {
-            let response = http.get(url).send().await.map_err(|error| http_error(&error))?;
-            let actual = response.status().as_u16();
-            match status.contains(actual) {
-                true => Ok(()),
-                false => Err(ReadinessError::UnexpectedStatus {
+            let request = HttpRequest::new("GET", url);
+            let actual = connector
+                .status(&request)
+                .await
+                .map_err(|error| ReadinessError::io(&error))?;
+            match connector.rejection(&request, actual) {
+                _ if status.contains(actual) => Ok(()),
+                Some(rejection) => Err(ReadinessError::Rejected(rejection)),
+                None => Err(ReadinessError::UnexpectedStatus {
                     status: actual,
                     expected: status.clone(),
                 }),
@@ -144,10 +138,13 @@ async fn probe_once(
             words,
             reply,
         } => {
-            let actual = send_command(*address, words).await.map_err(resp_error)?;
-            match reply.contains(&actual) {
-                true => Ok(()),
-                false => Err(ReadinessError::UnexpectedResponse(format!(
+            let actual = resp::ask(connector, &address.ip().to_string(), address.port(), words)
+                .await
+                .map_err(resp_error)?;
+            match actual.rejection() {
+                _ if reply.contains(&actual) => Ok(()),
+                Some(rejection) => Err(ReadinessError::Rejected(rejection)),
+                None => Err(ReadinessError::UnexpectedResponse(format!(
                     "{}, not {reply}",
                     actual.printable()
                 ))),
@@ -157,7 +154,7 @@ async fn probe_once(
             address,
             send,
             contains,
-        } => match send_text(*address, send, contains).await {
+        } => match send_text(connector, *address, send, contains).await {
             Ok(None) => Ok(()),
             Ok(Some(response)) => Err(ReadinessError::UnexpectedResponse(format!(
                 "{:?} does not contain {contains:?}",
@@ -165,13 +162,16 @@ async fn probe_once(
             ))),
             Err(error) => Err(ReadinessError::io(&error)),
         },
-        ReadyProbe::Sql { url, question } => match sql::ask(url, question).await {
+        ReadyProbe::Sql { url, question } => match sql::ask(connector, url, question).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(ReadinessError::UnexpectedResponse(
                 "it returned no row, or one with null, false or zero".to_owned(),
             )),
             Err(SqlError::Connect(error)) => Err(ReadinessError::io(&error)),
-            Err(error) => Err(ReadinessError::UnexpectedResponse(error.to_string())),
+            Err(error) => Err(match error.rejection() {
+                Some(rejection) => ReadinessError::Rejected(rejection),
+                None => ReadinessError::UnexpectedResponse(error.to_string()),
+            }),
         },
         ReadyProbe::Program(argv) => match node.run_probe_program(argv, "ready", epoch).await {
             Ok(status) if status.success() => Ok(()),
@@ -215,14 +215,6 @@ pub(super) fn describe_failure(exit: &Exit) -> String {
     }
 }
 
-fn http_error(error: &reqwest::Error) -> ReadinessError {
-    let cause = innermost(error);
-    match cause.downcast_ref::<io::Error>() {
-        Some(error) => ReadinessError::io(error),
-        None => ReadinessError::Other(visible(&cause.to_string(), RESPONSE_CHARS_MAX)),
-    }
-}
-
 fn resp_error(error: resp::ReplyError) -> ReadinessError {
     match error {
         resp::ReplyError::Io(error) => ReadinessError::io(&error),
@@ -232,22 +224,18 @@ fn resp_error(error: resp::ReplyError) -> ReadinessError {
     }
 }
 
-/// Sends a RESP command over a new connection and reads the reply.
-pub(super) async fn send_command(
-    address: SocketAddrV4,
-    words: &[String],
-) -> Result<resp::Reply, resp::ReplyError> {
-    let mut stream = TcpStream::connect(address).await?;
-    let command = resp::command(words.iter().map(String::as_str));
-    stream.write_all(&command).await?;
-    resp::read_reply(&mut BufReader::new(stream)).await
-}
-
 /// Sends `text` over a new connection and reads until the response contains `expected`. Returns `None` on a
 /// match, and the response if it ends or reaches [`TEXT_BYTES_MAX`] without a match.
-async fn send_text(address: SocketAddrV4, text: &str, expected: &str) -> io::Result<Option<String>> {
-    let mut stream = TcpStream::connect(address).await?;
-    stream.write_all(text.as_bytes()).await?;
+async fn send_text(
+    connector: &Connector,
+    address: SocketAddrV4,
+    text: &str,
+    expected: &str,
+) -> io::Result<Option<String>> {
+    let mut stream = connector
+        .connect(&address.ip().to_string(), address.port())
+        .await?;
+    stream.send(text.as_bytes()).await?;
     let mut response = Vec::new();
     let mut buffer = [0; 4096];
     loop {
@@ -263,18 +251,10 @@ async fn send_text(address: SocketAddrV4, text: &str, expected: &str) -> io::Res
     }
 }
 
-/// The innermost cause of an error. The outer errors only say that a request failed.
-pub(super) fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
-    let mut cause = error;
-    while let Some(source) = cause.source() {
-        cause = source;
-    }
-    cause
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::io::AsyncWriteExt;
     use tokio::net::TcpListener;
 
     /// Runs a text probe against a node that sends these bytes and closes the connection.
@@ -291,7 +271,9 @@ mod tests {
             // Fails once the probe has read enough and closed the connection.
             let _ = stream.write_all(&response).await;
         });
-        let result = send_text(address, "srvr", "Mode: ").await.unwrap();
+        let result = send_text(&Connector::default(), address, "srvr", "Mode: ")
+            .await
+            .unwrap();
         node.await.unwrap();
         result
     }

@@ -54,7 +54,14 @@ impl Cluster {
 
 /// Removes the files that a program has written to the node's directory, its default working directory.
 fn remove_program_files(dir: &Path) -> io::Result<()> {
-    const HARNESS_FILES: [&str; 5] = ["data", "removed", "command.txt", "ready.log", "primary.log"];
+    const HARNESS_FILES: [&str; 6] = [
+        "data",
+        "removed",
+        descriptor::TLS_DIRECTORY,
+        "command.txt",
+        "ready.log",
+        "primary.log",
+    ];
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();

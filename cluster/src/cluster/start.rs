@@ -74,7 +74,10 @@ impl Shared {
             };
             let is_fatal = matches!(
                 result,
-                Err(StartError::Exited { .. } | StartError::Spawn { .. } | StartError::SetUp { .. })
+                Err(StartError::Exited { .. }
+                    | StartError::Spawn { .. }
+                    | StartError::SetUp { .. }
+                    | StartError::Rejected { .. })
             );
             results.insert(index, result);
             if is_fatal {
@@ -151,7 +154,7 @@ impl Shared {
                     printed.map(drop).map_err(|_| ReadinessError::NotPrinted)
                 }
                 (None, None) => {
-                    readiness::wait(&self.http, node, self.spec.epoch, &probe, ready).await?;
+                    readiness::wait(self, node, &probe, ready).await?;
                     self.wait_for_new_version(node, &probe).await;
                     Ok(())
                 }
@@ -162,14 +165,20 @@ impl Shared {
             result = waiting => result,
         };
         if let Err(last_try) = result {
-            // Polling fails only at the timeout, but a wrong response to `init` fails immediately.
+            // Polling fails only at the timeout, but a rejection or a wrong response to `init` fails earlier.
             let after = match probe {
                 ReadyProbe::Init => begin.elapsed(),
                 _ => ready.timeout,
             };
+            // A rejection that lasts until the timeout was not fatal, for example because `setup` is pending.
+            let is_early = begin.elapsed() < ready.timeout;
             let listening = process.listening().await;
             process.release();
             let exit = process.ended().await;
+            if is_early && let ReadinessError::Rejected(rejection) = last_try {
+                let node = node.name.clone();
+                return Err(StartError::Rejected { node, rejection });
+            }
             return Err(StartError::NotReady {
                 node: node.name.clone(),
                 after,
@@ -209,7 +218,7 @@ impl Shared {
             ReadyProbe::Connect(_) | ReadyProbe::Bound(_) => tokio::time::sleep(NEW_VERSION_DELAY).await,
             probe => {
                 let ready = &node.recipe(&self.spec).ready;
-                let serving = readiness::wait(&self.http, node, self.spec.epoch, probe, ready);
+                let serving = readiness::wait(self, node, probe, ready);
                 // Without a quorum the probe may never pass, which is not this node's fault.
                 let _ = tokio::time::timeout(NEW_VERSION_PROBE_MAX, serving).await;
             }

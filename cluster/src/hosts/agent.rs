@@ -441,7 +441,15 @@ impl Agent {
                 .truncate(!is_more)
                 .open(&path)?;
             file.write_all(&content)?;
-            let mode = if is_program { 0o755 } else { 0o644 };
+            // PostgreSQL refuses a key that others can read.
+            let is_key = path.extension().is_some_and(|extension| extension == "key");
+            let mode = if is_program {
+                0o755
+            } else if is_key {
+                0o600
+            } else {
+                0o644
+            };
             file.set_permissions(fs::Permissions::from_mode(mode))
         };
         written().context(format_args!("cannot write {}", path.display()))

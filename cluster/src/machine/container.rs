@@ -72,6 +72,8 @@ impl Container {
         if !self.paths.descriptor.is_empty() {
             directories.push(Image::descriptor_directory(&self.paths.descriptor));
         }
+        let certificates = self.data().with_file_name(descriptor::TLS_DIRECTORY);
+        directories.extend(certificates.is_dir().then(|| Image::certificates(&certificates)));
         directories.extend(self.devices.clock.iter().flat_map(Clock::directories));
         let mut files = host_files(&variables.node.name, variables.hosts, &recipe.aliases);
         let own = recipe.files(variables).into_iter();

@@ -10,7 +10,7 @@ use crate::hosts::agent::NODE;
 use crate::hosts::protocol::{Call, DeviceCall};
 use crate::hosts::{Connection, HostProcess};
 use crate::process::{OnExit, Process, ProcessSpec};
-use descriptor::{CommandLine, NodeRecipe, NodeVariables};
+use descriptor::{CommandLine, NodeRecipe, NodeVariables, TLS_DIRECTORY};
 use devices::RemoteDevices;
 use disk::DiskSpec;
 use std::os::unix::fs::PermissionsExt;
@@ -101,6 +101,10 @@ impl Machine for Remote {
             self.host.write(below, content.as_bytes(), false).context(node)?;
         }
         Ok(())
+    }
+
+    fn copy_certificates(&self, dir: &Path) -> Result<(), Error> {
+        copy(&self.host, dir, &format!("{NODE}/{TLS_DIRECTORY}"))
     }
 
     fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {

@@ -199,7 +199,8 @@ impl Writer {
         let mut packets = 0;
         loop {
             match records.try_recv() {
-                Ok(record) => {
+                Ok(mut record) => {
+                    protocols::secret::overwrite(&mut record.bytes);
                     self.add(&record);
                     packets += 1;
                     if self.buffer.len() >= BUFFER_BYTES {

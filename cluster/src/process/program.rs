@@ -116,12 +116,20 @@ impl Program {
     /// # Errors
     /// When the program cannot be run or its log cannot be written.
     pub fn start(spec: &ProgramSpec<'_>) -> io::Result<Program> {
+        Program::start_with(&BTreeMap::new(), spec)
+    }
+
+    /// Like [`Program::start`], with further environment variables.
+    ///
+    /// # Errors
+    /// As [`Program::start`].
+    pub fn start_with(env: &BTreeMap<String, String>, spec: &ProgramSpec<'_>) -> io::Result<Program> {
         let note_log = log::open(spec.log)?;
         let tail_from = note_log.metadata()?.len();
         let (stderr, stderr_end) = io::pipe()?;
         let command_line = CommandLine {
             argv: spec.argv.clone(),
-            env: BTreeMap::new(),
+            env: env.clone(),
             inherits: true,
             working_dir: None,
         };

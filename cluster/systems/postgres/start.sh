@@ -8,6 +8,11 @@ data=$1/data
 if [ ! -e "$data" ]; then
     if [ "${4-}" = primary ]; then
         "$programs/initdb" --pgdata="$data" --username=postgres --auth=trust --encoding=UTF8 --locale=C >&2
+        if [ -n "${LOGIN_USER-}" ]; then
+            [ "$LOGIN_USER" = postgres ] && verb=ALTER || verb=CREATE
+            printf '%s ROLE "%s" LOGIN SUPERUSER PASSWORD $secret$%s$secret$\n' "$verb" "$LOGIN_USER" "$LOGIN_PASSWORD" |
+                PATH=$programs:$PATH postgres --single -D "$data" postgres >/dev/null
+        fi
     else
         # On a slow disk, the copy needs longer than the primary waits for standbys.
         rm -rf "$data.new"

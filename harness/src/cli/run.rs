@@ -91,7 +91,8 @@ pub struct RunArgs {
     )]
     pub from_version: Option<String>,
 
-    /// Override a setting of the descriptor, such as isolation=read-committed (repeatable)
+    /// Override a setting of the descriptor, such as isolation=read-committed, or set a key of [node.tls] or
+    /// [node.login], such as tls.ca=ca.pem (repeatable)
     #[arg(
         long,
         value_name = "NAME=VALUE",

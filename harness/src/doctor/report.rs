@@ -4,8 +4,8 @@
 //! Everything that comes from the system is shortened and escaped here. The text of the hints is in
 //! `hints`.
 
-use crate::process::stdout::print;
 use crate::run::client::Exchange;
+use protocols::secret;
 use results::text::visible;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -79,6 +79,7 @@ impl Evidence {
 /// Splits bytes into lines, with escapes for everything that a terminal would interpret or not
 /// show. Stops after [`SHOWN_BYTES_MAX`].
 fn escape(bytes: &[u8]) -> Vec<String> {
+    let bytes = &*secret::mask_bytes(bytes);
     let shown = &bytes[..bytes.len().min(SHOWN_BYTES_MAX)];
     let mut text = String::new();
     for chunk in shown.utf8_chunks() {
@@ -96,6 +97,10 @@ fn escape(bytes: &[u8]) -> Vec<String> {
         lines.push(format!("… and {} more bytes", bytes.len() - SHOWN_BYTES_MAX));
     }
     lines
+}
+
+fn print(text: &str) {
+    crate::process::stdout::print(&secret::mask(text));
 }
 
 /// Formats a duration: `32 ms`, `1.2 s`.

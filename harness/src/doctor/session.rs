@@ -160,6 +160,7 @@ impl Session {
         let spec = ClientSpec {
             decrees: recipe.map(|recipe| Arc::new(DecreeResults::new(recipe))),
             layout: cluster.layout().into(),
+            access: ClientSpec::access_to(cluster),
             cluster: Arc::downgrade(cluster),
             keys: KeyShift::default(),
             operations: Arc::clone(&workload.operations),

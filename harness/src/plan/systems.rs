@@ -15,7 +15,7 @@ use anyhow::{Context, Result, anyhow, bail};
 pub use built_in::BUILT_IN;
 use cluster::Placement;
 use descriptor::suggest;
-use descriptor::{Settings, System};
+use descriptor::{Operations, Settings, System};
 use protocols::maelstrom;
 pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
 use std::ffi::OsStr;
@@ -58,13 +58,15 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
     bail!("{unknown}, or a descriptor file such as ./{name}.toml");
 }
 
-/// Finds the system that a run tests.
+/// Finds the system that a run tests, and reads its secrets.
 ///
 /// # Errors
 /// If there is no such system, program or workload.
 pub fn for_run(config: &RunConfig) -> Result<System> {
     let Some(program) = &config.maelstrom else {
-        return find_configured(&config.system, config.program.as_deref(), &config.set);
+        let system = find_configured(&config.system, config.program.as_deref(), &config.set)?;
+        system.load_secrets()?;
+        return Ok(system);
     };
     maelstrom_system(program, config)
 }
@@ -224,6 +226,19 @@ pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
     let dir = dir.to_str();
     dir.context("the path of the run must be UTF-8, because of {dir}")?
         .clone_into(&mut system.dir);
+    Ok(())
+}
+
+/// Checks that a workload's clients can use `[node.tls]` and `[node.login]`. The client programs of built-in
+/// systems cannot, and would silently connect without them.
+pub fn check_client_access(system: &System, operations: &Operations) -> Result<()> {
+    let is_built_in_program = !system.files.is_empty() && matches!(operations, Operations::Program(_));
+    if is_built_in_program && (system.node.tls.is_some() || system.node.login.is_some()) {
+        bail!(
+            "this workload of {} uses a client program without TLS and logins; see `harness docs tls`",
+            system.name
+        );
+    }
     Ok(())
 }
 

@@ -15,9 +15,14 @@ pub fn configure(redaction: Redaction) {
     let _ = REDACTION.set(redaction);
 }
 
-/// Returns the text without its redacted parts.
+/// Returns the text without its redacted parts, and without the descriptor's secrets.
 pub fn apply(text: &str) -> Cow<'_, str> {
-    REDACTION.get().unwrap_or(&Redaction::default()).apply(text)
+    let default = Redaction::default();
+    let redaction = REDACTION.get().unwrap_or(&default);
+    match protocols::secret::mask(text) {
+        Cow::Borrowed(text) => redaction.apply(text),
+        Cow::Owned(masked) => Cow::Owned(redaction.apply(&masked).into_owned()),
+    }
 }
 
 /// Returns a stored command line with its secrets redacted.

@@ -141,7 +141,7 @@ impl Recorder {
     /// *info* if it broke.
     pub fn unsubscribe(&self, subscription: PendingSubscription, kind: EventType, error: Option<String>) {
         let mut event = subscription.invocation;
-        (event.kind, event.value, event.error) = (kind, Value::Null, error);
+        (event.kind, event.value, event.error) = (kind, Value::Null, error.map(super::masked));
         self.write_now(&mut lock(&self.state), &mut event);
     }
 }

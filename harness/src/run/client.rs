@@ -46,8 +46,8 @@ use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use anyhow::{Context, Result};
 use checker::Model;
-use cluster::Cluster;
 use cluster::network::MaelstromClient;
+use cluster::{Access, Cluster};
 use descriptor::{NodeInfo, Operations, RequestVariables};
 use exchange::Tap;
 use fault_control::FaultControl;
@@ -74,6 +74,8 @@ use usage::{ClientHandle, EXTRA_RESPONSE_WAIT};
 
 /// A client remembers the last value of at most this many keys.
 const LAST_VALUES_MAX: usize = 1024;
+/// The error of an operation whose result cannot be recorded. A masked result could be a false violation.
+const SECRET_IN_RESPONSE: &str = "the response contains a secret";
 /// Number of the last request. All clients share the counter, so that a server that deduplicates requests
 /// never mistakes a new request for a retry.
 static LAST_REQUEST: AtomicU64 = AtomicU64::new(0);
@@ -239,11 +241,23 @@ pub struct ClientSpec {
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
     pub layout: Arc<[NodeInfo]>,
+    /// The TLS and login settings, by node.
+    pub access: Arc<HashMap<String, Arc<Access>>>,
     /// For operations that use the stdin of a node.
     pub cluster: Weak<Cluster>,
 }
 
 impl ClientSpec {
+    /// The value of [`ClientSpec::access`] for a cluster.
+    pub fn access_to(cluster: &Cluster) -> Arc<HashMap<String, Arc<Access>>> {
+        let nodes = cluster.nodes().iter();
+        Arc::new(
+            nodes
+                .map(|node| (node.clone(), Arc::clone(cluster.access(node))))
+                .collect(),
+        )
+    }
+
     /// The role, number and ports of a node.
     pub fn info(&self, node: &str) -> &NodeInfo {
         self.layout
@@ -485,17 +499,19 @@ impl Client {
             client: self.process,
             request: keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
         };
-        let tap = &mut self.tap;
+        let (tap, connector) = (&mut self.tap, &self.spec.access[&self.node].connector);
         // `Err` holds the outcome of a request that got no response.
         let answered = match (&mut self.connection, &*self.spec.operations) {
             (Connection::Http(connection), Operations::Http(operations)) => {
-                connection.send(&operations[f], &variables, tap).await
+                connection.send(connector, &operations[f], &variables, tap).await
             }
             (Connection::Resp(connection), Operations::Resp(operations)) => {
-                connection.send(&operations[f], &variables, tap).await
+                connection.send(connector, &operations[f], &variables, tap).await
             }
             (Connection::Sql(connection), Operations::Sql(database, operations)) => {
-                connection.send(database, &operations[f], &variables, tap).await
+                connection
+                    .send(connector, database, &operations[f], &variables, tap)
+                    .await
             }
             (Connection::Text, Operations::Text(operations)) => {
                 let (operation, client) = (&operations[f], self.fault_control.number);
@@ -518,6 +534,9 @@ impl Client {
             _ => unreachable!("the connection was created for these operations"),
         };
         let (Ok(mut outcome) | Err(mut outcome)) = answered;
+        if outcome.value.as_ref().is_some_and(protocols::secret::is_in_json) {
+            return Outcome::unknown(SECRET_IN_RESPONSE);
+        }
         outcome.value = outcome.value.map(|value| keys.result(value));
         outcome
     }

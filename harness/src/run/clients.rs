@@ -47,6 +47,7 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
             .filter(|_| plan.kind.model == Model::Decree)
             .map(|recipe| Arc::new(DecreeResults::new(recipe))),
         layout: plan.layout.as_slice().into(),
+        access: ClientSpec::access_to(cluster),
         cluster: Arc::downgrade(cluster),
         keys: match plan.may_have_old_data() {
             true => KeyShift::unused(plan.kind.has_isolation()),

@@ -167,8 +167,11 @@ impl DetachedCluster {
     }
 
     /// A shell command that sends the descriptor's readiness probe to a node, if the probe has an equivalent
-    /// command.
+    /// command and needs neither TLS nor a login.
     fn example(&self, node: &str, forwards: &[Forward]) -> Option<String> {
+        if !self.cluster.access(node).connector.is_plain() {
+            return None;
+        }
         let ip = self.cluster.ip(node);
         let words = match self.cluster.ready_probe(node) {
             ReadyProbe::Get { url, .. } => forwards.iter().find_map(|forward| {

@@ -28,17 +28,22 @@ impl Disks {
         }
     }
 
-    /// Deletes the disks of this run, or starts to compress them. The process waits for that before it exits,
+    /// Deletes the disks of this run, or starts to compress them, and removes secrets.
+    /// The process waits for that before it exits,
     /// but the verdict does not. Other processes see the run as in progress until then.
     pub async fn clean_up(self, directory: RunDir, store: Store, lock: Option<RunLock>) {
         let (started, has_started) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
             // Fails only if the run was cancelled meanwhile.
             let _ = started.send(());
-            match self {
-                Disks::Delete => directory.clear_disks(),
-                Disks::Compress => directory.compress_disks(),
-                Disks::Keep => {}
+            if self == Disks::Delete {
+                directory.clear_disks();
+            }
+            for name in ["nodes", "clients", "capture.pcapng"] {
+                super::scrub(&directory.file(name));
+            }
+            if self == Disks::Compress {
+                directory.compress_disks();
             }
             drop(lock);
             store.compress_disks_of_killed_runs();

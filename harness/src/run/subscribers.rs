@@ -162,7 +162,10 @@ impl Subscriber {
             request: 0,
         };
         let opened = match prepared {
-            Ok(prepared) => Subscription::open(prepared, session.key, &variables, self.spec.timeout).await,
+            Ok(prepared) => {
+                let connector = &self.spec.access[node].connector;
+                Subscription::open(connector, prepared, session.key, &variables, self.spec.timeout).await
+            }
             Err(ended) => Err(ended),
         };
         let ended = match opened {

@@ -141,6 +141,7 @@ impl Testbed {
             subscribers: None,
         };
         testbed.cluster.start_all().await?;
+        testbed.cluster.check_access(&plan.operations).await?;
         try_join_all(testbed.clients.iter_mut().map(Client::open)).await?;
         testbed.monitor_primary(plan);
         Ok(testbed)

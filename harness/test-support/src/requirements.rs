@@ -85,6 +85,7 @@ requirements! {
     MARIADB: "MariaDB", Function(|| exist(&["/usr/sbin/mariadbd", "/usr/lib/galera/libgalera_smm.so"])),
         Debian("mariadb-server galera-4");
     MOSQUITTO: "Mosquitto", File("/usr/sbin/mosquitto"), Debian("mosquitto");
+    MYSQL: "MySQL", Program("mysqld-9"), CondaForge("mysql-server");
     NATS: "NATS", Program("nats-server"), Debian("nats-server");
     OMNIPAXOS: "the OmniPaxos example", Program("omnipaxos-kv"), Example("omnipaxos");
     OPENRAFT: "the openraft example", Program("openraft-kv"), Example("openraft");

@@ -5,6 +5,7 @@
 
 mod faults;
 mod lab;
+mod tls;
 
 use crate::place::{HARNESS, assert_functions_succeeded, err, out, wait_until};
 use lab::{Lab, processes};

@@ -5,7 +5,9 @@ use super::{Database, DirectorySync, FileRecipe, MemberRecipe, NodeRecipe, Prima
 use crate::Invalid;
 use crate::error::invalid;
 use crate::node::companion::{self, CompanionRecipe};
+use crate::node::login::LoginRecipe;
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
+use crate::node::tls::TlsRecipe;
 use crate::node::version::{self, VersionRecipe};
 use crate::node::{file, image};
 use crate::port::Port;
@@ -28,7 +30,7 @@ struct RawNode {
     /// With an image: the program to start, and its first arguments. Default: the image's entrypoint.
     entrypoint: Option<Vec<CommandTemplate>>,
     /// The program, then its arguments. Variables: {node} {index} {index0} {count} {ip} {port} {data} {dir}
-    /// {first} {peers} {others} {role.NAME} {harness} {joins}. Use {brace} for a literal { that would
+    /// {first} {peers} {others} {role.NAME} {harness} {joins} {tls}. Use {brace} for a literal { that would
     /// otherwise start a variable. With an image: the arguments after the entrypoint, as in `docker run`.
     #[serde(default)]
     command: Vec<CommandTemplate>,
@@ -80,6 +82,10 @@ struct RawNode {
     directory_sync: DirectorySync,
     /// How clients connect to the node's SQL server. Required by every `sql` key in the descriptor.
     database: Option<Database>,
+    /// TLS for the connections of clients and probes.
+    tls: Option<TlsRecipe>,
+    /// The account of clients and probes.
+    login: Option<LoginRecipe>,
     /// How to detect that a node is ready. By default, a node is ready when it has opened the first of its
     /// `ports`. With an image, the default is the image's health check, or a connection to the first exposed
     /// port.
@@ -120,6 +126,8 @@ impl TryFrom<RawNode> for NodeRecipe {
         if let Some(primary) = &mut raw.primary {
             primary.set_database(raw.database.as_ref())?;
         }
+        raw.tls.iter().try_for_each(TlsRecipe::check)?;
+        raw.login.iter().try_for_each(LoginRecipe::check)?;
         check_ports(&raw.ports)?;
         companion::check(&raw.also)?;
         file::check(&raw.file, raw.image.is_some())?;
@@ -148,6 +156,8 @@ impl TryFrom<RawNode> for NodeRecipe {
             first: raw.first,
             others: raw.others,
             database: raw.database,
+            tls: raw.tls,
+            login: raw.login,
             ports: raw.ports,
             directory_sync: raw.directory_sync,
             ready,

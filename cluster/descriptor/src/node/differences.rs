@@ -96,6 +96,12 @@ impl NodeRecipe {
         }
     }
 
+    /// Whether a command or a file of the node refers to `{tls}`.
+    pub fn uses_certificates(&self) -> bool {
+        self.templates()
+            .any(|template| template.uses(CommandVariable::Tls))
+    }
+
     fn templates(&self) -> impl Iterator<Item = &super::CommandTemplate> {
         self.commands().chain(self.files.iter().map(|file| &file.text))
     }

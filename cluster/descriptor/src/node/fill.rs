@@ -3,6 +3,7 @@
 use super::variables::joins_of;
 use super::{CommandLine, CommandTemplate, CommandVariable, NodeRecipe, NodeVariables, PeerList};
 use crate::NodeInfo;
+use crate::node::image;
 use std::collections::BTreeMap;
 
 /// The value of `{peers}`, `{others}` or `{role.NAME}`.
@@ -85,6 +86,7 @@ impl NodeRecipe {
             CommandVariable::First => of_role().next().map_or(variables.ip, |(_, ip)| *ip).to_string(),
             CommandVariable::Peers | CommandVariable::Others => self.peer_list(variable, variables).joined(),
             CommandVariable::Joins => joins_of(variables.joins, &node.name).to_string(),
+            CommandVariable::Tls => image::tls_directory(self.image.is_some(), variables),
             // Escapes text that would otherwise be a variable: {brace}name}.
             CommandVariable::Brace => "{".to_owned(),
         })

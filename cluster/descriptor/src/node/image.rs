@@ -18,10 +18,19 @@ use std::time::Duration;
 
 /// The mount point of the descriptor's directory, `{dir}`, inside an image.
 const DESCRIPTOR_DIRECTORY: &str = "/harness";
+/// The mount point of the generated certificates, `{tls}`, inside an image.
+const CERTIFICATES: &str = "/harness-tls";
 /// The default `PATH`, for images that do not set one.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Directories that a descriptor's volumes and files cannot replace.
-const RESERVED: [&str; 5] = ["/proc", "/sys", "/dev", DESCRIPTOR_DIRECTORY, "/harness-clock"];
+const RESERVED: [&str; 6] = [
+    "/proc",
+    "/sys",
+    "/dev",
+    DESCRIPTOR_DIRECTORY,
+    CERTIFICATES,
+    "/harness-clock",
+];
 /// `{data}` in an image without a volume.
 const DATA: &str = "/data";
 
@@ -100,6 +109,17 @@ impl SharedDirectory {
     }
 }
 
+/// The value of `{tls}`. Probe programs run outside the image, and get the variables of the machine.
+pub(super) fn tls_directory(has_image: bool, variables: &NodeVariables<'_>) -> String {
+    match has_image && variables.dir == DESCRIPTOR_DIRECTORY {
+        true => CERTIFICATES.to_owned(),
+        false => Path::new(variables.data)
+            .with_file_name(super::TLS_DIRECTORY)
+            .display()
+            .to_string(),
+    }
+}
+
 impl Image {
     /// The variables as programs in the image see them.
     pub fn variables<'a>(&'a self, variables: &NodeVariables<'a>) -> NodeVariables<'a> {
@@ -130,6 +150,11 @@ impl Image {
     /// A read-only mount of the descriptor's directory.
     pub fn descriptor_directory(dir: &str) -> SharedDirectory {
         SharedDirectory::read_only(dir, DESCRIPTOR_DIRECTORY)
+    }
+
+    /// A read-only mount of the node's generated certificates.
+    pub fn certificates(dir: &Path) -> SharedDirectory {
+        SharedDirectory::read_only(dir, CERTIFICATES)
     }
 
     /// Finds the volume that contains `file`. Returns the volume's directory on the host and the file's path

@@ -10,9 +10,10 @@ use crate::node_info::{AddressTemplate, fill_address};
 use crate::template::{Template, Variable, variables};
 use crate::validated::validated;
 use crate::workload::condition::Pointer;
-use crate::workload::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
+use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
 use crate::workload::status::StatusSet;
 use crate::{Invalid, NodeInfo};
+use protocols::connector::HttpRequest;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -179,7 +180,7 @@ impl MemberRecipe {
     pub fn list(&self, asked: NodeIdentity<'_>) -> HttpRequest {
         let fill = |template: &AddressTemplate| fill_address(template, asked.info, &asked.ip.to_string());
         let list = &self.list;
-        HttpRequest::filled(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
+        filled_request(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
     }
 
     /// Parses the member list from a response. Returns the member ID of each node in `nodes` that is a
@@ -272,7 +273,7 @@ impl MemberRecipe {
             })
         };
         let body = request.body.as_ref();
-        HttpRequest::filled(&request.method, &request.url, &request.headers, body, fill)
+        filled_request(&request.method, &request.url, &request.headers, body, fill)
     }
 
     /// Checks that an HTTP status means that the change was accepted.

@@ -11,10 +11,11 @@ use crate::node_info::{AddressTemplate, fill_address};
 use crate::port::Port;
 use crate::validated::validated;
 use crate::workload::condition::{Body, Conditions, Pointer};
-use crate::workload::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
+use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
 use crate::{Invalid, NodeInfo, compile_pattern};
+use protocols::connector::HttpRequest;
 use protocols::resp::Reply;
 use regex::bytes::Regex;
 use schemars::JsonSchema;
@@ -259,7 +260,7 @@ impl PrimaryRecipe {
                 expected,
             } => {
                 let fill = |template: &AddressTemplate| fill_address(template, node, &ip.to_string());
-                let request = HttpRequest::filled(method, url, headers, body.as_ref(), fill);
+                let request = filled_request(method, url, headers, body.as_ref(), fill);
                 PrimaryProbe::Http(request, expected.clone())
             }
             ProbeTemplate::Resp {
@@ -274,7 +275,7 @@ impl PrimaryRecipe {
             ProbeTemplate::Sql { database, question } => {
                 let database = database.as_ref();
                 let url = database.map_or(String::new(), |database| database.url(node, &ip.to_string()));
-                PrimaryProbe::Sql(url, question.clone())
+                PrimaryProbe::Sql(url, crate::fill_secrets(question))
             }
             ProbeTemplate::Program(words) => PrimaryProbe::Program(words.iter().map(fill).collect()),
         }

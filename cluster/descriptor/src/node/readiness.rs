@@ -12,7 +12,7 @@ use crate::validated::validated;
 use crate::workload::http_operation::check_url;
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, NodeInfo, compile_pattern};
+use crate::{Invalid, NodeInfo, compile_pattern, fill_secrets};
 use history::text::visible;
 use protocols::sql;
 use regex::bytes::Regex;
@@ -35,6 +35,8 @@ pub struct Readiness {
     pub interval: Duration,
     /// Timeout of one probe. Default: 100 ms, 1 s for SQL, 5 s for a program or the default port check.
     pub try_timeout: Duration,
+    /// How long a node may refuse the login during its first start. Default: 1 s.
+    pub login_grace: Duration,
 }
 
 /// A readiness probe without the address of a node.
@@ -161,6 +163,14 @@ struct RawReadiness {
     /// Timeout of one probe in milliseconds. Default: 100, 1000 for SQL, 5000 for a program or the default
     /// port check.
     try_timeout_ms: Option<u64>,
+    /// How long a node may refuse the login during its first start, for servers that listen before their
+    /// accounts exist.
+    #[serde(default = "login_grace_ms")]
+    login_grace_ms: u64,
+}
+
+fn login_grace_ms() -> u64 {
+    1_000
 }
 
 fn timeout_ms() -> u64 {
@@ -200,6 +210,7 @@ impl TryFrom<RawReadiness> for Readiness {
             timeout: milliseconds("timeout_ms", raw.timeout_ms, MS_MAX)?,
             interval: milliseconds("interval_ms", interval_ms, MS_MAX)?,
             try_timeout: milliseconds("try_timeout_ms", try_timeout_ms, MS_MAX)?,
+            login_grace: milliseconds("login_grace_ms", raw.login_grace_ms, MS_MAX)?,
         })
     }
 }
@@ -353,6 +364,7 @@ impl Readiness {
             timeout: Duration::from_millis(timeout_ms()),
             interval: Duration::from_millis(interval_ms),
             try_timeout: Duration::from_millis(try_timeout_ms),
+            login_grace: Duration::from_millis(login_grace_ms()),
         }
     }
 
@@ -435,14 +447,14 @@ impl Readiness {
             },
             ProbeTemplate::Text { port, send, contains } => ReadyProbe::Text {
                 address: address(port),
-                send: send.clone(),
+                send: fill_secrets(send),
                 contains: contains.clone(),
             },
             ProbeTemplate::Sql { database, question } => ReadyProbe::Sql {
                 url: database
                     .as_ref()
                     .map_or(String::new(), |database| database.url(node, &ip.to_string())),
-                question: question.clone(),
+                question: fill_secrets(question),
             },
             ProbeTemplate::Program(words) => ReadyProbe::Program(words.iter().map(fill).collect()),
             ProbeTemplate::Exec(words) => ReadyProbe::Exec(fill_in_node(words)),

@@ -98,6 +98,7 @@ variables! {
         Others = "others",
         Harness = "harness",
         Joins = "joins",
+        Tls = "tls",
         Brace = "brace",
     }
     const IS_WORD: bool = true;

@@ -11,8 +11,9 @@ use crate::workload::values::plain;
 use crate::{Invalid, MatchedRule, NodeInfo};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use protocols::Completion;
+use protocols::connector::HttpRequest;
+use protocols::secret::percent_encode;
 use protocols::sql::Dialect;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -110,35 +111,20 @@ impl RequestVariables<'_> {
     }
 }
 
-/// An HTTP request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpRequest {
-    /// The method, such as `GET`.
-    pub method: String,
-    /// The complete URL.
-    pub url: String,
-    /// Names and values of the headers.
-    pub headers: Vec<(String, String)>,
-    /// The body, if any.
-    pub body: Option<String>,
-}
-
-impl HttpRequest {
-    /// Builds a request from templates that share one set of variables and need no encoding.
-    pub(crate) fn filled<V>(
-        method: &Method,
-        url: &Template<V>,
-        headers: &BTreeMap<HeaderName, Template<V>>,
-        body: Option<&Template<V>>,
-        fill: impl Fn(&Template<V>) -> String,
-    ) -> HttpRequest {
-        let headers = headers.iter().map(|(name, value)| (name.0.clone(), fill(value)));
-        HttpRequest {
-            method: method.0.clone(),
-            url: fill(url),
-            headers: headers.collect(),
-            body: body.map(fill),
-        }
+/// Builds a request from templates that share one set of variables and need no encoding.
+pub(crate) fn filled_request<V>(
+    method: &Method,
+    url: &Template<V>,
+    headers: &BTreeMap<HeaderName, Template<V>>,
+    body: Option<&Template<V>>,
+    fill: impl Fn(&Template<V>) -> String,
+) -> HttpRequest {
+    let headers = headers.iter().map(|(name, value)| (name.0.clone(), fill(value)));
+    HttpRequest {
+        method: method.0.clone(),
+        url: fill(url),
+        headers: headers.collect(),
+        body: body.map(fill),
     }
 }
 
@@ -216,10 +202,11 @@ impl HttpCall {
         // Names and addresses of nodes are safe. Keys and values may contain any character.
         let escaped = |variable| match variable {
             RequestVariable::Node | RequestVariable::Ip => variables.text(variable),
-            _ => percent_encode(text(variable)),
+            _ => percent_encode(&text(variable)),
         };
-        let encoded =
-            |template: &Template<RequestVariable>| template.fill_as(&escaped, &text, &percent_encode);
+        let encoded = |template: &Template<RequestVariable>| {
+            template.fill_as(&escaped, &text, &|base64| percent_encode(&base64))
+        };
         // Unlike JSON, form encoding does not quote strings.
         let is_form = self.headers.iter().any(|(name, value)| {
             name.0 == "content-type" && value.0.to_string().contains("x-www-form-urlencoded")
@@ -236,35 +223,27 @@ impl HttpCall {
             .map(|(name, value)| (name.0.clone(), encoded(&value.0)));
         HttpRequest {
             method: self.method.0.clone(),
-            url: encoded(&self.url.0),
+            url: encoded(&self.url.0.with_secrets(&percent_encode)),
             headers: headers.collect(),
             body,
         }
     }
 }
 
-/// Encodes everything except the unreserved characters of RFC 3986, section 2.3.
-fn percent_encode(text: String) -> String {
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
-        .remove(b'-')
-        .remove(b'.')
-        .remove(b'_')
-        .remove(b'~');
-    utf8_percent_encode(&text, RESERVED).to_string()
-}
-
 /// Checks the URL of a request, with sample values for the variables.
 pub(crate) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), Invalid> {
-    let example = url.fill(|_| "1".to_owned());
-    if !example.starts_with("http://") {
-        return Err(invalid!("only URLs that begin with http:// are supported"));
+    let example = url.with_secrets(&|_| "1".to_owned()).fill(|_| "1".to_owned());
+    if !example.starts_with("http://") && !example.starts_with("https://") {
+        return Err(invalid!(
+            "only URLs that begin with http:// or https:// are supported"
+        ));
     }
     let parsed = url::Url::parse(&example).map_err(|error| invalid!("invalid URL: {error}"))?;
     if parsed.username().is_empty() && parsed.password().is_none() {
         Ok(())
     } else {
         Err(invalid!(
-            "the URL must not contain a user; use an authorization header"
+            "the URL must not contain a user; use an authorization header, or [node.login]"
         ))
     }
 }

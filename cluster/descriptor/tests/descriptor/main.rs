@@ -8,6 +8,7 @@
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
 
 mod http;
+mod logins;
 mod mysql;
 mod nodes;
 mod objects;

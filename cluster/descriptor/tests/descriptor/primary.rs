@@ -159,8 +159,8 @@ fn invalid_primary_probes_are_rejected_with_the_valid_forms() {
             "command is empty; list the program, then its arguments",
         ),
         (
-            "url = \"https://{ip}/\"",
-            "url: only URLs that begin with http:// are supported",
+            "url = \"ftp://{ip}/\"",
+            "url: only URLs that begin with http:// or https:// are supported",
         ),
         (
             "url = \"http://{ip}/\"\nlog = \"\"",
@@ -192,6 +192,6 @@ fn invalid_primary_probes_are_rejected_with_the_valid_forms() {
         "name = \"kv\"",
         "11:17: node.primary.command[1]: unknown variable {key}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
          {peers} {others} \
-         {harness} {joins} {brace}",
+         {harness} {joins} {tls} {brace}",
     );
 }

@@ -68,7 +68,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         VALID,
         "command =",
         "comand =",
-        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `ready`, `primary`, `member`, `also`, `file`, `version`",
+        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, `file`, `version`",
     );
     assert_rejected(
         VALID,
@@ -83,7 +83,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "[workloads.register.write]",
         "10:2: workloads: unknown field `workloads`, expected one of `name`, `description`, \
          `failover_ms`, `nodes`, `node`, `role`, `override`, \
-         `install`, `needs`, `version_args`, `settings`, `workload`",
+         `install`, `needs`, `version_args`, `settings`, `when`, `workload`",
     );
 }
 
@@ -241,14 +241,14 @@ fn an_unknown_variable_error_lists_the_variables_of_the_field() {
         "{index}",
         "{id}",
         "5:26: node.command[2]: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
-         {peers} {others} {harness} {joins} {brace}",
+         {peers} {others} {harness} {joins} {tls} {brace}",
     );
     assert_rejected(
         VALID,
         "{data}",
         "{date}",
         "6:16: node.env.DATA: unknown variable {date}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
-         {peers} {others} {harness} {joins} {brace}",
+         {peers} {others} {harness} {joins} {tls} {brace}",
     );
     assert_rejected(
         VALID,
@@ -335,8 +335,8 @@ fn invalid_requests_and_commands_are_rejected() {
     assert_rejected(
         VALID,
         "http://{ip}:80/",
-        "https://{ip}:80/",
-        "12:7: workload.register.write.url: only URLs that begin with http:// are \
+        "ftp://{ip}:80/",
+        "12:7: workload.register.write.url: only URLs that begin with http:// or https:// are \
          supported",
     );
     assert_rejected(

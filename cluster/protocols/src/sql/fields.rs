@@ -3,9 +3,9 @@
 
 use super::{SqlError, to_json};
 use serde_json::{Map, Value};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// A TCP connection, or a pipe in tests.
+/// A connection, or a pipe in tests.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Stream for S {}
@@ -31,6 +31,11 @@ impl<'a> Fields<'a> {
 
 pub async fn read_into(stream: &mut impl Stream, buffer: &mut [u8]) -> Result<(), SqlError> {
     stream.read_exact(buffer).await.map(drop).map_err(SqlError::lost)
+}
+
+pub async fn send(stream: &mut impl Stream, bytes: &[u8]) -> Result<(), SqlError> {
+    stream.write_all(bytes).await.map_err(SqlError::lost)?;
+    stream.flush().await.map_err(SqlError::lost)
 }
 
 /// Subtracts `bytes` from the remaining size budget of a response.

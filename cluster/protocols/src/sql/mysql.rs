@@ -1,6 +1,6 @@
 //! A connection that uses the MySQL text protocol, which returns every value as text.
 //!
-//! It omits features that tests do not need: TLS, compression and prepared statements. Existing clients have
+//! It omits features that tests do not need: compression and prepared statements. Existing clients have
 //! these, but would add more than twenty crates.
 //!
 //! Read next: `packet` for the framing, `login` for the handshake, `result` for the responses to statements.
@@ -8,28 +8,35 @@
 mod login;
 mod packet;
 mod result;
+mod rsa;
 #[cfg(test)]
 mod tests;
 
 use super::url::ServerUrl;
 use super::{Response, SqlError};
+use crate::connector::{Connector, Stream, connect_tcp};
 use crate::unsolicited::Unsolicited;
+use login::Handshake;
 use packet::PacketStream;
 use std::time::Duration;
-use tokio::net::TcpStream;
 
 /// `COM_QUERY`, the first byte of a packet that sends a statement.
 const QUERY: u8 = 3;
 
 #[derive(Debug)]
-pub struct Connection(PacketStream<TcpStream>);
+pub struct Connection(PacketStream<Stream>);
 
 impl Connection {
-    pub async fn open(url: &ServerUrl) -> Result<Connection, SqlError> {
-        let stream = TcpStream::connect(url.address).await?;
-        stream.set_nodelay(true)?;
-        let mut packets = PacketStream::new(stream);
-        login::log_in(&mut packets, &url.login).await?;
+    pub async fn open(connector: &Connector, url: &ServerUrl) -> Result<Connection, SqlError> {
+        let (host, port) = (url.address.ip().to_string(), url.address.port());
+        let tls = connector.tls(port, url.login.encryption);
+        let mut packets = PacketStream::new(connect_tcp(&host, port).await?);
+        let handshake = Handshake::begin(&mut packets, &url.login, tls.is_some()).await?;
+        let mut packets = match &tls {
+            Some(tls) => packets.upgrade(|tcp| tls.handshake(tcp, &host)).await?,
+            None => packets.upgrade(|tcp| async { Ok(Stream::from(tcp)) }).await?,
+        };
+        handshake.log_in(&mut packets).await?;
         Ok(Connection(packets))
     }
 

@@ -16,21 +16,28 @@ mod tests;
 use super::fields::Fields;
 use super::url::ServerUrl;
 use super::{Response, ServerError, SqlError};
+use crate::connector::{Connector, Stream, connect_tcp};
 use crate::unsolicited::Unsolicited;
 use message::MessageStream;
 use std::time::Duration;
-use tokio::net::TcpStream;
 
 /// The SQLSTATE `in_failed_sql_transaction`, which PostgreSQL reports for statements in a failed transaction.
 const FAILED_TRANSACTION: &str = "25P02";
 
 #[derive(Debug)]
-pub struct Connection(MessageStream<TcpStream>);
+pub struct Connection(MessageStream<Stream>);
 
 impl Connection {
-    pub async fn open(url: &ServerUrl) -> Result<Connection, SqlError> {
-        let stream = TcpStream::connect(url.address).await?;
-        stream.set_nodelay(true)?;
+    pub async fn open(connector: &Connector, url: &ServerUrl) -> Result<Connection, SqlError> {
+        let (host, port) = (url.address.ip().to_string(), url.address.port());
+        let mut tcp = connect_tcp(&host, port).await?;
+        let stream = match connector.tls(port, url.login.encryption) {
+            Some(tls) => {
+                login::request_tls(&mut tcp).await?;
+                tls.handshake(tcp, &host).await?
+            }
+            None => Stream::from(tcp),
+        };
         let mut messages = MessageStream::new(stream);
         login::log_in(&mut messages, &url.login).await?;
         Ok(Connection(messages))

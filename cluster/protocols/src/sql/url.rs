@@ -2,6 +2,7 @@
 //! `mysql://`.
 
 use super::Dialect;
+use crate::connector::Encryption;
 use crate::{ParseError, parse_error};
 use percent_encoding::percent_decode_str;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -39,8 +40,8 @@ pub struct Login {
     /// Session settings (PostgreSQL only, like `application_name`).
     pub options: Option<String>,
     pub application_name: Option<String>,
-    /// Whether the URL requires TLS.
-    pub encrypted: bool,
+    /// The URL's `sslmode`.
+    pub encryption: Encryption,
 }
 
 impl ServerUrl {
@@ -88,7 +89,9 @@ impl Login {
         let options = url.query().unwrap_or_default().split('&');
         for option in options.filter(|option| !option.is_empty()) {
             if dialect == Dialect::MySql {
-                return Err(parse_error!("a MySQL URL cannot have options after `?`"));
+                return Err(parse_error!(
+                    "a MySQL URL cannot have options after `?`; for TLS, add [node.tls]"
+                ));
             }
             login.set(option)?;
         }
@@ -108,8 +111,26 @@ impl Login {
             "dbname" => self.database = Some(value),
             "options" => self.options = Some(value),
             "application_name" => self.application_name = Some(value),
-            "sslmode" => self.encrypted |= matches!(&*value, "require" | "verify-ca" | "verify-full"),
-            "channel_binding" => self.encrypted |= value == "require",
+            "sslmode" => {
+                self.encryption = match &*value {
+                    "disable" | "allow" | "prefer" => Encryption::None,
+                    // As in libpq, this mode asks for encryption without verification.
+                    "require" => Encryption::Unverified,
+                    "verify-ca" | "verify-full" => Encryption::Verified,
+                    _ => return Err(parse_error!("unknown sslmode `{value}` in the URL")),
+                }
+            }
+            "channel_binding" if value == "require" => {
+                return Err(parse_error!(
+                    "channel binding is not supported; use [node.tls] to verify the server"
+                ));
+            }
+            "channel_binding" => {}
+            "sslrootcert" | "sslcert" | "sslkey" => {
+                return Err(parse_error!(
+                    "set `ca`, `cert` and `key` in [node.tls] instead of `{name}` in the URL"
+                ));
+            }
             _ if IGNORED.contains(&name) => {}
             _ => return Err(parse_error!("unknown option `{name}` in the URL")),
         }
@@ -220,6 +241,9 @@ mod tests {
             ("postgres://me@10.0.0.1:x/db", "invalid URL: invalid port"),
             ("postgres://me:%FF@10.0.0.1/db", "not in UTF-8"),
             ("postgres://me@10.0.0.1/db?colour=red", "unknown option `colour`"),
+            ("postgres://me@10.0.0.1/db?sslmode=verify", "unknown sslmode"),
+            ("postgres://me@10.0.0.1/db?sslrootcert=a", "in [node.tls]"),
+            ("postgres://me@10.0.0.1?channel_binding=require", "not supported"),
             ("mysql://10.0.0.1/db", "an example is mysql://root@"),
             ("mysql://me@10.0.0.1/db?ssl=1", "cannot have options"),
         ] {
@@ -236,11 +260,19 @@ mod tests {
         assert_eq!(me.password.as_deref(), Some("a+b "));
         assert_eq!(me.database.as_deref(), Some("d/b"));
         assert_eq!(me.options.as_deref(), Some("-cx=1+2"));
-        assert!(!me.encrypted);
+        assert_eq!(me.encryption, Encryption::None);
         let me = login("postgres://me:pa#s/s?@10.0.0.1/db?port=5432");
         assert_eq!(me.password.as_deref(), Some("pa#s/s?"));
-        assert!(login("postgres://10.0.0.1?user=me&sslmode=require").encrypted);
-        assert!(!login("postgres://me@10.0.0.1?sslmode=prefer").encrypted);
+        for (url, encryption) in [
+            (
+                "postgres://10.0.0.1?user=me&sslmode=require",
+                Encryption::Unverified,
+            ),
+            ("postgres://me@10.0.0.1?sslmode=verify-full", Encryption::Verified),
+            ("postgres://me@10.0.0.1?sslmode=prefer", Encryption::None),
+        ] {
+            assert_eq!(login(url).encryption, encryption);
+        }
         assert_eq!(login("mysql://me@10.0.0.1/").database, None);
     }
 

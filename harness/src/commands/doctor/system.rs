@@ -57,7 +57,13 @@ fn check_in_temporary_directory(mut subject: Target, decision: &Decision, keeps_
         &process::program()?,
         false,
     )?;
-    let checks = || run_checks(&subject, directory.path(), &site);
+    let checks = || {
+        let code = run_checks(&subject, directory.path(), &site);
+        if keeps_data {
+            crate::run::scrub(directory.path());
+        }
+        code
+    };
     let code = site::enter(&site, recipe, checks, |signal| {
         format!("the checks were killed by signal {signal}")
     })?;

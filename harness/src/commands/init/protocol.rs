@@ -16,16 +16,16 @@ const MYSQL_STATEMENTS: &str = include_str!("../../../templates/lang/mysql.toml"
 
 /// The tables of the SQL statements, for `[node.database]`.
 const SQL_TABLES: &str = r#"setup = [
-  "CREATE TABLE registers (key int PRIMARY KEY, value int)",
-  "CREATE TABLE pairs (key int, register text, value int, PRIMARY KEY (key, register))",
-  "CREATE TABLE elements (key int, element int, PRIMARY KEY (key, element))",
-  "CREATE TABLE lists (key int PRIMARY KEY, elements jsonb)",
+  "CREATE TABLE registers (key bigint PRIMARY KEY, value int)",
+  "CREATE TABLE pairs (key bigint, register text, value int, PRIMARY KEY (key, register))",
+  "CREATE TABLE elements (key bigint, element int, PRIMARY KEY (key, element))",
+  "CREATE TABLE lists (key bigint PRIMARY KEY, elements jsonb)",
 ]"#;
 const MYSQL_TABLES: &str = r#"setup = [
-  "CREATE TABLE registers (id int PRIMARY KEY, value int)",
-  "CREATE TABLE pairs (id int, register varchar(9), value int, PRIMARY KEY (id, register))",
-  "CREATE TABLE elements (id int, element int, PRIMARY KEY (id, element))",
-  "CREATE TABLE lists (id int PRIMARY KEY, elements mediumtext)",
+  "CREATE TABLE registers (id bigint PRIMARY KEY, value int)",
+  "CREATE TABLE pairs (id bigint, register varchar(9), value int, PRIMARY KEY (id, register))",
+  "CREATE TABLE elements (id bigint, element int, PRIMARY KEY (id, element))",
+  "CREATE TABLE lists (id bigint PRIMARY KEY, elements mediumtext)",
 ]"#;
 
 /// Returns the tables that the statements for this protocol use, if any.

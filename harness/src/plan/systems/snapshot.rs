@@ -3,7 +3,7 @@
 //!
 //! With the copy, a run can be understood and repeated after the originals have changed. The run
 //! itself uses the originals. Files that a program loads without being named in the descriptor are
-//! not copied.
+//! not copied, and neither are files with a secret or a private key.
 
 use super::DIRECTORY;
 use anyhow::{Context, Result};
@@ -43,6 +43,7 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
             .components()
             .all(|part| matches!(part, Component::Normal(_)));
         match read(&original) {
+            Ok(Some((bytes, _))) if is_confidential(&bytes) => {}
             Ok(Some((bytes, mode))) if is_below => {
                 write(&copy, &bytes, mode).with_context(|| format!("cannot write {}", copy.display()))?;
             }
@@ -56,6 +57,10 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
         }
     }
     Ok(())
+}
+
+fn is_confidential(bytes: &[u8]) -> bool {
+    protocols::secret::is_in(bytes) || memchr::memmem::find(bytes, b"PRIVATE KEY-----").is_some()
 }
 
 /// Lists the files of a system that differ from the copy in a run, the descriptor first. A file that can no

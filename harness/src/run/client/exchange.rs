@@ -84,7 +84,7 @@ impl Tap {
 }
 
 /// Formats a request in the style of HTTP, with its whole URL and plain line ends. Headers that the
-/// HTTP library adds are missing: host, accept, content-length.
+/// HTTP library adds are missing: host, accept, content-length, and the login.
 pub(super) fn format_request(request: &HttpRequest) -> Vec<u8> {
     let mut text = format!("{} {}\n", request.method, request.url);
     for (name, value) in &request.headers {
@@ -98,8 +98,8 @@ pub(super) fn format_request(request: &HttpRequest) -> Vec<u8> {
 
 /// Host and port of a request.
 pub(super) fn address(request: &HttpRequest) -> Option<String> {
-    let url = reqwest::Url::parse(&request.url).ok()?;
-    Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
+    let (host, port) = request.address().ok()?;
+    Some(format!("{host}:{port}"))
 }
 
 /// Formats the status line and the headers of a response, and the empty line after them.

@@ -10,17 +10,16 @@ use super::{Failure, Outcome};
 use descriptor::{HttpOperation, HttpRequest, RequestVariables};
 use futures_util::future::join_all;
 use http_body_util::{BodyExt, Full};
+use hyper::Response;
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{ACCEPT, HOST, HeaderValue};
-use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use protocols::connector::Connector;
 use protocols::unsolicited::Unsolicited;
 use std::collections::HashMap;
 use std::future::poll_fn;
 use std::io;
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -57,11 +56,14 @@ impl HttpConnection {
 
     pub async fn send(
         &mut self,
+        connector: &Connector,
         operation: &HttpOperation,
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
-        let (status, body) = self.exchange(&operation.request(variables), tap).await?;
+        let (status, body) = self
+            .exchange(connector, &operation.request(variables), tap)
+            .await?;
         tap.record(|it| it.rule = operation.matching_rule(status, &body));
         tap.record(|it| it.unmet_conditions = operation.unmet_conditions(status, &body));
         Ok(operation
@@ -70,19 +72,25 @@ impl HttpConnection {
     }
 
     /// Returns the status and the body of the response, or the outcome if there is none.
-    async fn exchange(&mut self, request: &HttpRequest, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
+    async fn exchange(
+        &mut self,
+        connector: &Connector,
+        request: &HttpRequest,
+        tap: &mut Tap,
+    ) -> Result<(u16, Vec<u8>), Outcome> {
         let (connect_deadline, deadline) = deadlines(self.handle.timeout);
         let address = exchange::address(request).unwrap_or_default();
         tap.record(|it| it.address = Some(address.clone()));
         tap.record(|it| it.sent = exchange::format_request(request));
-        let request = build(request).map_err(|error| unknown(&error))?;
+        let credentials = connected_by(connect_deadline, connector.credentials(request)).await?;
+        let built = request.build(&credentials).map_err(|error| unknown(&error))?;
         let (mut open, mut usage) = match self.reuse(&address, connect_deadline).await {
             Some(reused) => reused,
-            None => self.open(&address, connect_deadline).await?,
+            None => self.open(connector, request, connect_deadline).await?,
         };
         let exchange = async {
             usage.begin_request();
-            let response = match open.requests.try_send_request(request).await {
+            let response = match open.requests.try_send_request(built).await {
                 Ok(response) => response,
                 Err(mut error) => {
                     let Some(unsent) = error.take_message() else {
@@ -90,7 +98,7 @@ impl HttpConnection {
                     };
                     // The connection ended before anything was written.
                     open.end(usage, CLOSE_TIMEOUT).await;
-                    (open, usage) = self.open(&address, connect_deadline).await?;
+                    (open, usage) = self.open(connector, request, connect_deadline).await?;
                     usage.begin_request();
                     let sent = open.requests.try_send_request(unsent).await;
                     sent.map_err(|error| unknown(&error.into_error()))?
@@ -99,12 +107,21 @@ impl HttpConnection {
             Ok((read(response, tap).await?, (open, usage)))
         };
         let (answer, connection) = response_by(deadline, exchange).await??;
+        connector.observe_status(&credentials, answer.0);
         self.idle.insert(address, connection);
         Ok(answer)
     }
 
-    async fn open(&self, address: &str, deadline: Instant) -> Result<(OpenConnection, Usage), Outcome> {
-        Ok((connect(address, deadline).await?, Usage::new(&self.handle)))
+    async fn open(
+        &self,
+        connector: &Connector,
+        request: &HttpRequest,
+        deadline: Instant,
+    ) -> Result<(OpenConnection, Usage), Outcome> {
+        Ok((
+            connect(connector, request, deadline).await?,
+            Usage::new(&self.handle),
+        ))
     }
 
     /// The open connection to an address, if it is reusable.
@@ -138,10 +155,13 @@ impl Drop for OpenConnection {
     }
 }
 
-pub(super) async fn connect(address: &str, deadline: Instant) -> Result<OpenConnection, Outcome> {
+pub(super) async fn connect(
+    connector: &Connector,
+    request: &HttpRequest,
+    deadline: Instant,
+) -> Result<OpenConnection, Outcome> {
     let connecting = async {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = connector.connect_http(request).await?;
         http1::handshake(TokioIo::new(stream))
             .await
             .map_err(io::Error::other)
@@ -153,30 +173,6 @@ pub(super) async fn connect(address: &str, deadline: Instant) -> Result<OpenConn
         connection.into_parts().read_buf
     });
     Ok(OpenConnection { requests, exchange })
-}
-
-pub(super) fn build(request: &HttpRequest) -> Result<Request<Full<Bytes>>, hyper::http::Error> {
-    let url = reqwest::Url::parse(&request.url).ok();
-    let target = url.as_ref().map_or_else(String::new, |url| {
-        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
-        format!("{}{query}", url.path())
-    });
-    let mut builder = Request::builder().method(request.method.as_str()).uri(target);
-    for (name, value) in &request.headers {
-        builder = builder.header(name, value);
-    }
-    let body = request.body.clone().unwrap_or_default();
-    let mut built = builder.body(Full::new(Bytes::from(body)))?;
-    let headers = built.headers_mut();
-    headers.entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
-    if let Some(host) = url.as_ref().and_then(reqwest::Url::host_str) {
-        // `port` is `None` for the scheme's default port.
-        let port = url.as_ref().and_then(reqwest::Url::port);
-        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
-        let host = HeaderValue::from_str(&format!("{host}{port}"))?;
-        headers.entry(HOST).or_insert(host);
-    }
-    Ok(built)
 }
 
 async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
@@ -254,7 +250,9 @@ mod tests {
         let mut client = HttpConnection::new(handle);
         let mut bodies = Vec::new();
         for _ in 0..count {
-            let answer = client.exchange(&request, &mut Tap::new(false)).await;
+            let answer = client
+                .exchange(&Connector::default(), &request, &mut Tap::new(false))
+                .await;
             let body = match answer {
                 Ok((_, body)) => String::from_utf8(body).unwrap(),
                 Err(outcome) => outcome.error.unwrap(),
@@ -305,7 +303,13 @@ mod tests {
             .unwrap()
             .local_addr()
             .unwrap();
-        let refused = connect(&gone.to_string(), Instant::now() + Duration::from_secs(10)).await;
+        let request = HttpRequest::new("GET", &format!("http://{gone}/"));
+        let refused = connect(
+            &Connector::default(),
+            &request,
+            Instant::now() + Duration::from_secs(10),
+        )
+        .await;
         assert_eq!(refused.err().unwrap().kind, EventType::Fail);
     }
 }

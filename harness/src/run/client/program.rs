@@ -137,13 +137,16 @@ impl ProgramConnection {
         }
         self.close().await;
         let ClientProgram { argv, spec, .. } = &self.program;
-        let mut program = Program::start(&ProgramSpec {
-            argv: argv.clone(),
-            dir: &spec.dir,
-            log: &self.log(),
-            epoch: spec.recorder.epoch(),
-            name: &format!("client-{}", self.fault_control.number),
-        })
+        let mut program = Program::start_with(
+            &spec.access[&self.node].environment,
+            &ProgramSpec {
+                argv: argv.clone(),
+                dir: &spec.dir,
+                log: &self.log(),
+                epoch: spec.recorder.epoch(),
+                name: &format!("client-{}", self.fault_control.number),
+            },
+        )
         .map_err(|error| {
             let is_missing = error.kind() == std::io::ErrorKind::NotFound;
             let failure = if is_missing {

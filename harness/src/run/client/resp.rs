@@ -5,11 +5,11 @@ use super::exchange::{Inspector, Tap};
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
 use descriptor::{RequestVariables, RespOperation};
+use protocols::connector::{Connector, Stream};
 use protocols::resp;
 use protocols::unsolicited::{self, Unsolicited};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
 use tokio_util::io::InspectReader;
 
 /// At most one connection, which is opened on demand and closed after any error.
@@ -20,7 +20,7 @@ pub(super) struct RespConnection {
 
 struct OpenConnection {
     port: u16,
-    stream: BufReader<InspectReader<TcpStream, Inspector>>,
+    stream: BufReader<InspectReader<Stream, Inspector>>,
     usage: Usage,
 }
 
@@ -50,6 +50,7 @@ impl RespConnection {
 
     pub async fn send(
         &mut self,
+        connector: &Connector,
         operation: &RespOperation,
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
@@ -58,11 +59,12 @@ impl RespConnection {
         let (command, port) = (operation.command(variables), operation.port(variables.node));
         tap.record(|it| it.address = Some(format!("{}:{port}", variables.ip)));
         tap.record(|it| it.sent.clone_from(&command));
-        let connecting = self.connect(variables.ip, port, tap);
+        let connecting = self.connect(connector, variables.ip, port, tap);
         let mut open = connected_by(connect_deadline, connecting).await?;
         open.usage.begin_request();
         let exchange = async {
-            open.stream.get_mut().write_all(&command).await?;
+            open.stream.write_all(&command).await?;
+            open.stream.flush().await?;
             resp::read_reply(&mut open.stream).await
         };
         let reply = response_by(deadline, exchange).await;
@@ -72,20 +74,28 @@ impl RespConnection {
         tap.record(|it| it.rule = operation.matching_rule(&reply));
         tap.record(|it| it.unmet_conditions = operation.unmet_conditions(&reply));
         self.open = Some(open);
+        if let Some(rejection) = reply.rejection() {
+            return Ok(Outcome::failed(rejection));
+        }
         Ok(operation.judge(&reply, variables.value).into())
     }
 
     /// Reuses the open connection if possible, and otherwise opens a new one. A command sent on a connection
     /// that the node has closed would needlessly have an unknown outcome.
-    async fn connect(&mut self, ip: &str, port: u16, tap: &Tap) -> std::io::Result<OpenConnection> {
+    async fn connect(
+        &mut self,
+        connector: &Connector,
+        ip: &str,
+        port: u16,
+        tap: &Tap,
+    ) -> std::io::Result<OpenConnection> {
         if let Some(mut open) = self.open.take() {
             match open.unsolicited(Duration::ZERO).await {
                 Unsolicited::Nothing if open.port == port => return Ok(open),
                 unsolicited => open.usage.end(unsolicited, Duration::ZERO),
             }
         }
-        let stream = TcpStream::connect(format!("{ip}:{port}")).await?;
-        stream.set_nodelay(true)?;
+        let stream = resp::connect(connector, ip, port).await?;
         Ok(OpenConnection {
             port,
             stream: BufReader::new(InspectReader::new(stream, tap.inspector())),
@@ -107,8 +117,11 @@ mod tests {
         for (extra, is_wrong) in [(&b"+OK\r\n"[..], true), (b"", false)] {
             let (handle, mut notes) = handle();
             let mut client = RespConnection::new(handle);
-            let tap = Tap::new(false);
-            let (open, accepted) = tokio::join!(client.connect("127.0.0.1", port, &tap), listener.accept());
+            let (tap, connector) = (Tap::new(false), Connector::default());
+            let (open, accepted) = tokio::join!(
+                client.connect(&connector, "127.0.0.1", port, &tap),
+                listener.accept()
+            );
             client.open = Some(open.unwrap());
             let (mut node, _) = accepted.unwrap();
             node.write_all(extra).await.unwrap();

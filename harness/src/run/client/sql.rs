@@ -5,6 +5,7 @@ use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::Tap;
 use super::usage::{ClientHandle, EXTRA_RESPONSE_WAIT, Usage};
 use descriptor::{Database, RequestVariables, SqlOperation};
+use protocols::connector::Connector;
 use protocols::sql::{Connection, Request, ServerError, SqlError, StatementResult};
 use protocols::unsolicited::Unsolicited;
 use std::time::Duration;
@@ -41,6 +42,7 @@ impl SqlConnection {
     /// Executes the statements of an operation, once.
     pub async fn send(
         &mut self,
+        connector: &Connector,
         database: &Database,
         operation: &SqlOperation,
         variables: &RequestVariables<'_>,
@@ -54,7 +56,7 @@ impl SqlConnection {
         let (mut open, mut usage) = match self.take_usable().await {
             Some(open) => open,
             None => {
-                let open = connected_by(connect_deadline, Connection::open(&url)).await?;
+                let open = connected_by(connect_deadline, Connection::open(connector, &url)).await?;
                 (open, Usage::new(&self.handle))
             }
         };

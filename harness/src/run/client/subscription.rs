@@ -7,7 +7,7 @@ mod connection;
 mod http;
 mod program;
 
-use super::{ClientProgram, Outcome};
+use super::{ClientProgram, Outcome, SECRET_IN_RESPONSE};
 use cluster::process::Program;
 use connection::ConnectionStream;
 use descriptor::{
@@ -17,6 +17,8 @@ use descriptor::{
 use history::EventType;
 use http::HttpStream;
 use program::ProgramStream;
+use protocols::connector::Connector;
+use protocols::secret;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -171,6 +173,7 @@ pub enum Subscription {
 impl Subscription {
     /// Subscribes, within the time limit. `key` is `None` for all keys.
     pub async fn open(
+        connector: &Connector,
         prepared: Prepared,
         key: Option<u64>,
         variables: &RequestVariables<'_>,
@@ -179,16 +182,17 @@ impl Subscription {
         match prepared {
             Prepared::Recipe(recipe, database) => match recipe.request(variables) {
                 SubscriptionRequest::Http(request) => {
-                    let stream = HttpStream::open(recipe, &request, timeout).await?;
+                    let stream = HttpStream::open(connector, recipe, &request, timeout).await?;
                     Ok(Subscription::Http(Box::new(stream)))
                 }
                 SubscriptionRequest::Resp(port, command) => {
-                    let address = format!("{}:{port}", variables.ip);
-                    let stream = ConnectionStream::open_resp(recipe, address, &command, timeout);
+                    let address = (variables.ip, port);
+                    let stream = ConnectionStream::open_resp(connector, recipe, address, &command, timeout);
                     stream.await.map(Subscription::Connection)
                 }
                 SubscriptionRequest::Sql(statements) => {
-                    let stream = ConnectionStream::open_sql(recipe, &database, &statements, timeout);
+                    let stream =
+                        ConnectionStream::open_sql(connector, recipe, &database, &statements, timeout);
                     stream.await.map(Subscription::Connection)
                 }
             },
@@ -201,10 +205,18 @@ impl Subscription {
 
     /// The events of the next message. Nothing is lost if this future is dropped.
     pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {
-        match self {
+        let events = match self {
             Subscription::Http(stream) => stream.next().await,
             Subscription::Connection(stream) => stream.next().await,
             Subscription::Program(stream) => stream.next().await,
+        }?;
+        let has_secret = events
+            .iter()
+            .flat_map(|event| event.key.iter().chain(&event.previous).chain([&event.value]))
+            .any(secret::is_in_json);
+        match has_secret {
+            true => Err(Ended::broken(SECRET_IN_RESPONSE)),
+            false => Ok(events),
         }
     }
 }

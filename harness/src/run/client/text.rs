@@ -6,14 +6,15 @@
 use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::Tap;
 use super::{ClientSpec, Failure, Outcome};
-use cluster::LinePattern;
 use cluster::process::{Program, ProgramSpec, describe_status};
+use cluster::{Access, LinePattern};
 use descriptor::{RequestVariables, TextOperation, TextRequest, TextResponse, Transport};
+use protocols::connector::Stream;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpStream, UdpSocket};
+use tokio::io::AsyncReadExt;
+use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
 /// Maximum length of a response over TCP. A longer response leaves the outcome unknown.
@@ -43,7 +44,8 @@ impl TextCall<'_> {
                 tap.record(|it| (it.address, it.sent) = (Some(address.clone()), text.clone().into()));
                 match transport {
                     Transport::Tcp => {
-                        let stream = connected_by(connect_deadline, TcpStream::connect(&address)).await?;
+                        let connecting = self.access().connector.connect(self.variables.ip, port);
+                        let stream = connected_by(connect_deadline, connecting).await?;
                         response_by(deadline, self.over_tcp(stream, &text, &mut response)).await
                     }
                     Transport::Udp => {
@@ -71,6 +73,10 @@ impl TextCall<'_> {
         Ok(self.operation.judge(&response, self.variables.value).into())
     }
 
+    fn access(&self) -> &Access {
+        &self.spec.access[&self.variables.node.name]
+    }
+
     fn is_understood(&self, response: &TextResponse) -> bool {
         self.operation.matching_rule(response).is_some()
     }
@@ -78,11 +84,11 @@ impl TextCall<'_> {
     /// Reads until a rule matches a complete response, or the node closes the connection.
     async fn over_tcp(
         &self,
-        mut stream: TcpStream,
+        mut stream: Stream,
         text: &str,
         response: &mut TextResponse,
     ) -> Result<(), Outcome> {
-        stream.write_all(text.as_bytes()).await.map_err(unknown)?;
+        stream.send(text.as_bytes()).await.map_err(unknown)?;
         loop {
             let is_understood = !response.text.is_empty() && self.is_understood(response);
             if is_understood && response.text.ends_with(b"\n") {
@@ -125,13 +131,16 @@ impl TextCall<'_> {
     /// Runs a command to completion. Dropping the future kills the command.
     async fn run(&self, argv: Vec<String>, input: &str, response: &mut TextResponse) -> Result<(), Outcome> {
         let name = argv[0].clone();
-        let program = Program::start(&ProgramSpec {
-            argv,
-            dir: Path::new(&self.spec.descriptor_dir),
-            log: &self.spec.dir.join(format!("{}.log", self.client)),
-            epoch: self.spec.recorder.epoch(),
-            name: &format!("client {}", self.client),
-        });
+        let program = Program::start_with(
+            &self.access().environment,
+            &ProgramSpec {
+                argv,
+                dir: Path::new(&self.spec.descriptor_dir),
+                log: &self.spec.dir.join(format!("{}.log", self.client)),
+                epoch: self.spec.recorder.epoch(),
+                name: &format!("client {}", self.client),
+            },
+        );
         let cannot_start = |error| {
             Outcome::failed(format!("cannot run {name}: {error}")).caused_by(Failure::ProgramNotFound)
         };

@@ -6,10 +6,9 @@ use crate::Invalid;
 use crate::database::Database;
 use crate::error::invalid;
 use crate::port::Port;
-use crate::workload::http_operation::{
-    HttpCall, HttpRequest, Method, RequestTemplate, RequestVariable, RequestVariables,
-};
+use crate::workload::http_operation::{HttpCall, Method, RequestTemplate, RequestVariable, RequestVariables};
 use crate::workload::sql_operation::SqlTemplate;
+use protocols::connector::HttpRequest;
 use protocols::resp;
 use protocols::sql::Dialect;
 

@@ -3,12 +3,12 @@
 //! Servers are under test and untrusted: a packet never allocates more than the remaining budget, regardless
 //! of its declared length.
 
-use crate::sql::fields::{Fields, Stream, read_into, spend};
+use crate::sql::fields::{Fields, Stream, read_into, send, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
 use crate::unsolicited::{Unsolicited, arrived};
 use history::text::visible;
 use std::time::Duration;
-use tokio::io::{AsyncWriteExt, BufReader};
+use tokio::io::BufReader;
 
 /// First byte of a packet that reports success.
 pub const OK: u8 = 0;
@@ -38,6 +38,21 @@ impl<S: Stream> PacketStream<S> {
             stream: BufReader::new(stream),
             next_number: 0,
         }
+    }
+
+    /// Replaces the stream, as a TLS handshake does, and keeps the sequence number. Bytes that arrived before
+    /// the handshake are dropped, because they are not authenticated.
+    pub async fn upgrade<T: Stream, F>(
+        self,
+        upgrade: impl FnOnce(S) -> F,
+    ) -> Result<PacketStream<T>, SqlError>
+    where
+        F: Future<Output = std::io::Result<T>>,
+    {
+        Ok(PacketStream {
+            stream: BufReader::new(upgrade(self.stream.into_inner()).await?),
+            next_number: self.next_number,
+        })
     }
 
     /// Begins an exchange: the next packet is a command.
@@ -76,7 +91,7 @@ impl<S: Stream> PacketStream<S> {
         packet.push(self.next_number);
         packet.extend_from_slice(payload);
         self.next_number = self.next_number.wrapping_add(1);
-        self.stream.write_all(&packet).await.map_err(SqlError::lost)
+        send(&mut self.stream, &packet).await
     }
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`.

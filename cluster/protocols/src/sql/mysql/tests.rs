@@ -1,9 +1,10 @@
 //! Tests with a scripted server. The server's entire output is buffered before the client starts.
 
 use super::packet::PacketStream;
-use super::{login, result};
+use super::{login::Handshake, result, rsa};
 use crate::sql::url::ServerUrl;
 use crate::sql::{RESULT_BYTES_MAX, SqlError, StatementResult};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::json;
@@ -39,7 +40,10 @@ async fn connect(bytes: &[u8]) -> (PacketStream<DuplexStream>, DuplexStream) {
 async fn log_in(password: &str, bytes: &[u8]) -> (Result<(), SqlError>, Vec<u8>) {
     let url = ServerUrl::parse(&format!("postgres://me:{password}@10.0.0.1/db")).unwrap();
     let (mut client, mut server) = connect(bytes).await;
-    let result = login::log_in(&mut client, &url.login).await;
+    let result = match Handshake::begin(&mut client, &url.login, false).await {
+        Ok(handshake) => handshake.log_in(&mut client).await,
+        Err(error) => Err(error),
+    };
     drop(client);
     let mut sent = Vec::new();
     server.read_to_end(&mut sent).await.unwrap();
@@ -86,10 +90,75 @@ async fn the_password_is_scrambled_and_not_sent() {
     assert!(sent.ends_with(&PROOF[1..]), "{sent:x?}");
 }
 
+const PUBLIC_KEY: &[u8] = b"-----BEGIN PUBLIC KEY-----
+MFwwDQYJKoZIhvcNAQEBBQADSwAwSAJBAN/8/AuI/1EH809YWK18a9r4hKC7BkH6
+3W4YtWl4+Fd3M6JWrP55x9SkU/04PDIUEIcM0Afxgz7DYLMPwkZyXqcCAwEAAQ==
+-----END PUBLIC KEY-----
+";
+
+#[test]
+fn rsa_encrypts_as_openssl_expects_and_refuses_unusable_keys() {
+    // `openssl pkeyutl -decrypt -pkeyopt rsa_padding_mode:oaep` turns this into the message.
+    let expected = "SO4bmTUHPui3c4LbKvx+EUuc5LBb/h+H6DUIoK5B9F7Pn7f+UPfzAHeJ7iDfV5IlkCkDxhRpUU7hPN3bfW5LNQ==";
+    assert_eq!(
+        BASE64_STANDARD.encode(rsa::encrypt(PUBLIC_KEY, b"secret", [7; 20]).unwrap()),
+        expected
+    );
+    assert_eq!(rsa::encrypt(PUBLIC_KEY, &[1; 23], [7; 20]), None);
+    assert_eq!(rsa::encrypt(&PUBLIC_KEY[1..], b"secret", [7; 20]), None);
+}
+
+#[tokio::test]
+async fn caching_sha2_never_sends_the_password_in_plain_text() {
+    let switch = b"\xfecaching_sha2_password\0,c2mR06_[-kTD7'ZqKc1\0";
+    let start = [packets(0, &[GREETING]), packets(2, &[switch])].concat();
+    let (result, sent) = log_in(
+        "secret",
+        &[start.clone(), packets(4, &[b"\x01\x03", DONE])].concat(),
+    )
+    .await;
+    result.unwrap();
+    let proof = BASE64_STANDARD.encode(&sent[sent.len() - 32..]);
+    assert_eq!(proof, "+rD1Zi7lvfD0N/zlxV5lH6uTXivOboYruzzW1f640Y8=");
+
+    let key = [b"\x01", PUBLIC_KEY].concat();
+    let uncached = [
+        start,
+        packets(4, &[b"\x01\x04"]),
+        packets(6, &[&key]),
+        packets(8, &[DONE]),
+    ];
+    let (result, sent) = log_in("secret", &uncached.concat()).await;
+    result.unwrap();
+    // The request for the key, and the header of a packet as long as the key.
+    assert!(
+        sent[..sent.len() - 64].ends_with(b"\x01\0\0\x05\x02\x40\0\0\x07"),
+        "{sent:x?}"
+    );
+    assert!(!String::from_utf8_lossy(&sent).contains("secret"));
+}
+
+#[tokio::test]
+async fn a_server_without_tls_gets_no_login_if_tls_is_required() {
+    let url = ServerUrl::parse("mysql://me:secret@10.0.0.1/db").unwrap();
+    let (mut client, _server) = connect(&packets(0, &[GREETING])).await;
+    let error = Handshake::begin(&mut client, &url.login, true)
+        .await
+        .err()
+        .unwrap();
+    assert!(
+        error
+            .rejection()
+            .unwrap()
+            .to_string()
+            .contains("does not offer TLS")
+    );
+}
+
 #[tokio::test]
 async fn a_refused_login_says_why() {
     let refused = b"\xff\x15\x04#28000Access denied for user 'me'";
-    let sha2 = b"\xfecaching_sha2_password\0,c2mR06_[-kTD7'ZqKc1\0";
+    let other = b"\xfeclient_ed25519\0,c2mR06_[-kTD7'ZqKc1\0";
     for (bytes, reason) in [
         (
             packets(0, &[b"\xff\x10\x04Too many connections"]),
@@ -100,8 +169,8 @@ async fn a_refused_login_says_why() {
             "1045 (28000): Access denied for user 'me'",
         ),
         (
-            [packets(0, &[GREETING]), packets(2, &[sha2])].concat(),
-            "the account uses caching_sha2_password, which is not supported",
+            [packets(0, &[GREETING]), packets(2, &[other])].concat(),
+            "the account uses client_ed25519 instead of",
         ),
         (b"SSH-2.0-OpenSSH_9.2\r\n".to_vec(), "not in the MySQL protocol"),
         (packets(0, &[b"\x0a4.0\0"]), "not in the MySQL protocol"),
@@ -111,7 +180,7 @@ async fn a_refused_login_says_why() {
         assert!(error.contains(reason), "{error}");
     }
     // Without a password, all methods are the same.
-    let bytes = [packets(0, &[GREETING]), packets(2, &[sha2]), packets(4, &[DONE])].concat();
+    let bytes = [packets(0, &[GREETING]), packets(2, &[other]), packets(4, &[DONE])].concat();
     log_in("", &bytes).await.0.unwrap();
 }
 

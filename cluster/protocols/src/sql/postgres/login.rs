@@ -3,8 +3,9 @@
 use super::message::{
     AUTHENTICATION, ERROR, KEY_DATA, MessageStream, READY_FOR_QUERY, malformed, server_error,
 };
+use crate::connector::Rejection;
 use crate::sql::SqlError;
-use crate::sql::fields::{Fields, Stream};
+use crate::sql::fields::{Fields, Stream, read_into, send};
 use crate::sql::url::Login;
 use history::text::visible;
 use postgres_protocol::authentication::md5_hash;
@@ -15,6 +16,8 @@ const BYTES_MAX: usize = 64 * 1024;
 
 /// Version 3.0.
 const PROTOCOL_VERSION: i32 = 3 << 16;
+/// The `SSLRequest` message: its length, and a code in place of the version.
+const TLS_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 const PASSWORD: u8 = b'p';
 
 /// Kinds of [`AUTHENTICATION`].
@@ -25,14 +28,27 @@ const SASL: i32 = 10;
 const SASL_CONTINUE: i32 = 11;
 const SASL_FINAL: i32 = 12;
 
+/// Asks the server to begin a TLS handshake. The stream must be unbuffered, so that no unauthenticated bytes
+/// are read ahead.
+pub async fn request_tls(stream: &mut impl Stream) -> Result<(), SqlError> {
+    send(stream, &TLS_REQUEST).await?;
+    let mut response = [0];
+    read_into(stream, &mut response).await?;
+    match &response {
+        b"S" => Ok(()),
+        b"N" => Err(SqlError::Connect(Rejection::no_tls().into())),
+        [ERROR] => Err(SqlError::Lost(
+            "the server reported an error instead of starting TLS".to_owned(),
+        )),
+        _ => Err(malformed()),
+    }
+}
+
 /// Logs in as the user that the URL names, and waits until the server accepts statements.
 ///
 /// # Errors
 /// If the server rejects the login, or requires an unsupported authentication method.
 pub async fn log_in(messages: &mut MessageStream<impl Stream>, login: &Login) -> Result<(), SqlError> {
-    if login.encrypted {
-        return Err(SqlError::Lost("TLS is not supported".to_owned()));
-    }
     messages.write(None, &startup(login)).await?;
     let mut budget = BYTES_MAX;
     loop {
@@ -78,10 +94,9 @@ async fn authenticate(
     if method == OK {
         return Ok(());
     }
-    let password = login
-        .password
-        .as_ref()
-        .ok_or_else(|| SqlError::Lost("the server asks for a password, but the URL has none".to_owned()))?;
+    let password = login.password.as_ref().ok_or_else(|| {
+        SqlError::Connect(Rejection::no_login("it asks for a password, but the URL has none").into())
+    })?;
     let proof = match method {
         CLEARTEXT => password.as_bytes().to_vec(),
         MD5 => {

@@ -3,13 +3,13 @@
 //! Servers are under test and untrusted: a message never allocates more than the remaining budget, regardless
 //! of its declared length.
 
-use crate::sql::fields::{Fields, Stream, read_into, spend};
+use crate::sql::fields::{Fields, Stream, read_into, send, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
 use crate::unsolicited::{Unsolicited, arrived};
 use history::text::visible;
 use std::collections::VecDeque;
 use std::time::Duration;
-use tokio::io::{AsyncWriteExt, BufReader};
+use tokio::io::BufReader;
 
 pub const AUTHENTICATION: u8 = b'R';
 pub const COMMAND_COMPLETE: u8 = b'C';
@@ -118,7 +118,7 @@ impl<S: Stream> MessageStream<S> {
         let length = length.ok_or_else(|| SqlError::Lost("a statement is longer than 1 GiB".to_owned()))?;
         let mut message: Vec<u8> = kind.into_iter().chain(length.to_be_bytes()).collect();
         message.extend_from_slice(payload);
-        self.stream.write_all(&message).await.map_err(SqlError::lost)
+        send(&mut self.stream, &message).await
     }
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`.

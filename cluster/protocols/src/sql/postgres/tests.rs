@@ -287,3 +287,16 @@ async fn notifications_before_a_response_are_kept_only_for_listeners() {
     let payload = client.notification().await.unwrap().payload;
     assert!(String::from_utf8_lossy(&payload).contains("second"));
 }
+
+#[tokio::test]
+async fn a_server_that_declines_tls_gets_no_login() {
+    for (response, is_rejected) in [(b"S", false), (b"N", true)] {
+        let (mut client, mut server) = duplex(100);
+        server.write_all(response).await.unwrap();
+        let result = login::request_tls(&mut client).await;
+        assert_eq!(
+            result.map_err(|error| error.rejection().is_some()).err(),
+            is_rejected.then_some(true)
+        );
+    }
+}

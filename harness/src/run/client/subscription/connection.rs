@@ -2,13 +2,13 @@
 
 use super::{Ended, Reader, send_to_reader};
 use descriptor::{Received, ReceivedEvent, SubscriptionRecipe};
+use protocols::connector::Connector;
 use protocols::resp;
 use protocols::sql::{Listener, SqlError};
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
+use tokio::io::BufReader;
 use tokio::time::timeout;
 
 pub struct ConnectionStream(Reader<Received>);
@@ -16,14 +16,15 @@ pub struct ConnectionStream(Reader<Received>);
 impl ConnectionStream {
     /// Sends a RESP command. Its replies are the messages.
     pub async fn open_resp(
+        connector: &Connector,
         recipe: Arc<SubscriptionRecipe>,
-        address: String,
+        (ip, port): (&str, u16),
         command: &[u8],
         limit: Duration,
     ) -> Result<ConnectionStream, Ended> {
         let opening = async {
-            let mut stream = TcpStream::connect(address).await?;
-            stream.write_all(command).await?;
+            let mut stream = resp::connect(connector, ip, port).await?;
+            stream.send(command).await?;
             Ok::<_, std::io::Error>(BufReader::new(stream))
         };
         let opened = timeout(limit, opening).await.map_err(|_| timed_out())?;
@@ -43,12 +44,13 @@ impl ConnectionStream {
 
     /// Executes SQL statements. Their rows and notifications are the messages.
     pub async fn open_sql(
+        connector: &Connector,
         recipe: Arc<SubscriptionRecipe>,
         url: &str,
         statements: &[String],
         limit: Duration,
     ) -> Result<ConnectionStream, Ended> {
-        let opened = timeout(limit, Listener::open(url, statements)).await;
+        let opened = timeout(limit, Listener::open(connector, url, statements)).await;
         let (mut listener, results) = opened.map_err(|_| timed_out())?.map_err(|error| match error {
             SqlError::Server(error) => Ended::refused(error),
             error => Ended::broken(error),

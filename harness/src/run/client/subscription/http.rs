@@ -1,12 +1,13 @@
 //! Events over HTTP, in an endless streaming response.
 
 use super::Ended;
-use crate::run::client::exchange;
-use crate::run::client::http::{OpenConnection, build, connect};
+use crate::run::client::deadline::connected_by;
+use crate::run::client::http::{OpenConnection, connect};
 use anyhow::Result;
 use descriptor::{Frames, HttpRequest, Received, ReceivedEvent, SubscriptionRecipe};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
+use protocols::connector::Connector;
 use results::text::visible;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -25,19 +26,21 @@ pub struct HttpStream {
 
 impl HttpStream {
     pub async fn open(
+        connector: &Connector,
         recipe: Arc<SubscriptionRecipe>,
         request: &HttpRequest,
         timeout: Duration,
     ) -> Result<HttpStream, Ended> {
         let deadline = Instant::now() + timeout;
-        let address = exchange::address(request).unwrap_or_default();
-        let request = build(request).map_err(Ended::broken)?;
-        let mut connection = connect(&address, deadline).await?;
-        let response = timeout_at(deadline, connection.requests.send_request(request)).await;
+        let credentials = connected_by(deadline, connector.credentials(request)).await?;
+        let built = request.build(&credentials).map_err(Ended::broken)?;
+        let mut connection = connect(connector, request, deadline).await?;
+        let response = timeout_at(deadline, connection.requests.send_request(built)).await;
         let response = response
             .map_err(|_| Ended::broken("timed out"))?
             .map_err(Ended::broken)?;
         let status = response.status();
+        connector.observe_status(&credentials, status.as_u16());
         if !status.is_success() {
             return Err(Ended::refused(format!("status {}", status.as_u16())));
         }

@@ -1,0 +1,121 @@
+//! Secrets in a descriptor: `{env.NAME}` and `{file(PATH)}`.
+//!
+//! A descriptor and a stored run contain only these references. [`System::load_secrets`] reads their values
+//! before the nodes start, and hides them with [`protocols::secret`]. In a process that has not loaded a
+//! secret, as in `harness export`, templates expand to the reference.
+
+use crate::error::invalid;
+use crate::text_file::read_text;
+use crate::{Invalid, System};
+use history::text::visible;
+use protocols::secret::{BYTES_MIN, ENCODED_BYTES_MAX, hide};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+use std::sync::{PoisonError, RwLock};
+
+/// Length limit of a secret. An encoding takes at most three bytes for each byte.
+const BYTES_MAX: usize = ENCODED_BYTES_MAX / 4;
+
+static VALUES: RwLock<BTreeMap<Secret, String>> = RwLock::new(BTreeMap::new());
+
+/// A reference to a secret.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Secret {
+    /// `{env.NAME}`: an environment variable of the harness.
+    Variable(String),
+    /// `{file(PATH)}`: the content of a file, without its final line break.
+    File(String),
+}
+
+impl Secret {
+    /// Splits a text that begins with a reference into the reference and the rest.
+    pub(crate) fn split(text: &str) -> Option<(Secret, &str)> {
+        if let Some(inside) = text.strip_prefix("{file(") {
+            let (path, rest) = inside.split_once(")}")?;
+            return (!path.contains('\n')).then(|| (Secret::File(path.to_owned()), rest));
+        }
+        let (name, rest) = text.strip_prefix("{env.")?.split_once('}')?;
+        let is_name = !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+        is_name.then(|| (Secret::Variable(name.to_owned()), rest))
+    }
+
+    /// The references in a text.
+    pub(crate) fn all_in(text: &str) -> impl Iterator<Item = Secret> {
+        text.match_indices('{')
+            .filter_map(|(start, _)| Some(Secret::split(&text[start..])?.0))
+    }
+
+    /// The value, or the reference itself if the secret is not loaded.
+    pub(crate) fn value(&self) -> String {
+        let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
+        values.get(self).cloned().unwrap_or_else(|| self.to_string())
+    }
+
+    fn read(&self, dir: &str) -> Result<String, Invalid> {
+        let text = match self {
+            Secret::Variable(name) => std::env::var(name)
+                .map_err(|_| invalid!("the environment variable is not set, or is not UTF-8"))?,
+            Secret::File(path) => {
+                let text = read_text(Path::new(&path.replace("{dir}", dir)), BYTES_MAX as u64);
+                text.map_err(|error| invalid!("{error}"))?
+            }
+        };
+        let value = text.trim_end_matches(['\r', '\n']);
+        if value.contains(char::is_control) || !(BYTES_MIN..=BYTES_MAX).contains(&value.len()) {
+            return Err(invalid!(
+                "a secret must be one line of {BYTES_MIN} to {BYTES_MAX} bytes, so that it can be hidden; for other values, \
+                 use [settings]"
+            ));
+        }
+        Ok(value.to_owned())
+    }
+}
+
+impl fmt::Display for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Secret::Variable(name) => write!(f, "{{env.{name}}}"),
+            Secret::File(path) => write!(f, "{{file({path})}}"),
+        }
+    }
+}
+
+/// Replaces the references in a text that has no other placeholders.
+pub fn fill_secrets(text: &str) -> String {
+    let (mut filled, mut rest) = (String::new(), text);
+    while let Some(brace) = rest.find('{') {
+        filled.push_str(&rest[..brace]);
+        let (value, after) = match Secret::split(&rest[brace..]) {
+            Some((secret, after)) => (secret.value(), after),
+            None => ("{".to_owned(), &rest[brace + 1..]),
+        };
+        filled.push_str(&value);
+        rest = after;
+    }
+    filled + rest
+}
+
+impl System {
+    /// Reads the secrets that the descriptor refers to, for the rest of this process.
+    ///
+    /// # Errors
+    /// If a secret is missing or unusable. The message does not contain its value.
+    pub fn load_secrets(&self) -> Result<(), Invalid> {
+        for secret in &self.secrets {
+            let unreadable = |reason| {
+                invalid!(
+                    "cannot read the secret {}: {reason}",
+                    visible(&secret.to_string(), 200)
+                )
+            };
+            let value = secret.read(&self.dir).map_err(unreadable)?;
+            hide(&value);
+            VALUES
+                .write()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(secret.clone(), value);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,103 @@
+//! Opens connections to one node, for every protocol: TCP, then TLS, then the login.
+//!
+//! Operations, subscriptions, probes and membership calls all use the node's [`Connector`]. No byte of a
+//! request is sent until it has returned, so after its errors the operation has certainly had no effect.
+//!
+//! Read next: `tls` for certificate verification, `stream` for the open connection, `http` for requests,
+//! `login` for their credentials, `rejection` for errors that a retry does not fix, `authority` for generated
+//! certificates. [`crate::resp`] and [`crate::sql`] implement their own logins.
+
+mod authority;
+mod http;
+mod login;
+mod rejection;
+mod stream;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+pub use authority::{Authority, Identity};
+pub use http::HttpRequest;
+pub use login::{Credentials, Login, TOKEN, TokenRequest};
+pub use rejection::{Rejected, Rejection};
+pub use stream::Stream;
+pub use tls::{Tls, TlsConfig, Trust};
+
+use std::io;
+use tokio::net::TcpStream;
+
+/// The TLS and login settings of one node. By default, connections have neither.
+#[derive(Debug, Default)]
+pub struct Connector {
+    tls: Option<Tls>,
+    login: Option<Login>,
+    session: login::Session,
+}
+
+/// The encryption that a URL requests. It applies to ports that the connector has no TLS settings for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Encryption {
+    #[default]
+    None,
+    Unverified,
+    /// Verified against the system's trust store.
+    Verified,
+}
+
+impl Connector {
+    /// Creates the connector of a node.
+    pub fn new(tls: Option<Tls>, login: Option<Login>) -> Connector {
+        Connector {
+            tls,
+            login,
+            session: login::Session::default(),
+        }
+    }
+
+    /// Whether the connector has neither TLS nor login settings.
+    pub fn is_plain(&self) -> bool {
+        self.tls.is_none() && self.login.is_none()
+    }
+
+    /// Opens a connection for a protocol that begins with the TLS handshake, if the port uses TLS.
+    ///
+    /// # Errors
+    /// If the node cannot be reached, or the handshake fails; see [`Rejection::of`].
+    pub async fn connect(&self, host: &str, port: u16) -> io::Result<Stream> {
+        self.connect_with(host, port, Encryption::None).await
+    }
+
+    async fn connect_with(&self, host: &str, port: u16, requested: Encryption) -> io::Result<Stream> {
+        let tls = self.tls(port, requested);
+        let tcp = connect_tcp(host, port).await?;
+        match tls {
+            Some(tls) => tls.handshake(tcp, host).await,
+            None => Ok(Stream::from(tcp)),
+        }
+    }
+
+    /// The TLS settings of a port, or `None` if it is unencrypted.
+    pub(crate) fn tls(&self, port: u16, requested: Encryption) -> Option<Tls> {
+        match self.tls.as_ref().filter(|tls| includes(&tls.ports, port)) {
+            Some(tls) => Some(tls.clone()),
+            None => Tls::requested(requested),
+        }
+    }
+
+    /// The login for a port, if it needs one.
+    pub fn login(&self, port: u16) -> Option<&Login> {
+        self.login.as_ref().filter(|login| includes(&login.ports, port))
+    }
+}
+
+/// An empty list includes all ports.
+fn includes(ports: &[u16], port: u16) -> bool {
+    ports.is_empty() || ports.contains(&port)
+}
+
+pub(crate) async fn connect_tcp(host: &str, port: u16) -> io::Result<TcpStream> {
+    // The host of a URL has brackets if it is an IPv6 address.
+    let tcp = TcpStream::connect((host.trim_matches(['[', ']']), port)).await?;
+    tcp.set_nodelay(true)?;
+    Ok(tcp)
+}

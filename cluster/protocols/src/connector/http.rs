@@ -1,0 +1,162 @@
+//! HTTP/1.1 requests, with hyper. Probes send each request over a new connection, because an idle connection
+//! may belong to a process that no longer exists. The harness's clients keep their connections open.
+
+use super::{Connector, Credentials, Encryption, Rejection, Stream};
+use http_body_util::{BodyExt, Full};
+use hyper::Request;
+use hyper::body::Bytes;
+use hyper::client::conn::http1;
+use hyper::header::{ACCEPT, HOST, HeaderValue};
+use hyper_util::rt::TokioIo;
+use std::error::Error;
+use std::io;
+use url::Url;
+
+/// Size limit of a response body.
+const BODY_BYTES_MAX: usize = 1 << 20;
+
+/// An HTTP request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpRequest {
+    /// The method, such as `GET`.
+    pub method: String,
+    /// The complete URL.
+    pub url: String,
+    /// Names and values of the headers.
+    pub headers: Vec<(String, String)>,
+    /// The body, if any.
+    pub body: Option<String>,
+}
+
+impl HttpRequest {
+    /// A request without headers and body.
+    pub fn new(method: &str, url: &str) -> HttpRequest {
+        HttpRequest {
+            method: method.to_owned(),
+            url: url.to_owned(),
+            headers: Vec::new(),
+            body: None,
+        }
+    }
+
+    /// The host and the port of the URL.
+    ///
+    /// # Errors
+    /// If the URL is invalid.
+    pub fn address(&self) -> io::Result<(String, u16)> {
+        let url = Url::parse(&self.url).map_err(io::Error::other)?;
+        let address = url.host_str().map(str::to_owned).zip(url.port_or_known_default());
+        address.ok_or_else(|| io::Error::other("the URL has no host"))
+    }
+
+    /// Converts the request for hyper. The request's own headers take precedence over the credentials.
+    ///
+    /// # Errors
+    /// If the URL or a header is invalid.
+    pub fn build(&self, credentials: &Credentials) -> io::Result<Request<Full<Bytes>>> {
+        let url = Url::parse(&self.url).map_err(io::Error::other)?;
+        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let mut builder = Request::builder()
+            .method(self.method.as_str())
+            .uri(format!("{}{query}", url.path()));
+        let is_new = |(name, _): &&(String, String)| self.headers.iter().all(|(own, _)| own != name);
+        for (name, value) in self
+            .headers
+            .iter()
+            .chain(credentials.headers.iter().filter(is_new))
+        {
+            builder = builder.header(name, value);
+        }
+        let body = Full::new(Bytes::from(self.body.clone().unwrap_or_default()));
+        let mut built = builder.body(body).map_err(io::Error::other)?;
+        let headers = built.headers_mut();
+        headers.entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
+        // `port` is `None` for the scheme's default port.
+        let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+        let host = HeaderValue::from_str(&format!("{}{port}", url.host_str().unwrap_or_default()));
+        headers.entry(HOST).or_insert(host.map_err(io::Error::other)?);
+        Ok(built)
+    }
+}
+
+impl Connector {
+    /// Opens a connection for a request. It uses TLS if the port does, or if the URL begins with `https://`.
+    ///
+    /// # Errors
+    /// As [`Connector::connect`].
+    pub async fn connect_http(&self, request: &HttpRequest) -> io::Result<Stream> {
+        let (host, port) = request.address()?;
+        let requested = match request.url.starts_with("https://") {
+            true => Encryption::Verified,
+            false => Encryption::None,
+        };
+        self.connect_with(&host, port, requested).await
+    }
+
+    /// Sends a request over a new connection, and returns the status and the body of the response.
+    ///
+    /// # Errors
+    /// If the connection or the login fails, or the response is malformed or longer than 1 MiB.
+    pub async fn exchange(&self, request: &HttpRequest) -> io::Result<(u16, Vec<u8>)> {
+        self.send_logged_in(request, true).await
+    }
+
+    /// Like [`Connector::exchange`], but does not wait for the body.
+    ///
+    /// # Errors
+    /// If the connection or the login fails, or the response is malformed.
+    pub async fn status(&self, request: &HttpRequest) -> io::Result<u16> {
+        Ok(self.send_logged_in(request, false).await?.0)
+    }
+
+    async fn send_logged_in(&self, request: &HttpRequest, reads_body: bool) -> io::Result<(u16, Vec<u8>)> {
+        let credentials = self.credentials(request).await?;
+        let response = self.send(request, &credentials, reads_body).await?;
+        self.observe_status(&credentials, response.0);
+        Ok(response)
+    }
+
+    pub(super) async fn send(
+        &self,
+        request: &HttpRequest,
+        credentials: &Credentials,
+        reads_body: bool,
+    ) -> io::Result<(u16, Vec<u8>)> {
+        let built = request.build(credentials)?;
+        let stream = TokioIo::new(self.connect_http(request).await?);
+        let (mut requests, connection) = http1::handshake(stream).await.map_err(io_error)?;
+        let exchange = async {
+            let (head, mut rest) = requests.send_request(built).await.map_err(io_error)?.into_parts();
+            let mut body = Vec::new();
+            while reads_body && let Some(frame) = rest.frame().await {
+                body.extend(frame.map_err(io_error)?.into_data().unwrap_or_default());
+                if body.len() > BODY_BYTES_MAX {
+                    return Err(io::Error::other(format!(
+                        "the response is longer than {BODY_BYTES_MAX} bytes"
+                    )));
+                }
+            }
+            Ok((head.status.as_u16(), body))
+        };
+        // The block drops the connection when it ends, which cancels a request that is still queued.
+        let driver = async move { connection.await.err() };
+        tokio::select! {
+            biased;
+            response = exchange => response,
+            Some(error) = driver => Err(io_error(error)),
+        }
+    }
+}
+
+/// Reduces an error to its innermost cause. The outer errors only say that a request failed.
+fn io_error(error: hyper::Error) -> io::Error {
+    let mut cause: &(dyn Error + 'static) = &error;
+    if let Some(rejection) = Rejection::of(cause) {
+        return rejection.clone().into();
+    }
+    while let Some(source) = cause.source() {
+        cause = source;
+    }
+    let kind = cause.downcast_ref().map_or(io::ErrorKind::Other, io::Error::kind);
+    io::Error::new(kind, cause.to_string())
+}
