@@ -26,7 +26,8 @@ pub use identity::Ids;
 pub(crate) use identity::{Identity, has_other_users, maps_of_user};
 pub(crate) use namespaces::{Files, Namespaces};
 pub(crate) use private::{Needs, SHARED_MEMORY, hidden_path, mount_own_shared_memory};
-pub(crate) use root::{Root, path_in_image, write_in};
+pub use root::path_in_image;
+pub(crate) use root::{Root, write_in};
 
 use crate::kernel::{self, Interface};
 use nix::mount::{MsFlags, mount};

@@ -10,11 +10,13 @@
 //! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; [`compose`]
 //! for the conversion of Compose files.
 
+mod client_ports;
 pub mod compose;
 mod database;
 mod error;
 mod layout;
 mod milliseconds;
+mod needs;
 mod node;
 mod node_info;
 mod node_names;
@@ -36,6 +38,7 @@ pub use database::Database;
 pub use error::Invalid;
 pub use layout::all_ports;
 pub use milliseconds::{Failover, Milliseconds};
+pub use needs::NeededFile;
 pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
 pub use node::image::{HealthCheck, Image, ImageUser, check_directory, check_host_name, check_not_reserved};
@@ -110,9 +113,13 @@ pub struct System {
     pub versions: Vec<Version>,
     /// An installation hint, shown if the programs are missing: `apt-get install etcd-server`.
     pub install: Option<String>,
-    /// Files that the programs need. If one is missing, the error shows `install`.
+    /// Files and programs that the nodes need: on this machine, or in the image of --image. An entry may be a list
+    /// of alternatives.
     #[serde(default)]
-    pub needs: Vec<String>,
+    pub needs: Vec<NeededFile>,
+    /// Like `needs`, for client programs, which always run on this machine.
+    #[serde(default)]
+    pub client_needs: Vec<NeededFile>,
     /// Arguments that make the node's program print its version and exit, such as `--version`. Without them,
     /// runs do not record the version.
     #[serde(default)]

@@ -180,7 +180,7 @@ impl NodeRecipe {
             image::check_not_reserved(&path)?;
         }
         self.ready
-            .complete(image.health.as_ref(), image.port, !self.ports.is_empty())?;
+            .complete(image.health.as_ref(), &image.ports, !self.ports.is_empty())?;
         self.stop_signal = self.stop_signal.or(image.stop_signal);
         self.image = Some(Arc::new(image));
         Ok(())

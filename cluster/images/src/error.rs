@@ -29,6 +29,17 @@ pub enum Problem {
     LoginNeeded { registry: String },
     #[error("no connection to {registry}: {reason}; check the network and the proxy")]
     Unreachable { registry: String, reason: String },
+    #[error("no secure connection to {registry}: {reason}; {remedy}")]
+    Tls {
+        registry: String,
+        reason: String,
+        remedy: String,
+    },
+    #[error("{registry}; the mirrors failed too: {}", .mirrors.join("; "))]
+    WithMirrors {
+        registry: Box<Problem>,
+        mirrors: Vec<String>,
+    },
     #[error("{part} has the digest {actual} instead of {expected}; fetch the image again")]
     WrongDigest {
         part: String,
@@ -48,10 +59,16 @@ pub enum Problem {
 impl Problem {
     /// Whether the registry has no such image for this user, or cannot be reached.
     pub fn is_missing(&self) -> bool {
-        matches!(
-            self,
-            Problem::NotFound { .. } | Problem::LoginNeeded { .. } | Problem::Unreachable { .. }
-        )
+        match self {
+            Problem::NotFound { .. } | Problem::LoginNeeded { .. } => true,
+            Problem::WithMirrors { registry, .. } => registry.is_missing(),
+            other => other.is_unreachable(),
+        }
+    }
+
+    /// Whether the server sent no response.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        matches!(self, Problem::Unreachable { .. } | Problem::Tls { .. })
     }
 
     /// Adds the image's name.

@@ -42,6 +42,7 @@ pub use image::Image;
 pub use platform::Platform;
 pub use progress::{Progress, Step};
 pub use source::{ImagePath, Name, Source};
+pub use store::registry::RegistryFiles;
 pub use store::{Options, Store, Stored};
 pub use unpack::Limits;
 pub use user::User;

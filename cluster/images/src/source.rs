@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 pub use name::Name;
-pub(crate) use name::is_local;
+pub(crate) use name::{DEFAULT_REGISTRY, is_local, without_port};
 
 use crate::digest::Digest;
 use crate::{ImageError, error::Problem};

@@ -23,6 +23,7 @@ use std::time::{Duration, SystemTime};
 
 pub use clean_up::Stored;
 use records::{ImageRecord, NameRecord};
+use registry::RegistryFiles;
 
 use crate::digest::Digest;
 use crate::error::Problem;
@@ -47,16 +48,19 @@ pub struct Options {
     pub engines: Vec<PathBuf>,
     /// Files with registry credentials, in the format of Docker's `config.json`.
     pub logins: Vec<PathBuf>,
+    /// Files that configure mirrors, insecure registries and CAs.
+    pub registries: RegistryFiles,
 }
 
 impl Default for Options {
-    /// Uses Docker and Podman, with their stored credentials.
+    /// Uses Docker and Podman, with their stored credentials and their configuration.
     fn default() -> Options {
         Options {
             limits: Limits::default(),
             first_pause: Duration::from_secs(1),
             engines: vec!["docker".into(), "podman".into()],
             logins: registry::logins::default_files(),
+            registries: RegistryFiles::of_user(),
         }
     }
 }

@@ -36,7 +36,7 @@ pub struct Probes {
 impl Probes {
     pub fn choose(&self, has_been_ready: bool) -> ReadyProbe {
         match self.restart {
-            Some(address) if has_been_ready => ReadyProbe::Connect(address),
+            Some(address) if has_been_ready => ReadyProbe::Connect(vec![address]),
             _ => self.first_start.clone(),
         }
     }
@@ -200,10 +200,13 @@ async fn probe_once(node: &Node, epoch: Instant, probe: &ReadyProbe) -> Result<(
         ReadyProbe::Init => Err(ReadinessError::Other(
             "Maelstrom's nodes need Backend::Messages".to_owned(),
         )),
-        ReadyProbe::Connect(address) => match TcpStream::connect(address).await {
-            Ok(_) => Ok(()),
-            Err(error) => Err(ReadinessError::io(&error)),
-        },
+        ReadyProbe::Connect(addresses) => {
+            let attempts = addresses
+                .iter()
+                .map(|address| Box::pin(TcpStream::connect(*address)));
+            let connected = futures_util::future::select_ok(attempts).await;
+            connected.map(drop).map_err(|error| ReadinessError::io(&error))
+        }
     }
 }
 

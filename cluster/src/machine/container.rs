@@ -20,9 +20,19 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-/// Names of system calls. An error that mentions one suggests that the program could not change to another
+/// Parts of the errors with which `chown`, `setpriv`, `su-exec`, `gosu`, `runuser` and `chroot` fail to change to another
 /// user.
-const USER_CHANGE_CALLS: [&str; 5] = ["chown", "setuid", "setgid", "setgroups", "setresuid"];
+const USER_CHANGE_ERRORS: [&str; 9] = [
+    "chown",
+    "setuid",
+    "setgid",
+    "setgroups",
+    "setresuid",
+    "setresgid",
+    "failed switching to",
+    "non-root users",
+    "cannot change root directory",
+];
 
 /// Field order matters on drop: the disk is unmounted, the namespaces are closed, and then the files are
 /// cleaned up.
@@ -31,7 +41,8 @@ pub struct Container {
     number: usize,
     node_count: usize,
     paths: Paths,
-    starts_as_root: bool,
+    /// The ID of the user as which the programs start.
+    user: u32,
     devices: Devices,
     network: Arc<OwnedFd>,
     /// The container of the current version. `None` until [`Machine::install`].
@@ -47,7 +58,7 @@ impl Container {
             number: spec.number,
             node_count: spec.node_count,
             paths: spec.local_paths()?,
-            starts_as_root: image.user.user == 0,
+            user: image.user.user,
             devices: Devices::new(spec, sandboxed.clocks)?,
             network: sandboxed.network,
             current: Mutex::default(),
@@ -154,12 +165,22 @@ impl Machine for Container {
     }
 
     fn explain_exit(&self, output: &[String]) -> Option<String> {
-        let changes_user = |line: &String| USER_CHANGE_CALLS.iter().any(|call| line.contains(call));
-        (self.starts_as_root && !sandbox::has_other_users() && output.iter().any(changes_user)).then(|| {
-            "the image may want to change to another user; name that user in `user` of [node], or install `newuidmap` \
-             (apt-get install uidmap) and list a range of ids for yourself in /etc/subuid and /etc/subgid"
-                .to_owned()
-        })
+        let changes_user = |line: &String| USER_CHANGE_ERRORS.iter().any(|error| line.contains(error));
+        if !output.iter().any(changes_user) {
+            return None;
+        }
+        let ids = "install `newuidmap` (apt-get install uidmap) and list a range of ids for yourself in /etc/subuid and \
+                   /etc/subgid";
+        match self.user {
+            0 if sandbox::has_other_users() => None,
+            0 => Some(format!(
+                "the image may want to change to another user; name that user in `user` of [node], or {ids}"
+            )),
+            user => Some(format!(
+                "the node started as user {user}, but the image may have to start as root to change its user; set \
+                 `user = \"root\"` in [node]; unless root runs the harness, also {ids}"
+            )),
+        }
     }
 
     fn disk(&self) -> Option<&dyn NodeDisk> {

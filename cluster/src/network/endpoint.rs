@@ -42,6 +42,10 @@ impl Endpoint {
         if let Err(why) = std::fs::write("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0") {
             tracing::debug!("TIME_WAIT stays enabled: {why}");
         }
+        // As in Docker, nodes that do not run as root may also listen on ports below 1024.
+        if let Err(why) = std::fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0") {
+            tracing::debug!("ports below 1024 stay privileged: {why}");
+        }
         Endpoint::in_this_namespace(name, address)
     }
 

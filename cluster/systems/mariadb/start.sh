@@ -15,6 +15,11 @@ mkdir -p bin
 ln -sf /bin/true bin/sync
 PATH=$PWD/bin:$PATH
 
+# my.cnf names this link, because Debian and Red Hat install Galera in different directories.
+for galera in /usr/lib64/galera-4 /usr/lib/galera; do
+    [ ! -e "$galera/libgalera_smm.so" ] || ln -sf "$galera/libgalera_smm.so" bin
+done
+
 # Servers before 10.6.18 lack this variable. If it is enabled, they must fail instead of ignoring it.
 if grep -q '^loose_innodb_snapshot_isolation = ON$' my.cnf; then
     set -- "$@" --innodb-snapshot-isolation=ON

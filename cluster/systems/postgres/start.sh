@@ -1,22 +1,24 @@
 #!/bin/sh
-# Starts a server of the newest PostgreSQL version that Debian's packages have installed. Arguments: the
-# node's directory, its name, the primary's address, and "primary" for the first start of the primary.
+# Starts a PostgreSQL server: the newest version that Debian's packages have installed, or else the version
+# on the PATH. Arguments: the node's directory, its name, the primary's address, and "primary" for the first
+# start of the primary.
 # Before its first start, a server gets a new database cluster, or a copy of the primary's cluster.
 set -eu
 for programs in /usr/lib/postgresql/*/bin; do :; done
+PATH=$programs:$PATH
 data=$1/data
 if [ ! -e "$data" ]; then
     if [ "${4-}" = primary ]; then
-        "$programs/initdb" --pgdata="$data" --username=postgres --auth=trust --encoding=UTF8 --locale=C >&2
+        initdb --pgdata="$data" --username=postgres --auth=trust --encoding=UTF8 --locale=C >&2
         if [ -n "${LOGIN_USER-}" ]; then
             [ "$LOGIN_USER" = postgres ] && verb=ALTER || verb=CREATE
             printf '%s ROLE "%s" LOGIN SUPERUSER PASSWORD $secret$%s$secret$\n' "$verb" "$LOGIN_USER" "$LOGIN_PASSWORD" |
-                PATH=$programs:$PATH postgres --single -D "$data" postgres >/dev/null
+                postgres --single -D "$data" postgres >/dev/null
         fi
     else
         # On a slow disk, the copy needs longer than the primary waits for standbys.
         rm -rf "$data.new"
-        PGOPTIONS='-c wal_sender_timeout=2min' "$programs/pg_basebackup" --pgdata="$data.new" --checkpoint=fast \
+        PGOPTIONS='-c wal_sender_timeout=2min' pg_basebackup --pgdata="$data.new" --checkpoint=fast \
             --dbname="host=$3 user=postgres" >&2
         echo "primary_conninfo = 'host=$3 user=postgres application_name=$2'" >>"$data.new/postgresql.auto.conf"
         : >"$data.new/standby.signal"
@@ -24,4 +26,4 @@ if [ ! -e "$data" ]; then
         mv "$data.new" "$data"
     fi
 fi
-exec "$programs/postgres" -D "$data" -c config_file="$1/postgresql.conf" -c hba_file="$1/pg_hba.conf"
+exec postgres -D "$data" -c config_file="$1/postgresql.conf" -c hba_file="$1/pg_hba.conf"

@@ -1,9 +1,18 @@
 #!/bin/sh
-# Starts a RabbitMQ broker from Debian's package. Arguments: the node's directory, its address, and the
-# queue type.
+# Starts a RabbitMQ broker: from Debian's package, or else the broker on the PATH. Arguments: the node's
+# directory, its address, and the queue type.
 set -eu
 data=$1 ip=$2 queue_type=$3
-for server in /usr/lib/rabbitmq/lib/rabbitmq_server-*; do :; done
+
+# Prints the directory of the installation whose bin or sbin has this program.
+installation() {
+    program=$(PATH=/usr/lib/rabbitmq/bin:$PATH && command -v "$1")
+    program=$(readlink -f "$program")
+    echo "${program%/*/*}"
+}
+
+server=$(installation rabbitmq-server)
+erlang=$(installation erl)
 # These files are not broker data, so they go in the node's /tmp, which a power failure clears completely.
 # In the data directory, a power failure would leave them partly written, because this script does not sync.
 own=${TMPDIR:-/tmp}/harness-rabbitmq
@@ -11,11 +20,14 @@ if [ ! -e "$own/plugins" ]; then
     # Erlang searches a hundred directories for each of a thousand modules. On a busy machine that takes a
     # minute, so the first directory gets links to all modules.
     mkdir -p "$own/modules" "$own/plugins.new"
-    ln -sf "$server"/plugins/*/ebin/*.beam /usr/lib/erlang/lib/*/ebin/*.beam "$own/modules"
+    ln -sf "$server"/plugins/*/ebin/*.beam "$erlang"/lib/*/ebin/*.beam "$own/modules"
     # RabbitMQ also loads all modules of all applications to find its boot steps. Erlang's applications have
     # none, so empty their module lists.
-    cp /usr/lib/erlang/lib/*/ebin/*.app "$own/modules"
-    sed -i -z 's/%[^\n]*//g; s/{modules,[[:space:]]*\[[^]]*\][[:space:]]*}/{modules,[]}/' "$own"/modules/*.app
+    cp "$erlang"/lib/*/ebin/*.app "$own/modules"
+    sed -i 's/%.*//' "$own"/modules/*.app
+    # The first commands join the lines of a file, because the sed of Alpine has no -z.
+    sed -i -e :join -e '$!N; $!b join' -e 's/{modules,[[:space:]]*\[[^]]*\][[:space:]]*}/{modules,[]}/' \
+        "$own"/modules/*.app
     # Nodes have no DNS server.
     echo '{lookup, [file]}.' >"$own/inetrc"
     cp "$data/rabbitmq.conf" "$own"

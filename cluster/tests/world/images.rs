@@ -77,7 +77,7 @@ fn image(directory: &Path, change: impl FnOnce(&Path)) -> Image {
         volumes: vec!["/var/lib/server".to_owned()],
         stop_signal: None,
         health: None,
-        port: None,
+        ports: Vec::new(),
     }
 }
 

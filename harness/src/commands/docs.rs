@@ -15,8 +15,8 @@ pages! {
     "tutorials/first-run" "tutorials/your-paxos"
 
     "how-to/installing" "how-to/plugging-in-a-system" "how-to/client-programs" "how-to/images" "how-to/compose"
-    "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown" "how-to/reproducing" "how-to/hunting"
-    "how-to/ci" "how-to/kubernetes" "how-to/cargo-test" "how-to/own-history"
+    "how-to/registries" "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
+    "how-to/reproducing" "how-to/hunting" "how-to/ci" "how-to/kubernetes" "how-to/cargo-test" "how-to/own-history"
 
     "reference/command-line" "reference/descriptor" "reference/roles" "reference/rounds" "reference/faults"
     "reference/crash-points"

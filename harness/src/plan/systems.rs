@@ -2,10 +2,11 @@
 //!
 //! The crate `descriptor` parses descriptors. Read next: `built_in` for the built-in systems, `image` for
 //! container images, `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for
-//! the schedules that come with built-in systems.
+//! the schedules that come with built-in systems, `installed` for the check that their files exist.
 
 pub mod built_in;
 pub mod image;
+mod installed;
 pub mod scenarios;
 mod snapshot;
 pub mod versions;
@@ -13,9 +14,9 @@ pub mod versions;
 use crate::plan::config::{RunConfig, parse_consistency_models};
 use anyhow::{Context, Result, anyhow, bail};
 pub use built_in::BUILT_IN;
-use cluster::Placement;
 use descriptor::suggest;
 use descriptor::{Operations, Settings, System};
+pub use installed::require_installed;
 use protocols::maelstrom;
 pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
 use std::ffi::OsStr;
@@ -236,35 +237,6 @@ pub fn check_client_access(system: &System, operations: &Operations) -> Result<(
     if is_built_in_program && (system.node.tls.is_some() || system.node.login.is_some()) {
         bail!(
             "this workload of {} uses a client program without TLS and logins; see `harness docs tls`",
-            system.name
-        );
-    }
-    Ok(())
-}
-
-/// Checks that the program of a system is installed, if its descriptor has installation instructions.
-///
-/// # Errors
-/// If the program is missing. The error names it and explains how to install it.
-pub fn require_installed(system: &System, placement: &Placement) -> Result<()> {
-    if !placement.runs_installed_programs(&system.node) {
-        return Ok(());
-    }
-    let words = system.node.command_words();
-    let (program, Some(install)) = (&words[0], &system.install) else {
-        return Ok(());
-    };
-    // Programs with a variable or a path are not looked up on the PATH.
-    let is_bare_name = !program.contains(['{', '/']);
-    if is_bare_name && find_on_path(Path::new(program)).is_none() {
-        bail!(
-            "{} needs the program `{program}`, which is not on the PATH; install it: {install}",
-            system.name
-        );
-    }
-    if let Some(missing) = system.needs.iter().find(|file| !Path::new(file).exists()) {
-        bail!(
-            "{} needs {missing}, which does not exist; install it: {install}",
             system.name
         );
     }

@@ -65,6 +65,7 @@ requirements! {
         Setting("run the test outside a container, or in one that hides no part of /proc");
     ROOT_USER: "root", Command(&["sh", "-c", "[ $(id -u) -eq 0 ]"]), Setting("run the test as root");
 
+    BUSYBOX: "BusyBox", Program("busybox"), Debian("busybox");
     CHROMIUM: "Chromium", Program("chromium"), Debian("chromium");
     CURL: "curl", Program("curl"), Debian("curl");
     DOCKER_REGISTRY: "docker-registry", Program("docker-registry"), Debian("docker-registry");
@@ -73,6 +74,7 @@ requirements! {
     IPROUTE2: "ip", Program("ip"), Debian("iproute2");
     JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
     NFTABLES: "nft", Program("nft"), Debian("nftables");
+    OPENSSL: "openssl", Program("openssl"), Debian("openssl");
     PDFTOTEXT: "pdftotext", Program("pdftotext"), Debian("poppler-utils");
     PYTHON: "Python", Program("python3"), Debian("python3");
     SQLITE: "sqlite3", Program("sqlite3"), Debian("sqlite3");

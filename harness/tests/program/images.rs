@@ -1,5 +1,8 @@
 //! Systems in container images, without Docker: the same verdicts as for installed programs. The images are
-//! built from this machine's programs, with the layout of the official images.
+//! built from this machine's programs. `official` has the layouts of the official images.
+
+mod layout;
+mod official;
 
 use crate::place::{HARNESS, Place, assert_valid_history, err, out};
 use images::testing::{Layer, TestImage};
@@ -7,7 +10,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output};
-use test_support::{ETCD, FUSE, MARIADB, NAMESPACES, POSTGRES, REDIS, ROOT_USER, UIDMAP, require};
+use test_support::{ETCD, FUSE, MARIADB, NAMESPACES, REDIS, ROOT_USER, UIDMAP, require};
 
 /// Programs that scripts in images use.
 const TOOLS: &[&str] = &[
@@ -324,35 +327,66 @@ fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
     assert!(output_text.contains("ended: exit status 0"), "{output_text}");
 }
 
-/// The path of the newest installed version, where each version is a subdirectory.
-fn newest(directory: &str) -> Option<String> {
-    let versions = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    versions.map(|version| version.path().display().to_string()).max()
+/// One Redis that listens on port 80.
+const PORT_80: &str = r#"
+name = "db"
+description = "One Redis"
+nodes = 1
+[node]
+image = "./image.tar"
+command = ["redis-server", "--protected-mode", "no", "--port", "80"]
+[workload.register.read]
+port = 80
+command = ["GET", "{key}"]
+answers = [ { reply = ["$*", "_"], outcome = "ok", value = "" } ]
+[workload.register.write]
+port = 80
+command = ["SET", "{key}", "{value}"]
+answers = [ { reply = "+OK", outcome = "ok" } ]
+"#;
+
+#[test]
+#[ignore = "needs namespaces, Redis"]
+fn an_ordinary_user_may_open_a_low_port_and_any_exposed_port_shows_readiness() {
+    require(&[NAMESPACES, REDIS]);
+    let place = Place::new();
+    let config = json!({ "User": "redis", "ExposedPorts": { "15691/tcp": {}, "79/tcp": {}, "80/tcp": {} } });
+    save(
+        &place.directory.path().join("image.tar"),
+        &["/usr/bin/redis-server"],
+        "redis",
+        config,
+    );
+    // If the clients' port is not exposed, the probe has to try all ports.
+    let other_port = PORT_80.replace("\nport = 80", "\nport = 81");
+    for (descriptor, functions) in [(PORT_80, &["read", "write"][..]), (&other_port, &[])] {
+        let descriptor = place.write("db.toml", descriptor);
+        let (_, results) = run_test(
+            &place,
+            &["test", &descriptor, "--nemesis", "none", "--op-limit", "60"],
+        );
+        crate::place::assert_functions_succeeded(&results, functions);
+    }
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, PostgreSQL"]
-fn postgresql_in_an_image_is_valid_under_disk_faults_and_kills() {
-    require(&[NAMESPACES, FUSE, POSTGRES]);
-    let server = newest("/usr/lib/postgresql").unwrap();
+#[ignore = "needs namespaces, Redis"]
+fn an_entrypoint_that_always_changes_its_user_gets_a_hint() {
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let archive = place.directory.path().join("postgres.tar");
-    let config =
-        json!({ "Volumes": { "/data": {} }, "StopSignal": "SIGINT", "ExposedPorts": { "5432/tcp": {} } });
-    let programs = ["postgres", "initdb", "pg_basebackup"].map(|name| format!("{server}/bin/{name}"));
-    let shared = newest("/usr/share/postgresql").unwrap();
-    let mut files: Vec<&str> = programs.iter().map(String::as_str).collect();
-    files.extend([server.as_str(), &shared, "/usr/share/zoneinfo"]);
-    save(&archive, &files, "postgres", config);
-    let image = archive.display().to_string();
-    let options =
-        "--nemesis partition,kill,pause,disk --time-limit 8 --rate 100 --concurrency 3n --node-count 3";
-    let arguments: Vec<&str> = ["test", "postgres", "--image", &image]
-        .into_iter()
-        .chain(options.split(' '))
-        .collect();
-    let (_, results) = run_test(&place, &arguments);
-    assert_valid_history(&results, &["read", "write"]);
+    let config = json!({
+        "Entrypoint": ["setpriv", "--reuid=999", "--regid=999", "--clear-groups"], "Volumes": { "/data": {} },
+        "ExposedPorts": { "80/tcp": {} },
+    });
+    save(
+        &place.directory.path().join("image.tar"),
+        &["/usr/bin/redis-server"],
+        "redis",
+        config,
+    );
+    let output = run(&place, &["test", &place.write("db.toml", PORT_80)]);
+    let text = format!("{}{}", out(&output), err(&output));
+    assert!(text.contains("set `user = \"root\"` in [node]"), "{text}");
 }
 
 #[test]

@@ -55,6 +55,7 @@ mod records;
 mod redaction;
 mod redis;
 mod refusals;
+mod registries;
 mod replay;
 mod roles;
 mod rounds;

@@ -87,8 +87,7 @@ struct RawNode {
     /// The account of clients and probes.
     login: Option<LoginRecipe>,
     /// How to detect that a node is ready. By default, a node is ready when it has opened the first of its
-    /// `ports`. With an image, the default is the image's health check, or a connection to the first exposed
-    /// port.
+    /// `ports`. With an image, the default is the image's health check, or a connection to an exposed port.
     ready: Option<Readiness>,
     /// How to ask a node whether it is the primary, for faults that target the primary.
     primary: Option<PrimaryRecipe>,

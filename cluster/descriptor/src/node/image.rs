@@ -61,8 +61,8 @@ pub struct Image {
     pub stop_signal: Option<StopSignal>,
     /// The image's health check, which serves as the default readiness probe.
     pub health: Option<HealthCheck>,
-    /// A TCP port on which the program listens.
-    pub port: Option<u16>,
+    /// The TCP ports for the default readiness probe. A ready node listens on at least one of them.
+    pub ports: Vec<u16>,
 }
 
 /// A user of an image.
@@ -178,6 +178,11 @@ impl Image {
                 self.volumes.push(outer.clone());
             }
         }
+    }
+
+    /// The `PATH` of the image's programs.
+    pub fn search_path(&self) -> &str {
+        self.env.get("PATH").map_or(PATH, String::as_str)
     }
 
     /// The environment of a program of this node.

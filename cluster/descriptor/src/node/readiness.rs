@@ -66,7 +66,7 @@ enum ProbeTemplate {
     /// The image's default probe, which is not yet known while the descriptor is being read.
     ImageDefault,
     Exec(Vec<CommandTemplate>),
-    Connect(Port),
+    Connect(Vec<Port>),
     /// The node has opened the first of its `ports`.
     FirstPort,
     Log(Regex),
@@ -113,8 +113,8 @@ pub enum ReadyProbe {
     Init,
     /// A program in the node, and its arguments. Exit status 0 means ready.
     Exec(Vec<String>),
-    /// A TCP connection.
-    Connect(SocketAddrV4),
+    /// A TCP connection to any of these addresses. There is at least one.
+    Connect(Vec<SocketAddrV4>),
     /// The node listens on this TCP port, or has bound this UDP port. Nothing is sent, because simple servers
     /// crash on a connection without a request.
     Bound(u16),
@@ -274,7 +274,7 @@ impl ProbeTemplate {
                     )),
                 }
             }
-            (None, None, Some(port), None) if raw.status.is_none() => Ok(ProbeTemplate::Connect(port)),
+            (None, None, Some(port), None) if raw.status.is_none() => Ok(ProbeTemplate::Connect(vec![port])),
             _ => Err(invalid!("{FORMS}")),
         }
     }
@@ -283,6 +283,9 @@ impl ProbeTemplate {
 /// Time limit for a node in an image to become ready, unless the image's start period is longer. Many servers
 /// create their database on the first start.
 const IMAGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Maximum number of ports that the default probe tries. An image may expose a range of thousands.
+const EXPOSED_PORTS_MAX: usize = 32;
 
 /// Upper limit for all readiness durations: one hour.
 const MS_MAX: u64 = 3_600_000;
@@ -375,13 +378,18 @@ impl Readiness {
     pub(crate) fn complete(
         &mut self,
         health: Option<&HealthCheck>,
-        port: Option<u16>,
+        exposed: &[u16],
         has_ports: bool,
     ) -> Result<(), Invalid> {
         if !matches!(self.template, ProbeTemplate::ImageDefault) {
             return Ok(());
         }
-        *self = match (health, port) {
+        let exposed: Vec<Port> = exposed
+            .iter()
+            .take(EXPOSED_PORTS_MAX)
+            .map(|&port| port.into())
+            .collect();
+        *self = match (health, exposed.is_empty()) {
             (Some(health), _) => Readiness {
                 timeout: health.start_period.max(IMAGE_TIMEOUT),
                 try_timeout: health.timeout,
@@ -391,11 +399,11 @@ impl Readiness {
                 timeout: IMAGE_TIMEOUT,
                 ..Readiness::first_port()
             },
-            (None, Some(port)) => Readiness {
+            (None, false) => Readiness {
                 timeout: IMAGE_TIMEOUT,
-                ..Readiness::of(ProbeTemplate::Connect(port.into()), REQUEST_MS)
+                ..Readiness::of(ProbeTemplate::Connect(exposed), REQUEST_MS)
             },
-            (None, None) => {
+            (None, true) => {
                 return Err(invalid!(
                     "the image has neither a health check nor a port, so there is no way to detect that a node is ready; add \
                      [node.ready], such as `port = 2379`"
@@ -458,7 +466,7 @@ impl Readiness {
             },
             ProbeTemplate::Program(words) => ReadyProbe::Program(words.iter().map(fill).collect()),
             ProbeTemplate::Exec(words) => ReadyProbe::Exec(fill_in_node(words)),
-            ProbeTemplate::Connect(port) => ReadyProbe::Connect(address(port)),
+            ProbeTemplate::Connect(ports) => ReadyProbe::Connect(ports.iter().map(address).collect()),
             ProbeTemplate::FirstPort => ReadyProbe::Bound(node.port()),
             ProbeTemplate::Log(pattern) => ReadyProbe::Log(pattern.clone()),
             ProbeTemplate::Init => ReadyProbe::Init,
@@ -484,8 +492,9 @@ impl fmt::Display for ReadyProbe {
             ReadyProbe::Bound(port) => write!(f, "open port {port}"),
             ReadyProbe::Log(pattern) => write!(f, "a line with {}", visible(pattern.as_str(), 200)),
             ReadyProbe::Init => f.write_str("init message"),
-            ReadyProbe::Connect(address) => {
-                write!(f, "connection to {address}")
+            ReadyProbe::Connect(addresses) => {
+                let addresses: Vec<String> = addresses.iter().map(SocketAddrV4::to_string).collect();
+                write!(f, "connection to {}", addresses.join(" or "))
             }
         }
     }

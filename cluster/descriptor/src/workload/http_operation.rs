@@ -174,6 +174,11 @@ impl HttpOperation {
         self.answers.return_value()
     }
 
+    /// The URL, with a sample value for each variable.
+    pub(crate) fn sample_url(&self) -> String {
+        self.call.url.0.fill(|_| "1".to_owned())
+    }
+
     pub(crate) fn needs_port(&self) -> bool {
         self.call.uses(RequestVariable::Port)
     }

@@ -144,6 +144,14 @@ impl TextOperation {
         self.templates().iter().any(|template| template.names_key(place))
     }
 
+    /// The TCP port of the request, if the operation names one.
+    pub(crate) fn tcp_port(&self, node: &crate::NodeInfo) -> Option<u16> {
+        match &self.call {
+            TextCall::Send(Transport::Tcp, Some(port), _) => port.of(node),
+            _ => None,
+        }
+    }
+
     pub(crate) fn needs_port(&self) -> bool {
         matches!(self.call, TextCall::Send(_, None, _))
             || self

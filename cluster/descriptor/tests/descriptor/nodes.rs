@@ -79,7 +79,7 @@ fn image(directory: &str, volume: &str) -> Image {
         volumes: vec![volume.to_owned()],
         stop_signal: None,
         health: None,
-        port: Some(1),
+        ports: vec![1],
     }
 }
 

@@ -83,7 +83,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "[workloads.register.write]",
         "10:2: workloads: unknown field `workloads`, expected one of `name`, `description`, \
          `failover_ms`, `nodes`, `node`, `role`, `override`, \
-         `install`, `needs`, `version_args`, `settings`, `when`, `workload`",
+         `install`, `needs`, `client_needs`, `version_args`, `settings`, `when`, `workload`",
     );
 }
 

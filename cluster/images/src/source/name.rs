@@ -10,7 +10,7 @@ use std::str::FromStr;
 use crate::digest::Digest;
 
 /// The registry for names that do not specify one.
-const DEFAULT_REGISTRY: &str = "docker.io";
+pub(crate) const DEFAULT_REGISTRY: &str = "docker.io";
 
 /// An image reference, as accepted by `docker pull`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,24 +36,28 @@ impl Name {
         format!("{}/{}@{digest}", self.registry, self.repository)
     }
 
-    /// The base URL of the registry's API. Plain HTTP is used only for registries on this machine.
-    pub(crate) fn server(&self) -> String {
+    /// The host and port of the registry's API.
+    pub(crate) fn server(&self) -> &str {
         match self.registry.as_str() {
-            DEFAULT_REGISTRY => "https://registry-1.docker.io".to_owned(),
-            registry if is_local(registry) => format!("http://{registry}"),
-            registry => format!("https://{registry}"),
+            DEFAULT_REGISTRY => "registry-1.docker.io",
+            registry => registry,
         }
     }
 }
 
+/// The host of a registry, without its port and without the brackets of an IPv6 address.
+pub(crate) fn without_port(registry: &str) -> &str {
+    let host = match registry.rsplit_once(':') {
+        Some((host, port)) if port.bytes().all(|b| b.is_ascii_digit()) => host,
+        _ => registry,
+    };
+    host.trim_start_matches('[').trim_end_matches(']')
+}
+
 /// Whether a host, with or without a port, is this machine.
 pub(crate) fn is_local(host: &str) -> bool {
-    let host = match host.rsplit_once(':') {
-        Some((host, port)) if port.bytes().all(|b| b.is_ascii_digit()) => host,
-        _ => host,
-    };
-    let address = host.trim_start_matches('[').trim_end_matches(']').parse();
-    host == "localhost" || address.is_ok_and(|address: IpAddr| address.is_loopback())
+    let host = without_port(host);
+    host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 impl FromStr for Name {
@@ -166,43 +170,35 @@ mod tests {
     fn short_names_expand_as_in_docker() {
         let digest = Digest::of(b"");
         for (typed, canonical, server) in [
-            (
-                "redis",
-                "docker.io/library/redis:latest",
-                "https://registry-1.docker.io",
-            ),
-            (
-                "redis:7",
-                "docker.io/library/redis:7",
-                "https://registry-1.docker.io",
-            ),
+            ("redis", "docker.io/library/redis:latest", "registry-1.docker.io"),
+            ("redis:7", "docker.io/library/redis:7", "registry-1.docker.io"),
             (
                 "bitnami/etcd",
                 "docker.io/bitnami/etcd:latest",
-                "https://registry-1.docker.io",
+                "registry-1.docker.io",
             ),
             (
                 "index.docker.io/redis",
                 "docker.io/library/redis:latest",
-                "https://registry-1.docker.io",
+                "registry-1.docker.io",
             ),
             (
                 "quay.io/coreos/etcd:v3.5.1",
                 "quay.io/coreos/etcd:v3.5.1",
-                "https://quay.io",
+                "quay.io",
             ),
             (
                 "localhost:5000/x/y",
                 "localhost:5000/x/y:latest",
-                "http://localhost:5000",
+                "localhost:5000",
             ),
-            ("127.0.0.2/x", "127.0.0.2/x:latest", "http://127.0.0.2"),
-            ("[::1]:5000/x", "[::1]:5000/x:latest", "http://[::1]:5000"),
-            ("myhost:5000/x", "myhost:5000/x:latest", "https://myhost:5000"),
+            ("127.0.0.2/x", "127.0.0.2/x:latest", "127.0.0.2"),
+            ("[::1]:5000/x", "[::1]:5000/x:latest", "[::1]:5000"),
+            ("myhost:5000/x", "myhost:5000/x:latest", "myhost:5000"),
             (
                 "127.0.0.1.example.com/x",
                 "127.0.0.1.example.com/x:latest",
-                "https://127.0.0.1.example.com",
+                "127.0.0.1.example.com",
             ),
         ] {
             let name: Name = typed.parse().unwrap_or_else(|error| panic!("{typed}: {error}"));

@@ -13,7 +13,7 @@ use crate::digest::Digest;
 use crate::error::Problem;
 use crate::progress::{Progress, Step};
 use crate::source::{ImagePath, Name};
-use crate::store::registry::{self, Client};
+use crate::store::registry::{self, Endpoint};
 use crate::unpack::Unpacker;
 use crate::{Image, ImageError, Platform, Source, engine};
 
@@ -98,14 +98,39 @@ impl Store {
         Ok((found.id, pinned))
     }
 
+    /// Tries the mirrors, and then the registry. The pinned name does not depend on the server.
     fn fetch_remote(
         &self,
         name: &Name,
         wanted: &Platform,
         progress: &dyn Progress,
     ) -> Result<(Digest, String), Problem> {
-        let client = Client::new(name, &self.options, progress);
-        let remote = registry::find(&client, wanted)?;
+        let (mirrors, registry) = self.options.registries.endpoints(name)?;
+        let mut failures = Vec::new();
+        for mirror in &mirrors {
+            match self.fetch_from(mirror, name, wanted, progress) {
+                Err(full @ Problem::DiskFull { .. }) => return Err(full),
+                Err(problem) => failures.push(format!("[{}] {problem}", mirror.address)),
+                fetched => return fetched,
+            }
+        }
+        match self.fetch_from(&registry, name, wanted, progress) {
+            Err(problem) if !failures.is_empty() => Err(Problem::WithMirrors {
+                registry: Box::new(problem),
+                mirrors: failures,
+            }),
+            result => result,
+        }
+    }
+
+    fn fetch_from(
+        &self,
+        endpoint: &Endpoint,
+        name: &Name,
+        wanted: &Platform,
+        progress: &dyn Progress,
+    ) -> Result<(Digest, String), Problem> {
+        let (client, remote) = registry::find(endpoint, wanted, &self.options, progress)?;
         let file = ConfigFile::parse(&remote.config)?;
         if !wanted.accepts(&file.platform) {
             return Err(wanted.mismatch(&file.platform));

@@ -2,17 +2,23 @@
 //! API](https://github.com/opencontainers/distribution-spec/blob/main/spec.md).
 
 mod client;
+mod config_files;
+mod connection;
 mod download;
+mod endpoints;
 pub mod logins;
 mod token;
 
 pub use client::Client;
 pub use download::download;
+pub use endpoints::{Endpoint, RegistryFiles};
 
 use crate::Platform;
 use crate::digest::Digest;
 use crate::error::Problem;
 use crate::manifest::{self, Descriptor, Document};
+use crate::progress::Progress;
+use crate::store::Options;
 
 /// The accepted media types: Docker and OCI manifests and indexes.
 const ACCEPTED: &str = "application/vnd.oci.image.index.v1+json, \
@@ -32,8 +38,26 @@ pub struct Remote {
     pub layers: Vec<Descriptor>,
 }
 
-/// Finds the image for a platform. Downloads its manifest and config, but no layers.
-pub fn find(client: &Client, wanted: &Platform) -> Result<Remote, Problem> {
+/// Finds the image for a platform on one server. Downloads its manifest and config, but no layers. Also returns the client
+/// for the layers.
+pub fn find<'a>(
+    endpoint: &'a Endpoint,
+    wanted: &Platform,
+    options: &'a Options,
+    progress: &'a dyn Progress,
+) -> Result<(Client<'a>, Remote), Problem> {
+    let mut schemes = endpoint.security.schemes().iter().peekable();
+    loop {
+        let scheme = schemes.next().expect("the last scheme returns");
+        let client = Client::new(endpoint, scheme, options, progress)?;
+        match read_manifest(&client, wanted) {
+            Err(problem) if problem.is_unreachable() && schemes.peek().is_some() => {}
+            remote => return Ok((client, remote?)),
+        }
+    }
+}
+
+fn read_manifest(client: &Client, wanted: &Platform) -> Result<Remote, Problem> {
     let name = client.name;
     let mut expected = name.digest.clone();
     let mut reference = expected

@@ -6,6 +6,7 @@ mod archives;
 mod engines;
 mod hostile;
 mod layers;
+mod mirrors;
 mod real_registry;
 mod registry;
 mod server;
@@ -14,7 +15,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use images::testing::{Layer, TestImage};
-use images::{Image, ImageError, Options, Source, Store};
+use images::{Image, ImageError, Options, RegistryFiles, Source, Store};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -28,6 +29,7 @@ fn options() -> Options {
         first_pause: Duration::from_millis(1),
         engines: Vec::new(),
         logins: Vec::new(),
+        registries: RegistryFiles::default(),
         ..Options::default()
     }
 }

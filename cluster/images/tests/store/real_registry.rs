@@ -6,13 +6,13 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
-use test_support::{DOCKER_REGISTRY, require};
+use test_support::{DOCKER_REGISTRY, OPENSSL, require};
 
-use images::Source;
 use images::testing::{Layer, TestImage, descriptor, gzip};
-use serde_json::json;
+use images::{Options, RegistryFiles, Source};
+use serde_json::{Value, json};
 
-use super::store;
+use super::{options, store};
 
 struct Registry {
     process: Child,
@@ -26,7 +26,8 @@ impl Drop for Registry {
     }
 }
 
-fn start(directory: &Path) -> Registry {
+/// `tls` is the `tls` table of the configuration.
+fn start(directory: &Path, tls: &Value) -> Registry {
     let address = TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
@@ -35,7 +36,7 @@ fn start(directory: &Path) -> Registry {
     let config = json!({
         "version": 0.1,
         "storage": { "filesystem": { "rootdirectory": directory.join("registry") } },
-        "http": { "addr": address },
+        "http": { "addr": address, "tls": tls },
     });
     // JSON is valid YAML.
     let file = directory.join("config.yml");
@@ -99,7 +100,7 @@ fn push(registry: &Registry, image: &TestImage, layers: &[Vec<u8>]) {
 fn an_image_of_a_real_registry_is_fetched() {
     require(&[DOCKER_REGISTRY]);
     let directory = tempfile::tempdir().unwrap();
-    let registry = start(directory.path());
+    let registry = start(directory.path(), &json!({}));
     let layer = Layer::new()
         .directory("data", 0o755, 999)
         .file("run", 0o755, "#!/bin/sh\n");
@@ -120,4 +121,64 @@ fn an_image_of_a_real_registry_is_fetched() {
         matches!(error.problem, images::Problem::NotFound { .. }),
         "{error}"
     );
+}
+
+/// Creates the CAs `ca` and `other`, and a certificate from `ca` for 127.0.0.1.
+const CERTIFICATES: &str = "
+    new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2'
+    for ca in ca other; do $new -subj /CN=$ca -keyout $ca.key -out $ca.pem; done
+    $new -subj /CN=registry -keyout server.key -out server.pem -CA ca.pem -CAkey ca.key \\
+        -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+
+#[test]
+#[ignore = "needs docker-registry, openssl"]
+fn a_certificate_is_verified_unless_the_registry_is_insecure() {
+    require(&[DOCKER_REGISTRY, OPENSSL]);
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let created = Command::new("sh")
+        .args(["-ec", CERTIFICATES])
+        .current_dir(directory)
+        .output()
+        .unwrap();
+    assert!(created.status.success(), "{created:?}");
+    let image = TestImage::new(json!({})).layer(Layer::new().file("a", 0o644, "a"));
+    let plain = start(directory, &json!({}));
+    push(&plain, &image, image.layers());
+    let tls = json!({ "certificate": directory.join("server.pem"), "key": directory.join("server.key") });
+    let secure = start(directory, &tls);
+
+    let fetch = |registry: &Registry, ca: &str, is_insecure: bool| {
+        let (case, address) = (tempfile::tempdir().unwrap(), &registry.address);
+        let (podman, certificates) = (case.path().join("registries.conf"), case.path().join(address));
+        fs::write(
+            &podman,
+            format!("[[registry]]\nlocation = '{address}'\ninsecure = {is_insecure}"),
+        )
+        .unwrap();
+        fs::create_dir(&certificates).unwrap();
+        fs::copy(directory.join(ca), certificates.join("ca.crt")).unwrap();
+        let registries = RegistryFiles {
+            docker: Vec::new(),
+            podman: vec![podman],
+            certificates: vec![case.path().to_owned()],
+        };
+        let store = store(case.path()).with(Options {
+            registries,
+            ..options()
+        });
+        let fetched = store.fetch(&format!("{address}/some/image:1.0").parse().unwrap(), None, &());
+        fetched.map_or_else(|error| error.to_string(), |image| image.id)
+    };
+    for (registry, ca, is_insecure, expected) in [
+        (&secure, "ca.pem", false, image.id().as_str()),
+        (&secure, "other.pem", false, "if the registry has a private CA"),
+        (&secure, "ca.key", false, "ca.crt is invalid"),
+        (&secure, "other.pem", true, &image.id()),
+        (&plain, "ca.pem", false, "does not speak TLS"),
+        (&plain, "ca.pem", true, &image.id()),
+    ] {
+        let result = fetch(registry, ca, is_insecure);
+        assert!(result.contains(expected), "{ca}, {is_insecure}: {result}");
+    }
 }

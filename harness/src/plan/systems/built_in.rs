@@ -34,7 +34,7 @@ pub const BUILT_IN: &[BuiltIn] = systems! {
     "minidb": ["minidb/server.py"],
     "rabbitmq": ["rabbitmq/client.py", "rabbitmq/start.sh"],
     "valkey": ["valkey/discover.sh", "valkey/switchover.sh"],
-    "valkey-cluster": ["valkey-cluster/admin.py", "valkey-cluster/client.py"],
+    "valkey-cluster": ["valkey-cluster/admin.sh", "valkey-cluster/client.py"],
     "tarantool": ["tarantool/client.lua", "tarantool/server.lua"],
     "seaweedfs": ["seaweedfs/client.py", "seaweedfs/etcd.sh"],
     "mosquitto": ["mosquitto/client.py"],

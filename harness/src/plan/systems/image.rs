@@ -18,16 +18,22 @@ use std::time::Duration;
 /// # Errors
 /// If the image cannot be fetched, or its configuration is insufficient to start a node.
 pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<String>> {
-    provide_in(&mut system.node, &system.dir, requested)
+    let client_ports = system.client_ports();
+    provide_in(&mut system.node, &system.dir, &client_ports, requested)
 }
 
-/// Like `provide`, for a descriptor in the directory `dir`.
-pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
+/// Like `provide`, for a descriptor in the directory `dir` whose clients connect to `client_ports`.
+pub fn provide_in(
+    node: &mut NodeRecipe,
+    dir: &str,
+    client_ports: &[u16],
+    requested: Option<&str>,
+) -> Result<Option<String>> {
     let name = node.image_name.clone();
     for other in node.differing_mut() {
         // The user's image replaces only the image of the nodes that serve clients.
         let requested = requested.filter(|_| other.image_name == name);
-        provide_in(other, dir, requested)?;
+        provide_in(other, dir, client_ports, requested)?;
     }
     let source = match (requested, &node.image_name) {
         (Some(name), _) => Source::in_directory(name, Path::new("")),
@@ -39,7 +45,7 @@ pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> 
     let pinned = image.pinned.clone();
     // Leak a handle, so that other commands do not delete the image while this process runs.
     std::mem::forget(image.clone());
-    let image = convert(image, user);
+    let image = convert(image, user, client_ports);
     node.run_in(image).map_err(|error| anyhow!("{source}: {error}"))?;
     Ok(Some(pinned))
 }
@@ -108,7 +114,17 @@ fn user(image: &images::Image, requested: Option<&str>) -> Result<ImageUser> {
     })
 }
 
-fn convert(image: images::Image, user: ImageUser) -> Image {
+/// The exposed ports that show that a node is ready. Images also expose ports that are closed by default, or that open
+/// before the server is ready, so the clients' ports take precedence.
+fn readiness_ports(mut exposed: Vec<u16>, client_ports: &[u16]) -> Vec<u16> {
+    if exposed.iter().any(|port| client_ports.contains(port)) {
+        exposed.retain(|port| client_ports.contains(port));
+    }
+    exposed.sort_unstable();
+    exposed
+}
+
+fn convert(image: images::Image, user: ImageUser, client_ports: &[u16]) -> Image {
     let Config {
         entrypoint,
         command,
@@ -137,7 +153,7 @@ fn convert(image: images::Image, user: ImageUser) -> Image {
             timeout: health.timeout,
             start_period: health.start_period,
         }),
-        port: ports.first().copied(),
+        ports: readiness_ports(ports, client_ports),
     }
 }
 
@@ -180,5 +196,30 @@ impl Progress for FetchBar {
     fn pause(&self, reason: &str, pause: Duration) {
         self.0
             .set_message(format!("{reason}; next try in {} s", pause.as_secs().max(1)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::systems::find;
+
+    #[test]
+    fn the_ports_of_the_clients_take_precedence_over_other_exposed_ports() {
+        let exposed = [15691, 2379, 2380, 5432, 6379];
+        for (system, expected) in [
+            ("etcd", &[2379][..]),
+            ("postgres", &[5432]),
+            ("redis", &[6379]),
+            // The port of a client program is unknown.
+            ("rabbitmq", &[2379, 2380, 5432, 6379, 15691]),
+        ] {
+            let client_ports = find(system).unwrap().client_ports();
+            assert_eq!(
+                readiness_ports(exposed.to_vec(), &client_ports),
+                expected,
+                "{system}"
+            );
+        }
     }
 }

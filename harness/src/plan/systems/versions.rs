@@ -51,9 +51,14 @@ pub fn provide(system: &mut System, config: &mut RunConfig, has_upgrades: bool) 
     }
     check_steps(system, &path)?;
 
-    let dir = system.dir.clone();
+    let (dir, client_ports) = (system.dir.clone(), system.client_ports());
     for (number, found) in found.iter_mut().enumerate() {
-        let pinned = image::provide_in(&mut found.version.node, &dir, found.image.as_deref())?;
+        let pinned = image::provide_in(
+            &mut found.version.node,
+            &dir,
+            &client_ports,
+            found.image.as_deref(),
+        )?;
         match pinned {
             Some(pinned) if number == 0 && !is_declared => config.image = Some(pinned),
             Some(pinned) if found.image.is_some() => {

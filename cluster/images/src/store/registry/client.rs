@@ -12,12 +12,13 @@ use std::time::Duration;
 use reqwest::blocking::{self, Response};
 use reqwest::{StatusCode, Url, header};
 
-use super::{logins, token};
+use super::endpoints::{Endpoint, Security};
+use super::{connection, logins, token};
 use crate::digest::Digest;
 use crate::error::Problem;
 use crate::manifest;
 use crate::progress::Progress;
-use crate::source::{Name, is_local};
+use crate::source::Name;
 use crate::store::Options;
 use history::text::visible;
 
@@ -45,6 +46,9 @@ impl From<Problem> for Failure {
 /// The client for the registry of one image. It can be shared between threads.
 pub struct Client<'a> {
     pub name: &'a Name,
+    pub(super) security: Security,
+    /// The URL in front of `/v2`.
+    server: String,
     pub progress: &'a dyn Progress,
     options: &'a Options,
     pub(super) http: blocking::Client,
@@ -53,14 +57,21 @@ pub struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    pub fn new(name: &'a Name, options: &'a Options, progress: &'a dyn Progress) -> Client<'a> {
-        Client {
-            name,
+    pub fn new(
+        endpoint: &'a Endpoint,
+        scheme: &str,
+        options: &'a Options,
+        progress: &'a dyn Progress,
+    ) -> Result<Client<'a>, Problem> {
+        Ok(Client {
+            name: &endpoint.name,
+            security: endpoint.security,
+            server: format!("{scheme}://{}", endpoint.address),
             progress,
             options,
-            http: http_client(is_local(&name.registry)),
+            http: connection::http_client(endpoint)?,
             authorization: Mutex::new(None),
-        }
+        })
     }
 
     /// Downloads a manifest, an index or a config, and verifies its digest if one is expected.
@@ -106,7 +117,7 @@ impl<'a> Client<'a> {
     /// Requests a part of the image, and authenticates if the registry requires it. Returns `Ok` only for a
     /// success status or 416 (range not satisfiable).
     pub fn get(&self, path: &str, headers: &[(&str, &str)]) -> Result<Response, Failure> {
-        let url = format!("{}/v2/{}/{path}", self.name.server(), self.name.repository);
+        let url = format!("{}/v2/{}/{path}", self.server, self.name.repository);
         let response = self.send(&url, headers)?;
         if response.status() != StatusCode::UNAUTHORIZED {
             return self.checked(response);
@@ -191,6 +202,9 @@ impl<'a> Client<'a> {
     /// Classifies a request that got no response. Only timeouts and errors on an established connection are
     /// retried.
     pub(super) fn failed(&self, error: &reqwest::Error) -> Failure {
+        if let Some(problem) = connection::tls_problem(error, &self.name.registry) {
+            return problem.into();
+        }
         let temporary = error.is_timeout() || error.is_request() && !error.is_connect();
         match (temporary, self.broken(&cause(error))) {
             (false, Failure::Temporary(problem, _)) => Failure::Final(problem),
@@ -203,31 +217,6 @@ impl<'a> Client<'a> {
         let (registry, reason) = (self.name.registry.clone(), visible(reason, 200));
         Failure::Temporary(Problem::Unreachable { registry, reason }, None)
     }
-}
-
-/// For a registry on this machine, allows plain HTTP and uses no proxy. Otherwise requires HTTPS, with the
-/// system's certificates and the proxy from the environment.
-fn http_client(is_local: bool) -> blocking::Client {
-    // Fails only if a provider is installed already.
-    #[expect(
-        deprecated,
-        reason = "the provider with post-quantum algorithms takes minutes to compile"
-    )]
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = || {
-        let builder = blocking::Client::builder()
-            .https_only(!is_local)
-            .user_agent("harness")
-            .connect_timeout(Duration::from_secs(20))
-            // Applies to the response headers, and then to each read of the body.
-            .timeout(Duration::from_secs(60));
-        if is_local { builder.no_proxy() } else { builder }
-    };
-    // A machine without certificates can still use plain HTTP.
-    let client = builder()
-        .build()
-        .or_else(|_| builder().tls_certs_only([]).build());
-    client.expect("the configuration is valid")
 }
 
 /// The root cause of an error. The outer errors only say that a request failed.
@@ -265,13 +254,20 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
+    use crate::RegistryFiles;
+
+    fn endpoint(name: &str) -> Endpoint {
+        let files = RegistryFiles::default();
+        files.endpoints(&name.parse().unwrap()).unwrap().1
+    }
 
     #[test]
     fn remote_registries_require_https() {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = server.local_addr().unwrap();
         let get = |scheme| {
-            http_client(false)
+            connection::http_client(&endpoint("registry.test/a"))
+                .unwrap()
                 .get(format!("{scheme}://{address}/"))
                 .send()
                 .unwrap_err()
@@ -286,8 +282,11 @@ mod tests {
     #[test]
     fn a_docker_hub_denial_without_login_means_not_found() {
         let options = Options::default();
-        let denied =
-            |name: &str, logged_in| Client::new(&name.parse().unwrap(), &options, &()).denied(logged_in);
+        let denied = |name: &str, logged_in| {
+            Client::new(&endpoint(name), "https", &options, &())
+                .unwrap()
+                .denied(logged_in)
+        };
         assert!(matches!(denied("redsi", false), Problem::NotFound { .. }));
         assert!(matches!(denied("redsi", true), Problem::LoginNeeded { .. }));
         assert!(matches!(

@@ -10,6 +10,7 @@ use std::time::Duration;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde::Deserialize;
 
+use super::config_files::user_configuration;
 use crate::program;
 use crate::source::Name;
 
@@ -57,11 +58,16 @@ struct HelperOutput {
 pub fn default_files() -> Vec<PathBuf> {
     let docker = env::var_os("DOCKER_CONFIG").map(PathBuf::from);
     let docker = docker.or_else(|| Some(env::home_dir()?.join(".docker")));
-    let podman = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
     let docker = docker.map(|directory| directory.join("config.json"));
-    docker
+    let named = env::var_os("REGISTRY_AUTH_FILE").map(PathBuf::from);
+    let of_session = match env::var_os("XDG_RUNTIME_DIR") {
+        Some(directory) => Path::new(&directory).join("containers/auth.json"),
+        None => format!("/run/containers/{}/auth.json", nix::unistd::getuid()).into(),
+    };
+    let persistent = user_configuration().map(|directory| directory.join("containers/auth.json"));
+    [named, docker, Some(of_session), persistent]
         .into_iter()
-        .chain(podman.map(|directory| directory.join("containers/auth.json")))
+        .flatten()
         .collect()
 }
 

@@ -55,8 +55,9 @@ fn token(client: &Client, parameters: &[(String, String)], login: Option<&Login>
     let uri: Url = realm
         .parse()
         .map_err(|_| client.broken("its login server has no valid address"))?;
-    // Never send a password to another machine unencrypted.
-    if uri.scheme() != "https" && !uri.host_str().is_some_and(is_local) {
+    // Never send a password to another machine unencrypted, unless the user has configured that.
+    let is_protected = uri.scheme() == "https" || uri.host_str().is_some_and(is_local);
+    if !is_protected && !client.security.allows_plain_login() {
         return Err(client.broken("its login server does not use HTTPS"));
     }
     let scope = format!("repository:{}:pull", client.name.repository);
