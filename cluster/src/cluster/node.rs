@@ -69,8 +69,8 @@ pub struct Lifecycle {
     pub may_exit: bool,
     /// Time of an unexpected exit, in nanoseconds on the run's clock. Cleared by the next start.
     pub unexpected_exit_ns: Option<u64>,
-    /// Whether the power has failed since the last start.
-    pub has_lost_power: bool,
+    /// Whether the power has failed or the cluster was stopped since the last start.
+    pub was_stopped: bool,
     /// Replaces the command once the node has become a new member.
     pub join_command: Option<CommandLine>,
     /// The membership at the time when the node last joined as a new member.
@@ -120,7 +120,7 @@ impl Lifecycle {
         match (self.phase.next(event), &self.process) {
             (Some(next), Some(process)) => {
                 self.phase = next;
-                self.has_lost_power |= event == Event::LosePower;
+                self.was_stopped |= event == Event::LosePower;
                 Ok(Arc::clone(process))
             }
             _ => Err(self.phase.state()),

@@ -93,7 +93,8 @@ impl Shared {
     /// Starts a node and waits until it is ready. Also returns its process.
     ///
     /// A program without SO_REUSEADDR cannot listen while a connection of its previous process is still
-    /// closing. If the start fails in that situation, it is retried once the port is free.
+    /// closing. If the start fails in that situation, it is retried once the port is free, unless the harness
+    /// itself ended the start.
     pub(super) async fn start(
         &self,
         index: usize,
@@ -104,17 +105,22 @@ impl Shared {
         let was_occupied = is_occupied();
         let may_retry = || {
             let lifecycle = node.lock();
-            was_occupied && lifecycle.unexpected_exit_ns.is_none() && !lifecycle.has_lost_power
+            was_occupied && lifecycle.unexpected_exit_ns.is_none() && !lifecycle.was_stopped
         };
-        match self.start_once(index, slow).await {
-            Err(StartError::Exited { .. } | StartError::NotReady { .. }) if may_retry() => {
-                let deadline = Instant::now() + OCCUPIED_PORT_MAX;
-                while is_occupied() && Instant::now() < deadline {
-                    tokio::time::sleep(OCCUPIED_PORT_POLL).await;
-                }
-                self.start_once(index, slow).await
-            }
-            result => result,
+        let result = self.start_once(index, slow).await;
+        if !matches!(
+            result,
+            Err(StartError::Exited { .. } | StartError::NotReady { .. })
+        ) {
+            return result;
+        }
+        let deadline = Instant::now() + OCCUPIED_PORT_MAX;
+        while may_retry() && is_occupied() && Instant::now() < deadline {
+            tokio::time::sleep(OCCUPIED_PORT_POLL).await;
+        }
+        match may_retry() {
+            true => self.start_once(index, slow).await,
+            false => result,
         }
     }
 
@@ -258,7 +264,7 @@ impl Shared {
         self.network.open(&node.name);
         (lifecycle.phase, lifecycle.process) = (starting, Some(Arc::clone(&process)));
         (lifecycle.unexpected_exit_ns, lifecycle.companion_exit) = (None, None);
-        lifecycle.has_lost_power = false;
+        lifecycle.was_stopped = false;
         Ok(process)
     }
 

@@ -140,7 +140,11 @@ impl Shared {
     /// Stops every node that has a process, and returns these processes without waiting.
     pub(super) fn kill_all(&self) -> Vec<Arc<Process>> {
         let killed = self.nodes.iter().filter_map(|node| {
-            let process = node.lock().apply(Event::Stop).ok()?;
+            let process = {
+                let mut lifecycle = node.lock();
+                lifecycle.was_stopped = true;
+                lifecycle.apply(Event::Stop).ok()?
+            };
             process.release();
             Some(process)
         });

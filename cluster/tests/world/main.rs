@@ -26,6 +26,7 @@ mod logs;
 mod measure;
 mod network;
 mod node;
+mod occupied_ports;
 mod outside;
 mod pauses;
 mod postgres;
@@ -57,6 +58,7 @@ const GROUPS: &[Group] = &[
             faults::TESTS,
             captures::TESTS,
             processes::TESTS,
+            occupied_ports::TESTS,
             separation::TESTS,
             images::TESTS,
             postgres::TESTS,
