@@ -42,7 +42,7 @@ use cluster::{Cluster, Site};
 use evidence::Writer;
 use files::{Measurements, RunFiles};
 use interrupt::Interrupt;
-use results::crash_points::CrashPoints;
+use results::document::crash_points::CrashPoints;
 use results::observations::Observations;
 use results::{RunDir, RunInfo};
 use std::path::PathBuf;

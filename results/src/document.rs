@@ -7,7 +7,6 @@
 //! Read next: `build` for how a document is built, `verdict` for the verdict, `violation` for
 //! counterexamples.
 
-use crate::crash_points::CrashPoints;
 use crate::redaction::Redaction;
 use crate::replays::Replays;
 use crate::run_info::{RunInfo, Scenario};
@@ -21,6 +20,7 @@ mod availability;
 mod build;
 mod context;
 mod counts;
+pub mod crash_points;
 mod crashes;
 mod efficiency;
 mod elements;
@@ -38,8 +38,8 @@ pub mod versions;
 mod violation;
 mod weaker;
 
-pub(crate) use context::last_update_ms;
 pub use context::{AnswerRow, ChangeRow, changes, shown_changes};
+use crash_points::CrashPoints;
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::{ErrorRow, UnknownUpdatesRow};

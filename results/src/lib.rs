@@ -14,7 +14,6 @@
 pub mod annotation;
 pub mod block;
 pub mod browse;
-pub mod crash_points;
 pub mod document;
 pub mod export;
 pub mod junit;

@@ -3,7 +3,7 @@
 //! Most fields are known before the run starts. The machine's load and the nodes' program file are added at
 //! the end.
 
-use crate::crash_points::CrashPoints;
+use crate::document::crash_points::CrashPoints;
 use crate::observations::Observations;
 use crate::redaction::{REDACTED, Redaction};
 use crate::text::{command, visible};

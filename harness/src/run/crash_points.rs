@@ -1,7 +1,7 @@
 //! Converts the disk steps and crashes of a run into the words that its results store.
 
 use nemesis::{Crash, Execution, PlannedFault};
-use results::crash_points::{CrashPoints, DiskStep, StepCrash};
+use results::document::crash_points::{CrashPoints, DiskStep, StepCrash};
 
 /// `None` if the faults had no crash points.
 pub fn coverage(execution: &Execution) -> Option<CrashPoints> {

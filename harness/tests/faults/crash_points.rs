@@ -14,15 +14,14 @@ fn run(place: &Place, bug: &str, more: &[&str]) -> Run {
 }
 
 /// Runs 300 operations with one power failure at a crash point, and further ones during the recovery.
-fn crash_at(bug: &str, at: &Value, in_recovery: &Value) -> Run {
-    let place = Place::new();
+fn crash_at(place: &Place, bug: &str, at: &Value, in_recovery: &Value) -> Run {
     let faults = json!({"faults": [{
         "end_ms": 0, "when": {"crash-point": {"node": "n1", "at": at}}, "in_recovery": in_recovery,
         "fault": {"kind": "kill", "nodes": ["n1"], "power": true},
     }]});
     let file = place.write("faults.json", &faults.to_string());
     run(
-        &place,
+        place,
         bug,
         &["--schedule", &file, "--op-limit", "300", "--time-limit", "60"],
     )
@@ -32,17 +31,18 @@ fn crash_at(bug: &str, at: &Value, in_recovery: &Value) -> Run {
 #[ignore = "needs namespaces, FUSE, Python"]
 fn the_power_fails_on_the_named_side_of_a_request() {
     require(&[NAMESPACES, FUSE, PYTHON]);
+    let place = Place::new();
     // The truncation of the journal loses data only once it is synced.
     let at = |side: &str| {
         json!({"side": side, "request": {"does": "sync", "file": "journal"},
                "previous": {"does": "truncate", "file": "journal"}})
     };
-    let before = crash_at("truncate-first", &at("before"), &json!([]));
+    let before = crash_at(&place, "truncate-first", &at("before"), &json!([]));
     before.assert_no_violation();
     assert!(before.text.contains("Crashed at 1 of "), "{}", before.text);
     assert!(before.text.contains("Missing: `"), "{}", before.text);
     assert!(before.read("report.html").contains("<td>missing</td>"));
-    let after = crash_at("truncate-first", &at("after"), &json!([]));
+    let after = crash_at(&place, "truncate-first", &at("after"), &json!([]));
     assert_eq!(after.code, Some(1), "{}", after.text);
     let words = "(fault 1), power failed after `journal` was truncated and then `journal` was synced.";
     assert!(after.text.contains(words), "{}", after.text);
@@ -52,9 +52,10 @@ fn the_power_fails_on_the_named_side_of_a_request() {
 #[ignore = "needs namespaces, FUSE, Python"]
 fn the_power_can_fail_again_during_recovery() {
     require(&[NAMESPACES, FUSE, PYTHON]);
+    let place = Place::new();
     let at = json!({"side": "before", "request": {"does": "create", "file": "checkpoint.new"}});
-    crash_at("recovery-twice", &at, &json!([])).assert_no_violation();
-    let twice = crash_at("recovery-twice", &at, &json!([at]));
+    crash_at(&place, "recovery-twice", &at, &json!([])).assert_no_violation();
+    let twice = crash_at(&place, "recovery-twice", &at, &json!([at]));
     assert_eq!(twice.code, Some(1), "{}", twice.text);
     let words =
         "; then power failed during recovery, after the data directory was synced, before `checkpoint.new`";

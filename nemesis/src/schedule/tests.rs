@@ -46,6 +46,12 @@ fn with_interval(
     Schedule::generate(&request).unwrap().faults
 }
 
+/// Removes the windows for crash points, whose power failures are not known in advance.
+fn without_windows(mut faults: Vec<PlannedFault>) -> Vec<PlannedFault> {
+    faults.retain(|planned| !planned.explore);
+    faults
+}
+
 #[test]
 fn the_seed_determines_the_faults() {
     assert_eq!(

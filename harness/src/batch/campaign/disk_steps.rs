@@ -1,6 +1,6 @@
 //! The coverage of crash points over all runs of a campaign.
 
-use results::crash_points::{DiskStep, coverage};
+use results::document::crash_points::{DiskStep, coverage};
 use results::text::visible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -91,14 +91,17 @@ impl Layout {
 
     /// Writes the image as `docker save` does. Returns the path of the archive.
     pub fn save(self, directory: &Path) -> String {
-        let mut tar = Command::new("tar");
-        tar.args(["--create", "--dereference", "--directory"]);
-        let packed = tar.arg(self.links.path()).arg(".").output().unwrap();
-        // Status 1 means that tar skipped a dangling link, such as the link to the sources of Java.
-        assert!(matches!(packed.status.code(), Some(0 | 1)), "{}", err(&packed));
+        let mut image = TestImage::new(self.config);
+        if fs::read_dir(self.links.path()).unwrap().next().is_some() {
+            let mut tar = Command::new("tar");
+            tar.args(["--create", "--dereference", "--directory"]);
+            let packed = tar.arg(self.links.path()).arg(".").output().unwrap();
+            // Status 1 means that tar skipped a dangling link, such as the link to the sources of Java.
+            assert!(matches!(packed.status.code(), Some(0 | 1)), "{}", err(&packed));
+            image = image.archive(packed.stdout);
+        }
         let archive = directory.join("image.tar");
-        let image = TestImage::new(self.config).archive(packed.stdout).layer(self.own);
-        image.save(&archive).unwrap();
+        image.layer(self.own).save(&archive).unwrap();
         archive.display().to_string()
     }
 }

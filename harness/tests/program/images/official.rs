@@ -65,6 +65,8 @@ fn rabbitmq_runs_from_opt() {
             "/opt/rabbitmq",
         )
         .copy("/usr/lib/erlang", "/opt/erlang/lib/erlang")
+        // Debian's `erl` has its directory built in.
+        .with(|layer| layer.symlink("usr/lib/erlang", "/opt/erlang/lib/erlang"))
         .with(|layer| layer.symlink("opt/erlang/bin/erl", "../lib/erlang/bin/erl"))
         .libraries_of(newest("/usr/lib/erlang", "erts-").join("bin/beam.smp"))
         .libraries_of(newest("/usr/lib/erlang", "erts-").join("bin/epmd"))

@@ -77,7 +77,9 @@ fn faults_of_the_primary_outlast_a_failover_and_have_calm_around_them() {
     for nemesis in ["partition", "pause", "kill", "partition,kill,pause,packet", "all"] {
         let (mut solid, mut of_primary) = (0u32, 0u32);
         for seed in 0..40 {
-            let faults = with_primary(nemesis, 5, 4, 60, seed);
+            // With all kinds, crash points take a tenth of the run.
+            let limit_s = if nemesis == "all" { 67 } else { 60 };
+            let faults = without_windows(with_primary(nemesis, 5, 4, limit_s, seed));
             let is_solid = |planned: &&PlannedFault| planned.end_ms - planned.start_ms >= 4_600;
             assert!(
                 faults.iter().filter(is_solid).count() >= 4,

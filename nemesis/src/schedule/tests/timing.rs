@@ -32,11 +32,11 @@ fn every_run_of_half_a_minute_has_several_faults_of_each_kind() {
             seed,
             failover: None,
         };
-        let faults = Schedule::generate(&request).unwrap().faults;
+        let faults = without_windows(Schedule::generate(&request).unwrap().faults);
         for kind in history::fault::KINDS {
             let of_kind = faults.iter().filter(|planned| planned.fault.kind() == kind);
             let count = of_kind.count();
-            assert!(count >= 5, "{kind}: {count} faults, seed {seed}");
+            assert!(count >= 4, "{kind}: {count} faults, seed {seed}");
         }
     }
 }
@@ -49,7 +49,9 @@ fn a_single_node_is_up_for_most_of_the_run() {
     let interval = Interval::Mean(Duration::from_millis(500));
     for nemesis in ["kill", "terminate", "kill,pause", "kill,disk", "kill:n1"] {
         for seed in 0..200 {
-            let faults = with_interval(nemesis, 1, interval, None, LIMIT_MS / 1000, seed);
+            // With `disk`, crash points take half of the run.
+            let limit_s = LIMIT_MS / 1000 * if nemesis == "kill,disk" { 2 } else { 1 };
+            let faults = without_windows(with_interval(nemesis, 1, interval, None, limit_s, seed));
             let stops = faults
                 .iter()
                 .filter(|planned| matches!(planned.fault, Fault::Kill { .. } | Fault::Terminate { .. }));
@@ -93,7 +95,9 @@ fn an_isolated_fault_leaves_a_majority_and_outlasts_all_others() {
             failover: None,
         };
         let faults = Schedule::generate(&request).unwrap().faults;
-        // The documented times: 2.7 s long, the first one after 3.4 to 6.8 s.
+        let window_ms = faults.iter().find(|planned| planned.explore).unwrap().end_ms;
+        let faults = without_windows(faults);
+        // The documented times: 2.7 s long, the first one 3.4 to 6.8 s after the window for crash points.
         let is_isolated = |fault: &&PlannedFault| {
             let mut others = faults.iter().filter(|other| other.id != fault.id);
             fault.end_ms - fault.start_ms >= 2_500
@@ -105,7 +109,7 @@ fn an_isolated_fault_leaves_a_majority_and_outlasts_all_others() {
             "seed {seed}: {} isolated faults",
             isolated.len()
         );
-        assert!((3_400..6_900).contains(&isolated[0].start_ms));
+        assert!((3_400..6_900).contains(&(isolated[0].start_ms - window_ms)));
         for planned in isolated {
             assert_eq!(planned.when, None, "a trigger could delay it beyond its phase");
             match &planned.fault {

@@ -2,7 +2,8 @@
 //!
 //! The blame is a hint that is derived from times. It is not part of any proof.
 
-use crate::document::{FaultRow, Results, ViolationRow, last_update_ms};
+use super::context::last_update_ms;
+use super::{FaultRow, Results, ViolationRow};
 use crate::text::{count, counted, visible};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -154,7 +155,7 @@ mod tests {
     /// The sentences for power failures at 1, 2 and 3 s, and violations within these windows. The last
     /// failure is not at a crash point.
     fn sentences(windows_s: &[[f64; 2]], unhealed: Option<u32>) -> Vec<String> {
-        let document = include_str!("../tests/report/golden/results-first.json");
+        let document = include_str!("../../tests/report/golden/results-first.json");
         let mut results: Results = serde_json::from_str(document).unwrap();
         let (fault, violation) = (results.faults[0].clone(), results.violations[0].clone());
         let failure = |id: u32| FaultRow {
