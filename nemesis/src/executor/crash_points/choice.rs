@@ -25,11 +25,12 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Both sides take turns. `Before` is first: the disk is in the same state as after the previous step,
-    /// and the node has had time to acknowledge more.
+    /// `Before` is first: the disk is in the same state as after the previous step, and the node has had time
+    /// to acknowledge more. Repetitions use the side with more unsynced changes, because its outcome varies.
     fn side(&self) -> Side {
-        match self.crashes % 2 {
+        match self.crashes {
             0 => Side::Before,
+            2.. if self.step.request.is_sync() => Side::Before,
             _ => Side::After,
         }
     }
@@ -39,7 +40,7 @@ impl Candidate {
 pub fn loses_everything(step: &Step, crashes: u32) -> bool {
     match step.request.is_sync() {
         // Losing everything before a sync only repeats the state after the previous sync.
-        true => crashes % 4 == 3,
+        true => crashes % 5 == 4,
         false => crashes.is_multiple_of(3),
     }
 }
@@ -121,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn rarer_steps_count_earlier_and_the_sides_take_turns() {
+    fn rarer_steps_count_earlier_and_both_sides_are_used() {
         let wait_max = Duration::from_secs(5);
         let delays = |crashes: u32, side: Side| {
             let steps = [
@@ -141,6 +142,16 @@ mod tests {
         );
         let delays = delays(1, Side::After);
         assert!(delays[0] < delays[1] && delays[1] < delays[2], "{delays:?}");
+    }
+
+    #[test]
+    fn repeated_crashes_happen_after_a_write_and_before_a_sync() {
+        for crashes in 2..6 {
+            let mut candidate = candidate("a", 1, crashes, false);
+            assert_eq!(candidate.side(), Side::After);
+            candidate.step.request.does = Operation::Sync;
+            assert_eq!(candidate.side(), Side::Before);
+        }
     }
 
     #[test]
