@@ -5,6 +5,7 @@
 //! - [`read_file`] reads a file, [`Import`] reads a file whose names or event order need adjusting, and
 //!   [`follow_file`] streams a file that is larger than memory.
 //! - [`operation`] defines the input of a checker: a [`History`] with one row per operation.
+//! - [`functions`] is the table of function names, and [`transaction`] parses the steps of a `txn`.
 //! - [`subscription`] describes clients that subscribe to changes.
 //! - [`event`], [`note`] and [`fault`] describe the lines of a file; [`Writer`] appends them, and
 //!   [`mod@schema`] has their JSON Schema. [`promises`] has a system's guarantees for its queues and locks.
@@ -13,6 +14,7 @@
 pub mod event;
 pub mod exit;
 pub mod fault;
+pub mod functions;
 pub mod holds;
 pub mod import;
 pub mod note;
@@ -25,6 +27,7 @@ pub mod setup;
 pub mod subscription;
 pub mod text;
 pub mod timeline;
+pub mod transaction;
 pub mod value;
 pub mod write;
 
