@@ -3,9 +3,14 @@ on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
+  gate:
+    uses: ./.github/workflows/gate.yml
   release:
+    needs: gate
+    permissions:
+      contents: write
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
