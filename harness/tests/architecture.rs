@@ -329,14 +329,13 @@ fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
 }
 
 /// The crates that still have cycles, with the number of modules in them. These numbers may only decrease.
-const KNOWN_CYCLES: [(&str, usize); 7] = [
+const KNOWN_CYCLES: [(&str, usize); 6] = [
     ("checker", 26),
     ("evidence", 6),
     ("history", 9),
     ("isolation", 2),
     ("linearizable", 2),
     ("linearizable-core", 3),
-    ("results", 10),
 ];
 
 #[test]

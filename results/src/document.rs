@@ -8,8 +8,6 @@
 //! counterexamples.
 
 use crate::redaction::Redaction;
-use crate::replays::Replays;
-use crate::run_info::{RunInfo, Scenario};
 use evidence::Rule;
 use history::StopReason;
 use schemars::JsonSchema;
@@ -25,9 +23,12 @@ mod crashes;
 mod efficiency;
 mod elements;
 mod errors;
-mod logs;
+pub mod observations;
+mod outcome;
 pub(crate) mod phases;
 mod primary;
+pub mod replays;
+pub(crate) mod run_info;
 mod short_partitions;
 mod sources;
 mod spans;
@@ -45,9 +46,12 @@ use crash_points::CrashPoints;
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::{ErrorRow, UnknownUpdatesRow};
-pub use logs::LogRow;
+pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use primary::{ClaimRow, PrimaryRow};
+pub use replays::{Replay, Replays};
+pub use run_info::{Environment, ProgramFile, RunInfo, Scenario};
 pub use spans::SpanRow;
+pub use stepped::{STEPS_FILE, TRACE_FILE};
 pub use stream::{StreamChangeRow, StreamRow, TITLES as STREAM_TITLES};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
 pub use verdict::REMEDIES;
@@ -56,7 +60,7 @@ pub use verdict::isolation::IsolationRow;
 pub use versions::VersionsRow;
 pub(crate) use violation::core_operations;
 pub use violation::{
-    CoreRow, EdgeRow, FrontierRow, OrderRow, PossibleStatesRow, ShrinkRow, ViolationRow, WeakenedRow,
+    CoreRow, EdgeRow, FrontierRow, LogRow, OrderRow, PossibleStatesRow, ShrinkRow, ViolationRow, WeakenedRow,
 };
 
 /// The format identifier.
@@ -69,59 +73,6 @@ pub fn schema() -> serde_json::Value {
     let mut schema = schemars::schema_for!(Results);
     schema.insert("$id".to_owned(), SCHEMA_ID.into());
     schema.to_value()
-}
-
-/// Verdict of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Outcome {
-    /// No violation was found, and the run exercised enough.
-    Valid,
-    /// A violation was found.
-    Invalid,
-    /// The checker reached a limit, or the run exercised too little.
-    Unknown,
-    /// The run failed before a verdict, for example during set-up.
-    Error,
-}
-
-impl Outcome {
-    /// Name in capitals, for headings.
-    pub fn word(self) -> &'static str {
-        match self {
-            Outcome::Valid => "VALID",
-            Outcome::Invalid => "INVALID",
-            Outcome::Unknown => "UNKNOWN",
-            Outcome::Error => "ERROR",
-        }
-    }
-
-    /// Name in lower case, as in `results.json`. It is also the CSS class for the verdict's colour.
-    pub fn name(self) -> &'static str {
-        match self {
-            Outcome::Valid => "valid",
-            Outcome::Invalid => "invalid",
-            Outcome::Unknown => "unknown",
-            Outcome::Error => "error",
-        }
-    }
-
-    /// Parses a name in upper or lower case.
-    pub fn from_name(name: &str) -> Option<Outcome> {
-        [Outcome::Valid, Outcome::Invalid, Outcome::Unknown, Outcome::Error]
-            .into_iter()
-            .find(|outcome| outcome.word().eq_ignore_ascii_case(name))
-    }
-
-    /// The process exit code. The code is 1 if and only if there is a violation.
-    pub fn exit_code(self) -> u8 {
-        match self {
-            Outcome::Valid => 0,
-            Outcome::Invalid => 1,
-            Outcome::Unknown => 2,
-            Outcome::Error => 255,
-        }
-    }
 }
 
 /// Results of a run, or of checking a history file.
@@ -233,7 +184,12 @@ impl Results {
             texts.for_each(|text| redaction.text(text));
         }
         self.steps.iter_mut().for_each(|trace| redaction.trace(trace));
-        redaction.results(self);
+        if let Some(redacted) = redaction.document(self) {
+            *self = Results {
+                redaction: std::mem::take(&mut self.redaction),
+                ..redacted
+            };
+        }
         self.redaction.extend(redaction);
     }
 

@@ -4,36 +4,39 @@
 //! on any machine. Text from the system under test is never trusted: [`text`] makes it printable, and the
 //! templates escape it for HTML.
 //!
-//! [`junit`], [`mod@markdown`] and [`mod@annotation`] are for CI servers, and [`export`] is for other tools.
+//! Each layer uses only the layers before it:
 //!
-//! Read next: [`document`] for `results.json`, [`block`] for the terminal, [`report`] for the HTML report.
+//! 1. [`text`], [`redaction`], `log_file` and `story` make untrusted text printable.
+//! 2. [`document`] is `results.json` and `options.json`.
+//! 3. [`store`] keeps the directories of runs.
+//! 4. `run`, `highlight` and `excerpts` select the log lines around a violation.
+//! 5. [`render`] has the output formats.
+//! 6. [`browse`] has the pages of `harness serve`.
 
 // On other platforms, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
-pub mod annotation;
-pub mod block;
 pub mod browse;
 pub mod document;
-pub mod export;
-pub mod junit;
-pub mod markdown;
-pub mod observations;
+mod excerpts;
+mod highlight;
+mod log_file;
 pub mod redaction;
-pub mod replays;
-pub mod report;
-pub mod run_info;
+pub mod render;
+mod run;
 pub mod store;
 mod story;
 pub mod text;
 
-pub use annotation::annotation;
-pub use block::{BlockOptions, final_block};
-pub use document::{Outcome, Results, schema};
-pub use junit::{junit_xml, junit_xml_of};
-pub use markdown::{markdown, markdown_of};
+pub use document::{
+    Environment, Outcome, ProgramFile, Replay, Replays, Results, RunInfo, Scenario, observations, replays,
+    schema,
+};
 pub use redaction::Redaction;
-pub use replays::{Replay, Replays};
-pub use report::{STYLE as REPORT_STYLE, counterexample_svg, report_html};
-pub use run_info::{Environment, ProgramFile, RunInfo, Scenario};
+pub use render::annotation::annotation;
+pub use render::html::{STYLE as REPORT_STYLE, counterexample_svg, report_html};
+pub use render::junit::{junit_xml, junit_xml_of};
+pub use render::markdown::{markdown, markdown_of};
+pub use render::terminal::{BlockOptions, final_block};
+pub use render::{export, junit, markdown};
 pub use store::{RunDir, RunFilter, RunRow, Store, StoreError};

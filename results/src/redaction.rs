@@ -8,10 +8,11 @@
 mod passwords;
 mod trace;
 
-use crate::document::Results;
 use checker::{Analysis, Span};
 use history::{History, Note, Values};
 use regex::Regex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -143,7 +144,7 @@ fn mask_ranges(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> Strin
 }
 
 /// Document sections that are skipped: those without free text, and `run`, `system` and `steps`, which
-/// [`Results::redact`] redacts separately.
+/// `Results::redact` redacts separately.
 const KEPT_SECTIONS: [&str; 14] = [
     "schema",
     "verdict",
@@ -194,19 +195,16 @@ const KEPT_FIELDS: [&str; 26] = [
 
 impl Redaction {
     /// Redacts the document: every string, except in [`KEPT_SECTIONS`] and [`KEPT_FIELDS`].
-    pub(crate) fn results(&self, results: &mut Results) {
-        let original = serde_json::to_value(&*results).expect("the document is JSON");
+    /// Returns `None` if there is nothing to redact.
+    pub(crate) fn document<D: Serialize + DeserializeOwned>(&self, results: &D) -> Option<D> {
+        let original = serde_json::to_value(results).expect("the document is JSON");
         let mut document = original.clone();
         let sections = document.as_object_mut().into_iter().flatten();
         for (_, section) in sections.filter(|(name, _)| !KEPT_SECTIONS.contains(&name.as_str())) {
             self.json(section);
         }
-        if document != original {
-            *results = Results {
-                redaction: std::mem::take(&mut results.redaction),
-                ..serde_json::from_value(document).expect("fields that are not free text are kept")
-            };
-        }
+        (document != original)
+            .then(|| serde_json::from_value(document).expect("fields that are not free text are kept"))
     }
 
     /// Returns a redacted copy of a history, or the history itself if there is nothing to redact. Distinct
@@ -377,6 +375,7 @@ impl Replacements<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::document::Results;
 
     #[test]
     fn only_matching_text_is_redacted() {
@@ -472,7 +471,7 @@ mod tests {
         let coverage = evidence::Coverage::new(&history);
         let mut results = Results::new(None, &history, &analysis, &coverage);
         let original = results.clone();
-        Redaction::everything().results(&mut results);
+        results.redact(Redaction::everything());
         assert_eq!(results.reason.sentence, REDACTED);
         assert_eq!(results.reason.spans, []);
         assert_eq!(results.reason.code, original.reason.code);

@@ -24,10 +24,12 @@ mod disks;
 mod index;
 mod lock;
 mod names;
+mod replays;
 mod retention;
 mod scratch;
 mod version;
 
+pub use crate::document::{STEPS_FILE, TRACE_FILE};
 pub use index::{RunFilter, RunRow};
 pub use lock::RunLock;
 pub use retention::{Plan as DeletionPlan, Retention};
@@ -35,17 +37,12 @@ pub use scratch::Scratch;
 pub use version::OPTIONS_SCHEMA;
 
 use crate::document::Results;
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-
-/// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
-pub const STEPS_FILE: &str = "steps.json";
-/// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
-pub const TRACE_FILE: &str = "trace.json";
 
 /// A directory that contains runs.
 #[derive(Clone, Debug)]
@@ -108,7 +105,7 @@ fn read_bounded(path: &Path, bytes_max: u64) -> Option<Vec<u8>> {
 }
 
 /// Reads a JSON Lines file. Invalid lines, such as a truncated line, are skipped.
-pub(crate) fn read_json_lines<T: DeserializeOwned>(path: &Path, bytes_max: u64) -> Vec<T> {
+fn read_json_lines<T: DeserializeOwned>(path: &Path, bytes_max: u64) -> Vec<T> {
     let bytes = read_bounded(path, bytes_max).unwrap_or_default();
     let lines = bytes.split(|byte| *byte == b'\n');
     lines
@@ -301,7 +298,7 @@ impl RunDir {
     }
 
     /// Appends a value as a line of JSON. The file is created if needed.
-    pub(crate) fn append(&self, name: &str, value: &impl Serialize) -> Result<(), StoreError> {
+    fn append(&self, name: &str, value: &impl Serialize) -> Result<(), StoreError> {
         let path = self.file(name);
         let file = fs::File::options().create(true).append(true).open(&path);
         file.and_then(|mut file| file.write_all(json_line(value).as_bytes()))

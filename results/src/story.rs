@@ -4,7 +4,7 @@
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
 //! Read next: `labels` for the short form of messages, `values` for colours, `late` for late messages, `text`
-//! for the numbered list. `report::stepped` draws the diagram.
+//! for the numbered list. `render::html::stepped` draws the diagram.
 
 mod binary;
 mod check;

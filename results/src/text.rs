@@ -1,29 +1,17 @@
 //! Text formatting helpers, and the terms that a model uses for its objects.
 
+pub(crate) mod operation;
 mod transaction;
 
 pub use history::text::*;
 pub use transaction::transaction;
 
-use crate::document::Outcome;
 use checker::Model;
 use history::History;
 
 /// Model of a history, from its header. `None` if it has no header, or an unknown model.
 pub fn model(history: &History) -> Option<Model> {
     Model::from_name(&history.header.as_ref()?.model)
-}
-
-/// All verdicts, the worst first.
-pub const WORST_FIRST: [Outcome; 4] = [Outcome::Invalid, Outcome::Error, Outcome::Unknown, Outcome::Valid];
-
-/// Counts the verdicts of several runs, the worst first: `1 invalid, 2 valid`.
-pub fn verdicts(runs: impl Iterator<Item = Outcome>) -> String {
-    let runs: Vec<Outcome> = runs.collect();
-    let counts = WORST_FIRST.map(|verdict| (runs.iter().filter(|run| **run == verdict).count(), verdict));
-    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    let counts = counts.map(|(number, verdict)| format!("{} {}", count(number), verdict.name()));
-    counts.collect::<Vec<String>>().join(", ")
 }
 
 /// `12 of 120 runs (10 %)`
@@ -46,4 +34,18 @@ pub fn is_whole_database(history: &History) -> bool {
 /// Meaning of a null result in the history: `undecided`, `empty`.
 pub fn nothing(history: &History) -> &'static str {
     model(history).map_or("null", Model::null_meaning)
+}
+
+/// Percent-encodes text for a URL.
+pub fn encoded(text: &str) -> String {
+    let mut encoded = String::new();
+    for byte in text.bytes() {
+        match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
+                encoded.push(char::from(byte))
+            }
+            _ => encoded += &format!("%{byte:02X}"),
+        }
+    }
+    encoded
 }

@@ -7,9 +7,9 @@ pub mod changes;
 pub mod list;
 
 use super::Badge;
-use super::runs::{encoded, encoded_path};
+use super::runs::encoded_path;
 use crate::document::Outcome;
-use crate::text::{count, rate, visible};
+use crate::text::{count, encoded, rate, visible};
 use askama::Template;
 
 /// A campaign, with its text formatted for display.

@@ -3,7 +3,7 @@
 
 use super::runs::RunEntry;
 use crate::document::Results;
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use crate::text::{count, visible};
 use askama::Template;
 use serde_json::Value;

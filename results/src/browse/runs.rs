@@ -4,7 +4,7 @@ use super::Badge;
 use super::campaign::Campaign;
 use crate::document::Outcome;
 use crate::store::{RunFilter, RunRow};
-use crate::text::{count, counted, visible};
+use crate::text::{count, counted, encoded, visible};
 use askama::Template;
 use std::collections::BTreeSet;
 
@@ -124,20 +124,6 @@ pub fn page(
 /// Percent-encodes each part of a path.
 pub(super) fn encoded_path(path: &str) -> String {
     path.split('/').map(encoded).collect::<Vec<String>>().join("/")
-}
-
-/// Percent-encodes text for a URL.
-pub fn encoded(text: &str) -> String {
-    let mut encoded = String::new();
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                encoded.push(char::from(byte))
-            }
-            _ => encoded += &format!("%{byte:02X}"),
-        }
-    }
-    encoded
 }
 
 fn row(entry: &RunEntry) -> Row {

@@ -3,7 +3,7 @@
 //! Failing an evidence rule makes a run unknown, but failing this rule makes it invalid, because the user
 //! required it.
 
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use evidence::Rule;
 use evidence::coverage::Coverage;
 

@@ -4,7 +4,7 @@
 //! runs have the same cause.
 
 use super::{ReasonGiven, Results};
-use crate::report::logs::{End, last_output};
+use crate::log_file::{End, last_output};
 use crate::text::{names, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, RULE};

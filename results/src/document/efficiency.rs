@@ -1,7 +1,7 @@
 //! Network efficiency of Maelstrom nodes, with Maelstrom's metrics: messages per operation, and how long a
 //! broadcast element takes to reach every node.
 
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use crate::text::{count, seconds};
 use checker::{Analysis, Model};
 use evidence::coverage::Coverage;

@@ -1,6 +1,6 @@
 //! The primary of a run: which node claimed the role, and when.
 
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use crate::text::{seconds, times, visible};
 use history::History;
 use history::timeline::{primary_changes, primary_claims};

@@ -1,12 +1,17 @@
 //! Adds the record of a stepped round to the results.
 
 use super::{Results, ViolationRow};
-use crate::store::{RunDir, STEPS_FILE, TRACE_FILE};
 use crate::story::{self, Story};
 use crate::text::{capitalized, line};
 use checker::Model;
 use std::io::{ErrorKind, Read};
+use std::path::Path;
 use steps::Trace;
+
+/// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
+pub const STEPS_FILE: &str = "steps.json";
+/// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
+pub const TRACE_FILE: &str = "trace.json";
 
 const FILE_BYTES_MAX: u64 = 32 << 20;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
@@ -14,7 +19,7 @@ const TEXT_BYTES_MAX: usize = 4096;
 
 impl Results {
     /// Adds the steps from the run's `trace.json`, if it has one. A damaged file adds a remark instead.
-    pub fn add_steps(&mut self, directory: &RunDir) {
+    pub fn add_steps(&mut self, directory: &Path) {
         match read(directory) {
             Ok(None) => {}
             Ok(Some(mut trace)) => {
@@ -34,7 +39,7 @@ impl Results {
                 self.remarks.push(line(&self.redaction.apply(&remark)));
             }
         }
-        if directory.file(STEPS_FILE).is_file() {
+        if directory.join(STEPS_FILE).is_file() {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
         }
     }
@@ -76,9 +81,9 @@ impl Results {
     }
 }
 
-fn read(directory: &RunDir) -> Result<Option<Trace>, String> {
+fn read(directory: &Path) -> Result<Option<Trace>, String> {
     let mut bytes = Vec::new();
-    let file = std::fs::File::open(directory.file(TRACE_FILE));
+    let file = std::fs::File::open(directory.join(TRACE_FILE));
     match file.and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error.to_string()),

@@ -9,7 +9,7 @@ use super::sources::{failed_source_reason, sources};
 use super::spans::{SpanRow, spans};
 use super::stream::{StreamRow, stream_row};
 use super::weaker::still;
-use super::{AnswerRow, ChangeRow, FaultRow, LogRow, changes};
+use super::{AnswerRow, ChangeRow, FaultRow, changes};
 use crate::text::{self, counted};
 use checker::{ReasonKind, Violation};
 use history::{History, Operation};
@@ -350,6 +350,19 @@ pub struct ShrinkRow {
     pub ended_early: Option<String>,
     /// Whether a second checker confirmed the counterexample.
     pub verified: bool,
+}
+
+/// An excerpt of a node log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LogRow {
+    /// Name of the node.
+    pub node: String,
+    /// Path of the log, relative to the run's directory.
+    pub file: String,
+    /// First line that the report shows, counted from 1.
+    pub from_line: usize,
+    /// Last line that the report shows. The report may omit lines in between.
+    pub to_line: usize,
 }
 
 /// Builds the row of a violation. Its `logs` are added by [`super::Results::add_log_excerpts`].

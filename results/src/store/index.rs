@@ -5,8 +5,8 @@
 //! and missing rows are rebuilt from the run's files.
 
 use super::{RunDir, Store, StoreError, id_of, json_line, read_json_lines};
+use crate::document::RunInfo;
 use crate::document::{Outcome, Results};
-use crate::run_info::RunInfo;
 use crate::text::visible;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;

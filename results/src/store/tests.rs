@@ -1,6 +1,6 @@
 use super::*;
 use crate::document::Outcome;
-use crate::run_info::Environment;
+use crate::document::run_info::Environment;
 
 fn info(id: &str) -> RunInfo {
     RunInfo {

@@ -6,7 +6,7 @@
 
 use super::{DOCUMENT_BYTES_MAX, RunDir, StoreError, read_bounded};
 use crate::document;
-use crate::run_info::RunInfo;
+use crate::document::RunInfo;
 use crate::text::visible;
 use serde::{Deserialize, Serialize};
 use std::fs::File;

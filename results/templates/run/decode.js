@@ -1,4 +1,4 @@
-// Decodes the embedded operations. results/src/report/operations.rs writes them and describes the
+// Decodes the embedded operations. results/src/render/html/operations.rs writes them and describes the
 // format. Strings come from the system under test, so they are only inserted as text (textContent,
 // fillText).
 

@@ -1,7 +1,7 @@
 // The layout of the canvas: lanes of faults, latencies, lines of clients and the time axis.
 
 const LANE = 11, LATENCY = 72, GAP = 22, AXIS = 24, HEAD = 16;
-// Positions in the overview above, in its own units (results/src/report/overview.rs), and its
+// Positions in the overview above, in its own units (results/src/render/html/overview.rs), and its
 // minimum width.
 const MAP_WIDTH = 1240, MAP_LEFT = 64, MAP_RIGHT = 1206, MAP_TAGS = 33, NARROW = 860;
 

@@ -210,7 +210,7 @@ fn only_unusual_circumstances_are_reported() {
         for sentence in &said {
             assert!(block.contains(sentence), "{block}");
             assert!(results::markdown(&results, None).contains(sentence));
-            let escaped = results::report::svg::escaped(sentence);
+            let escaped = results::render::html::svg::escaped(sentence);
             // Remove the spans that keep flags from wrapping.
             let page = page.replace("<span class=\"word\">", "");
             let is_said = page

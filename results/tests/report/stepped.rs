@@ -38,7 +38,7 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
     let mut results = Results::new(Some(&crate::ci::info()), &history, &analysis, &coverage);
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
     results.redact(redaction.clone());
-    results.add_steps(&run);
+    results.add_steps(run.path());
     let data = Run {
         history: &history,
         analysis: Some(&analysis),

@@ -7,7 +7,8 @@ use super::summary::{
 use anyhow::Result;
 use results::RunDir;
 use results::browse::campaign as browse;
-use results::text::{WORST_FIRST, line, visible};
+use results::document::WORST_FIRST;
+use results::text::{line, visible};
 use std::path::{Path, PathBuf};
 
 pub const FILE: &str = "report.html";

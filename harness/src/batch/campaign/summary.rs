@@ -7,8 +7,9 @@ use super::document::{Campaign, Combination, Finding, Rate, RunRow, SmallestRun}
 use crate::batch::series::{Tally, finds_per_hour};
 use crate::ui::table::{WIDTH_MAX, for_terminal, in_markdown};
 use results::Outcome;
+use results::document::verdicts;
 use results::markdown::{cell, code, fenced, prose};
-use results::text::{command, count, counted, line, listed, rate, verdicts, visible};
+use results::text::{command, count, counted, line, listed, rate, visible};
 
 /// Maximum number of violations in Markdown, which has a size limit on CI servers.
 const FINDINGS_MAX: usize = 20;

@@ -126,7 +126,11 @@ async fn run_list(State(state): State<AppState>, RawQuery(query): RawQuery) -> R
 }
 
 async fn redirect_to_directory(UrlPath((name, id)): UrlPath<(String, String)>) -> Response {
-    let url = format!("/runs/{}/{}/", runs::encoded(&name), runs::encoded(&id));
+    let url = format!(
+        "/runs/{}/{}/",
+        results::text::encoded(&name),
+        results::text::encoded(&id)
+    );
     Redirect::permanent(&url).into_response()
 }
 
@@ -137,7 +141,11 @@ async fn run_page(State(state): State<AppState>, UrlPath((name, id)): UrlPath<(S
         };
         let directory = RunDir::at(&found.row.path);
         if found.is_in_progress {
-            let events = format!("/events/{}/{}", runs::encoded(&name), runs::encoded(&id));
+            let events = format!(
+                "/events/{}/{}",
+                results::text::encoded(&name),
+                results::text::encoded(&id)
+            );
             let snapshot = follow::snapshot(&directory.file("history.jsonl"));
             let page = live::page(&format!("{name}/{id}"), &events, &snapshot)?;
             return Ok(html(StatusCode::OK, page));

@@ -4,9 +4,9 @@
 //! significant.
 
 use super::{Campaign, Finding};
-use crate::browse::runs::encoded;
-use crate::replays::wilson;
+use crate::document::replays::wilson;
 use crate::text;
+use crate::text::encoded;
 use askama::Template;
 
 /// How a violation changed from the older campaign to the newer one.

@@ -1,7 +1,7 @@
 //! Suggestions for runs that are unknown because evidence is missing.
 
+use crate::document::observations::Observations;
 use crate::document::{FaultRow, Outcome, Results};
-use crate::observations::Observations;
 
 /// Suggestions by evidence rule. The other rules indicate a defect, or include a remedy in their message.
 pub const REMEDIES: &[(&str, &str)] = &[

@@ -8,7 +8,6 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use response::html;
 use results::browse::campaign::{self, Campaign, changes, list};
-use results::browse::runs;
 use results::text::visible;
 
 /// Number of campaigns above the list of runs.
@@ -30,7 +29,7 @@ pub async fn show_list(State(state): State<AppState>) -> Response {
 }
 
 pub async fn redirect_to_directory(UrlPath(id): UrlPath<String>) -> Response {
-    Redirect::permanent(&format!("/campaigns/{}/", runs::encoded(&id))).into_response()
+    Redirect::permanent(&format!("/campaigns/{}/", results::text::encoded(&id))).into_response()
 }
 
 pub async fn show(State(state): State<AppState>, UrlPath(id): UrlPath<String>) -> Response {

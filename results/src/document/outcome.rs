@@ -1,0 +1,70 @@
+//! The four verdicts of a run, with their names and exit codes.
+
+use crate::text::count;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Verdict of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Outcome {
+    /// No violation was found, and the run exercised enough.
+    Valid,
+    /// A violation was found.
+    Invalid,
+    /// The checker reached a limit, or the run exercised too little.
+    Unknown,
+    /// The run failed before a verdict, for example during set-up.
+    Error,
+}
+
+impl Outcome {
+    /// Name in capitals, for headings.
+    pub fn word(self) -> &'static str {
+        match self {
+            Outcome::Valid => "VALID",
+            Outcome::Invalid => "INVALID",
+            Outcome::Unknown => "UNKNOWN",
+            Outcome::Error => "ERROR",
+        }
+    }
+
+    /// Name in lower case, as in `results.json`. It is also the CSS class for the verdict's colour.
+    pub fn name(self) -> &'static str {
+        match self {
+            Outcome::Valid => "valid",
+            Outcome::Invalid => "invalid",
+            Outcome::Unknown => "unknown",
+            Outcome::Error => "error",
+        }
+    }
+
+    /// Parses a name in upper or lower case.
+    pub fn from_name(name: &str) -> Option<Outcome> {
+        [Outcome::Valid, Outcome::Invalid, Outcome::Unknown, Outcome::Error]
+            .into_iter()
+            .find(|outcome| outcome.word().eq_ignore_ascii_case(name))
+    }
+
+    /// The process exit code. The code is 1 if and only if there is a violation.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Outcome::Valid => 0,
+            Outcome::Invalid => 1,
+            Outcome::Unknown => 2,
+            Outcome::Error => 255,
+        }
+    }
+}
+
+/// All verdicts, the worst first.
+pub const WORST_FIRST: [Outcome; 4] = [Outcome::Invalid, Outcome::Error, Outcome::Unknown, Outcome::Valid];
+
+/// Counts the verdicts of several runs, the worst first: `1 invalid, 2 valid`.
+pub fn verdicts(runs: impl Iterator<Item = Outcome>) -> String {
+    let runs: Vec<Outcome> = runs.collect();
+    let counts = WORST_FIRST.map(|verdict| (runs.iter().filter(|run| **run == verdict).count(), verdict));
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let counts = counts.map(|(number, verdict)| format!("{} {}", count(number), verdict.name()));
+    counts.collect::<Vec<String>>().join(", ")
+}

@@ -1,0 +1,247 @@
+//! The identity, options and machine of a run: the content of `options.json`.
+//!
+//! Most fields are known before the run starts. The machine's load and the nodes' program file are added at
+//! the end.
+
+use crate::document::crash_points::CrashPoints;
+use crate::document::observations::Observations;
+use crate::redaction::{REDACTED, Redaction};
+use crate::text::{command, visible};
+use evidence::{RunFacts, Strictness};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// Identity and options of a run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RunInfo {
+    /// Start time in UTC and seed, such as `20261123T064512Z-8412907`.
+    pub id: String,
+    /// Name of the system under test.
+    pub system: String,
+    /// Name of the workload.
+    pub workload: String,
+    /// Requested fault kinds; empty for none.
+    pub nemesis: Vec<String>,
+    /// Scenario that defines the faults. Absent if they were random or came from a file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<Scenario>,
+    /// Seed of the operations and faults.
+    pub seed: u64,
+    /// Identifier of the run that this run replays. Absent if it is not a replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay_of: Option<String>,
+    /// Arguments of `harness` that repeat the run.
+    pub argv: Vec<String>,
+    /// Values of all options, including defaults.
+    pub options: serde_json::Map<String, serde_json::Value>,
+    /// Start time in UTC, as in RFC 3339.
+    pub started_at: String,
+    /// Names of the nodes.
+    pub nodes: Vec<String>,
+    /// Number of clients.
+    pub clients: u64,
+    /// File name of the descriptor's copy in the run's directory. Absent if no copy was stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub descriptor: Option<String>,
+    /// The node command from the descriptor, with placeholders.
+    pub command: Vec<String>,
+    /// Arguments that this run added to the node command.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub node_args: Vec<String>,
+    /// Program that this run used instead of the descriptor's program. Absent if there was no override.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<String>,
+    /// The nodes' program file, as it was when the run began. Absent while the run is in progress, if the
+    /// file was not found, and in runs from early versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program_file: Option<ProgramFile>,
+    /// Number of messages between nodes. Only present for finished runs of Maelstrom nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_messages: Option<u64>,
+    /// Gaps in the descriptor that prevented faults from taking effect. Absent if none were observed.
+    #[serde(default, skip_serializing_if = "Observations::is_empty")]
+    pub observations: Observations,
+    /// The disk steps, and the power failures at them. Only present in the `options.json` of finished runs
+    /// with crash points.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash_points: Option<CrashPoints>,
+    /// The machine and the version of the harness.
+    pub environment: Environment,
+}
+
+/// A program file, identified by its hash.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ProgramFile {
+    /// Path with symbolic links resolved, or the exact name of the container image.
+    pub path: String,
+    /// Size of the file. 0 for an image.
+    pub bytes: u64,
+    /// SHA-256 in hexadecimal.
+    pub sha256: String,
+    /// Version that the program reports, or the image name as the user gave it; null if the descriptor has no
+    /// version command.
+    pub version: Option<String>,
+}
+
+/// A named fault schedule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Scenario {
+    /// Name on the command line.
+    pub name: String,
+    /// Description in one sentence.
+    pub about: String,
+}
+
+impl Scenario {
+    /// `The faults follow scenario q1-missed: A proposal is accepted …`
+    pub fn sentence(&self) -> String {
+        let (name, about) = (visible(&self.name, 60), visible(&self.about, 300));
+        format!("The faults follow scenario {name}: {about}")
+    }
+}
+
+impl RunInfo {
+    /// Facts about the run that the evidence rules need.
+    pub fn facts(&self) -> RunFacts {
+        let leaves_nodes_running = self.option("leave_db_running").and_then(|value| value.as_bool());
+        RunFacts {
+            time_limit_s: self.time_limit_s(),
+            leaves_nodes_running: leaves_nodes_running == Some(true),
+            // The load is only stored at the end of a run.
+            is_complete: self.environment.load_max.is_some(),
+        }
+    }
+
+    /// Strictness that the run requested with `--evidence`.
+    pub fn strictness(&self) -> Strictness {
+        let requested = self.option("evidence").and_then(|value| value.as_str());
+        let is_requested = |level: &Strictness| Some(level.name()) == requested;
+        Strictness::ALL.into_iter().find(is_requested).unwrap_or_default()
+    }
+
+    /// Redaction that the run requested with `--redact`.
+    pub fn redaction(&self) -> Redaction {
+        Redaction::requested(self.option("redact").and_then(Value::as_str))
+    }
+
+    /// The run's redaction, or the default redaction if there is no run.
+    pub fn redaction_of(run: Option<&RunInfo>) -> Redaction {
+        run.map(RunInfo::redaction).unwrap_or_default()
+    }
+
+    /// A copy for display, without secrets and without the `--redact` expression, which may contain a secret.
+    /// The copy cannot be used to repeat the run.
+    #[must_use]
+    pub fn redacted(&self) -> RunInfo {
+        let mut info = self.clone();
+        info.redact(&self.redaction());
+        info
+    }
+
+    pub(crate) fn redact(&mut self, redaction: &Redaction) {
+        self.argv = redaction.arguments(&self.argv);
+        self.command = redaction.words(&self.command);
+        self.node_args = redaction.words(&self.node_args);
+        self.program.iter_mut().for_each(|path| redaction.text(path));
+        if let Some(program) = &mut self.program_file {
+            redaction.text(&mut program.path);
+            program.version.iter_mut().for_each(|text| redaction.text(text));
+        }
+        if let Some(points) = &mut self.crash_points {
+            points
+                .steps
+                .iter_mut()
+                .for_each(|it| redaction.text(&mut it.step));
+            points
+                .crashes
+                .iter_mut()
+                .for_each(|it| redaction.text(&mut it.sentence));
+        }
+        if let Some(probe) = &mut self.observations.primary_probe {
+            redaction.text(&mut probe.reason);
+        }
+        for (name, value) in &mut self.options {
+            match value {
+                Value::String(text) if name == "redact" => REDACTED.clone_into(text),
+                Value::String(text) => redaction.text(text),
+                Value::Array(words) => {
+                    let texts: Option<Vec<String>> =
+                        words.iter().map(|word| Some(word.as_str()?.to_owned())).collect();
+                    if let Some(texts) = texts {
+                        *value = redaction.words(&texts).into();
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Arguments that repeat the run, for the report. `--redact` is left out, since its expression
+    /// may contain the secret.
+    pub fn argv_without_redact(&self) -> Vec<String> {
+        let mut argv = self.argv.clone();
+        // Arguments after `--` belong to the nodes.
+        let mut own = argv.iter().take_while(|argument| *argument != "--");
+        if let Some(index) = own.position(|argument| argument == "--redact") {
+            argv.drain(index..argv.len().min(index + 2));
+        }
+        argv
+    }
+
+    /// Maximum number of operations in the report (`--report-max-ops`).
+    pub fn report_max_ops(&self) -> Option<usize> {
+        let operations = self.option("report_max_ops")?.as_u64()?;
+        Some(usize::try_from(operations).unwrap_or(usize::MAX))
+    }
+
+    /// Planned length of the main phase.
+    pub fn time_limit_s(&self) -> Option<f64> {
+        self.number("time_limit_s")
+    }
+
+    /// Describes how this run changed the node command. `None` if it did not.
+    ///
+    /// `The nodes were started from /tmp/n with -v.`
+    pub fn changed_command(&self) -> Option<String> {
+        let quoted = |words: &[String]| visible(&command(words), 200);
+        let program = self.program.as_ref();
+        let program = program.map(|program| format!("from {}", quoted(std::slice::from_ref(program))));
+        let args = (!self.node_args.is_empty()).then(|| format!("with {}", quoted(&self.node_args)));
+        let changes: Vec<String> = program.into_iter().chain(args).collect();
+        (!changes.is_empty()).then(|| format!("The nodes were started {}.", changes.join(" ")))
+    }
+
+    /// Value of a numeric option.
+    pub(crate) fn number(&self, name: &str) -> Option<f64> {
+        self.option(name)?.as_f64()
+    }
+
+    fn option(&self, name: &str) -> Option<&serde_json::Value> {
+        self.options.get(name)
+    }
+}
+
+/// The machine of a run, and the version of the harness.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Environment {
+    /// Version of the harness.
+    pub harness: String,
+    /// Commit of the harness, with `-dirty` if it was built from modified sources; null if unknown.
+    #[serde(default)]
+    pub commit: Option<String>,
+    /// Operating system and kernel.
+    pub os: String,
+    /// Number of available processors.
+    pub cpus: usize,
+    /// Memory of the machine.
+    pub memory_bytes: u64,
+    /// Network backend: `switch`, `proxy`, `messages` or `hosts`.
+    pub network: String,
+    /// Highest one-minute load average during the run; null while the run is in progress.
+    #[serde(default)]
+    pub load_max: Option<f64>,
+    /// Maximum error in the timestamps of log lines from remote hosts. Absent if all nodes ran locally.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_error_ms: Option<f64>,
+}

@@ -1,0 +1,64 @@
+//! Log excerpts of companion programs, which run beside the nodes (`[[node.also]]` in a descriptor).
+//!
+//! A companion, such as Redis Sentinel, rarely names an object. So all of its lines between the operations of
+//! the violation are relevant.
+
+use super::read::{EntryKind, read_log};
+use super::select::select_lines;
+use super::{NodeLog, ObjectName, Window, partition_lines};
+use crate::log_file::node_directory;
+use crate::run::Run;
+use crate::text::counted;
+use std::path::Path;
+
+/// Maximum number of lines per log.
+const LINES_MAX: usize = 24;
+const LOGS_MAX: usize = 9;
+/// The suffixes of a companion's log files. Many servers log to stdout.
+const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];
+
+/// The companion logs that have lines in a window, in node order.
+pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName<'_>) -> Vec<NodeLog> {
+    let whole_window = Window {
+        around: vec![(window.from, window.to)],
+        ..*window
+    };
+    let mut logs = Vec::new();
+    for node in &run.history.nodes {
+        for (program, file) in files(directory, node) {
+            let mut entries = read_log(directory, node, &file, &whole_window, object, run.redaction);
+            let lines = entries.iter().filter(|entry| entry.kind != EntryKind::Harness);
+            let count = lines.count();
+            if count == 0 {
+                continue;
+            }
+            for entry in &mut entries {
+                if entry.kind == EntryKind::Other {
+                    entry.kind = EntryKind::Companion;
+                }
+            }
+            let mut lines = select_lines(entries, &[], object.noun, LINES_MAX);
+            lines.extend(partition_lines(run.coverage, node, window));
+            logs.push(NodeLog::new(node, &program, &file, counted(count, "line"), lines));
+            if logs.len() == LOGS_MAX {
+                return logs;
+            }
+        }
+    }
+    logs
+}
+
+/// The companion programs of a node, with the names of their log files.
+fn files(directory: &Path, node: &str) -> Vec<(String, String)> {
+    let entries = node_directory(directory, node).and_then(|directory| directory.read_dir().ok());
+    let names = entries.into_iter().flatten().flatten();
+    let mut files: Vec<(String, String)> = names
+        .filter_map(|entry| {
+            let file = entry.file_name().into_string().ok()?;
+            let program = SUFFIXES.iter().find_map(|suffix| file.strip_suffix(suffix))?;
+            Some((program.to_owned(), file))
+        })
+        .collect();
+    files.sort();
+    files
+}

@@ -1,0 +1,292 @@
+//! Reads the lines of a node's log within a time window, and rates their relevance.
+
+use super::Window;
+use crate::highlight::mentions::ObjectName;
+use crate::log_file::{HARNESS_PREFIX, open, parse_line, printable, read_line};
+use crate::redaction::Redaction;
+use crate::store::RunDir;
+use std::io::BufRead;
+use std::path::Path;
+
+/// The log files of the node's main program.
+pub const OWN_LOG: &str = "stderr.log";
+pub const OWN_STDOUT: &str = "stdout.log";
+/// Maximum number of entries to select from.
+const ENTRIES_MAX: usize = 20_000;
+/// Number of lines after a restart that count as relevant.
+const AFTER_RESTART: usize = 3;
+
+/// The relevance of a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EntryKind {
+    /// A line from the harness: the node started or ended.
+    Harness,
+    /// A line that reports a change of primary.
+    Primary,
+    Mention,
+    AfterRestart,
+    /// A line from a log that never mentions the object, such as a companion program's log.
+    Companion,
+    /// Any other line near an operation of the counterexample.
+    Other,
+}
+
+/// A line of a node's log.
+#[derive(Debug)]
+pub struct Entry {
+    /// The line number in the file, from 1.
+    pub number: usize,
+    /// Whether the file is [`OWN_STDOUT`].
+    pub is_stdout: bool,
+    /// When the harness received the line, in nanoseconds on the run's clock.
+    pub at_ns: u64,
+    /// The printable text.
+    pub text: String,
+    pub kind: EntryKind,
+    /// Whether the line mentions the object with its noun: `decree=7` rather than just `7`.
+    pub has_noun: bool,
+    /// Whether the line was written during an operation of the counterexample, or shortly before or after
+    /// one.
+    pub is_near_operation: bool,
+    /// Number of lines omitted since the previous entry.
+    pub skipped_before: usize,
+}
+
+/// The entries of one of a node's logs in a window. Empty if the log cannot be read.
+pub fn read_log(
+    directory: &Path,
+    node: &str,
+    log: &str,
+    window: &Window,
+    object: ObjectName<'_>,
+    redaction: &Redaction,
+) -> Vec<Entry> {
+    let reader = open(directory, node, log);
+    reader.map_or_else(Vec::new, |reader| entries(reader, window, object, redaction))
+}
+
+/// The entries of a node's stderr and stdout within a window, in time order.
+pub fn read_own_logs(
+    directory: &Path,
+    node: &str,
+    window: &Window,
+    object: ObjectName<'_>,
+    redaction: &Redaction,
+) -> Vec<Entry> {
+    let read = |log| read_log(directory, node, log, window, object, redaction);
+    let mut entries = read(OWN_LOG);
+    // A Maelstrom node uses stdout for protocol messages.
+    if RunDir::at(directory)
+        .info()
+        .is_none_or(|run| run.environment.network != "messages")
+    {
+        entries.extend(read(OWN_STDOUT).into_iter().map(|entry| Entry {
+            is_stdout: true,
+            ..entry
+        }));
+        entries.sort_by_key(|entry| entry.at_ns);
+    }
+    entries
+}
+
+fn entries(
+    mut reader: impl BufRead,
+    window: &Window,
+    object: ObjectName<'_>,
+    redaction: &Redaction,
+) -> Vec<Entry> {
+    let mut bytes = Vec::new();
+    let mut entries = Vec::new();
+    let (mut skipped_before, mut after_restart) = (0, 0usize);
+    let mut number = 0;
+    while entries.len() < ENTRIES_MAX && read_line(&mut reader, &mut bytes) {
+        number += 1;
+        let Some((at_ns, text)) = parse_line(&bytes) else {
+            continue;
+        };
+        if at_ns > window.to {
+            break;
+        }
+        if !window.contains(at_ns) {
+            continue;
+        }
+        let kind = if let Some(event) = text.strip_prefix(HARNESS_PREFIX) {
+            after_restart = if event.starts_with("started") {
+                AFTER_RESTART
+            } else {
+                0
+            };
+            EntryKind::Harness
+        } else if object.find(&text).is_some() {
+            EntryKind::Mention
+        } else if after_restart > 0 {
+            EntryKind::AfterRestart
+        } else {
+            EntryKind::Other
+        };
+        if kind != EntryKind::Harness {
+            after_restart = after_restart.saturating_sub(1);
+        }
+        let is_near_operation = window.is_near_operation(at_ns);
+        if kind == EntryKind::Other && !is_near_operation {
+            skipped_before += 1;
+            continue;
+        }
+        let has_noun = object.find_labelled(&text).is_some();
+        let text = text.strip_prefix(HARNESS_PREFIX).unwrap_or(&text);
+        entries.push(Entry {
+            number,
+            is_stdout: false,
+            at_ns,
+            text: printable(text, redaction),
+            kind,
+            has_noun,
+            is_near_operation,
+            skipped_before: std::mem::take(&mut skipped_before),
+        });
+    }
+    without_false_mentions(entries)
+}
+
+/// If the log mentions the object with its noun, treats bare occurrences of the key as unrelated.
+fn without_false_mentions(mut entries: Vec<Entry>) -> Vec<Entry> {
+    if !entries.iter().any(|entry| entry.has_noun) {
+        return entries;
+    }
+    let mut removed = 0;
+    entries.retain_mut(|entry| {
+        if entry.kind == EntryKind::Mention && !entry.has_noun {
+            entry.kind = EntryKind::Other;
+        }
+        entry.skipped_before += std::mem::take(&mut removed);
+        let is_kept = entry.kind != EntryKind::Other || entry.is_near_operation;
+        if !is_kept {
+            removed = entry.skipped_before + 1;
+        }
+        is_kept
+    });
+    entries
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log_file::LINE_CHARS_MAX;
+
+    const OBJECT: ObjectName<'_> = ObjectName {
+        key: "7",
+        noun: "decree",
+    };
+
+    #[test]
+    fn between_the_operations_only_relevant_lines_are_kept() {
+        let log = b"1.0 prepare decree=7\n1.1 noise\n3.0 noise\n3.1 noise\n4.0 [harness] started, pid 9\n\
+            4.1 recovered 0 records\n4.2 a\n4.3 b\n4.4 noise\n4.5 read decree=7\n9.0 after\n";
+        let second = |s: u64| s * 1_000_000_000;
+        let window = Window {
+            around: vec![(0, second(2))],
+            from: 0,
+            to: second(5),
+        };
+        let kept = entries(&log[..], &window, OBJECT, &Redaction::default());
+        let texts: Vec<&str> = kept.iter().map(|entry| entry.text.as_str()).collect();
+        let expected = [
+            "prepare decree=7",
+            "noise",
+            "started, pid 9",
+            "recovered 0 records",
+            "a",
+            "b",
+            "read decree=7",
+        ];
+        assert_eq!(texts, expected);
+        assert_eq!(kept[2].kind, EntryKind::Harness);
+        assert_eq!(
+            kept[2].skipped_before, 2,
+            "noise between the operations is counted"
+        );
+        assert_eq!(kept[3].kind, EntryKind::AfterRestart);
+        assert_eq!(kept[6].skipped_before, 1);
+        let numbers: Vec<usize> = kept.iter().map(|entry| entry.number).collect();
+        assert_eq!(numbers, [1, 2, 5, 6, 7, 8, 10], "the numbers in the file");
+    }
+
+    #[test]
+    fn a_line_is_redacted_before_it_is_cut() {
+        let log = format!("1.0 {} password=hunter2\n", "x".repeat(LINE_CHARS_MAX - 12));
+        let window = Window {
+            around: vec![(0, u64::MAX)],
+            from: 0,
+            to: u64::MAX,
+        };
+        let shown = |redaction: &Redaction| {
+            entries(log.as_bytes(), &window, OBJECT, redaction)[0]
+                .text
+                .clone()
+        };
+        assert!(shown(&Redaction::default()).contains("password=hu"));
+        let redacted = shown(&Redaction::parse(r"password=\S+").unwrap());
+        assert!(redacted.ends_with("x ███"), "{redacted}");
+    }
+
+    #[test]
+    fn bare_keys_are_ignored_if_the_log_labels_its_objects() {
+        let second = |s: u64| s * 1_000_000_000;
+        let window = Window {
+            around: vec![(0, second(2))],
+            from: 0,
+            to: second(9),
+        };
+        let kinds = |log: &[u8]| -> Vec<(EntryKind, usize)> {
+            let kept = entries(log, &window, OBJECT, &Redaction::default());
+            kept.iter()
+                .map(|entry| (entry.kind, entry.skipped_before))
+                .collect()
+        };
+        assert_eq!(
+            kinds(b"1.0 start 7\n1.1 prepare decree=7\n3.0 noise\n3.1 7 peers\n4.0 read decree=7\n"),
+            [
+                (EntryKind::Other, 0),
+                (EntryKind::Mention, 0),
+                (EntryKind::Mention, 2)
+            ]
+        );
+        // Without the noun, any line with the number may be about the object.
+        assert_eq!(
+            kinds(b"1.0 start 7\n1.1 prepare 7\n3.1 7 peers\n"),
+            [
+                (EntryKind::Mention, 0),
+                (EntryKind::Mention, 0),
+                (EntryKind::Mention, 0)
+            ]
+        );
+    }
+
+    #[test]
+    fn node_names_cannot_escape_the_run_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(directory.path().join("nodes/x")).unwrap();
+        std::fs::write(directory.path().join("stderr.log"), "1.0 secret 7\n").unwrap();
+        std::fs::write(directory.path().join("nodes/x/stderr.log"), "1.0 open 7\n").unwrap();
+        let window = Window {
+            around: vec![],
+            from: 0,
+            to: u64::MAX,
+        };
+        let read = |name| {
+            read_log(
+                directory.path(),
+                name,
+                OWN_LOG,
+                &window,
+                OBJECT,
+                &Redaction::default(),
+            )
+            .len()
+        };
+        assert_eq!(read("x"), 1);
+        for name in ["../", "..", "x/../..", "../nodes/..", "", "a\0b"] {
+            assert_eq!(read(name), 0, "{name:?}");
+        }
+    }
+}

@@ -1,0 +1,276 @@
+//! A bug report for the maintainers of the system under test, in Markdown.
+//!
+//! The report is self-contained: expected and observed behaviour, the configuration, a timeline, log excerpts and the
+//! steps to reproduce. Text from nodes and clients is written as code, so that an issue tracker finds no markup,
+//! links or mentions in it.
+
+mod reproduce;
+mod timeline;
+
+use super::Run;
+use crate::document::{Outcome, Results, ViolationRow};
+use crate::excerpts;
+use crate::redaction::Redaction;
+use crate::render::markdown::{
+    bounded, cell, code_block, crashes, prose, reasons, steps, stream_table, table,
+};
+use crate::text::{capitalized, line, listed, visible};
+use regex::Regex;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use steps::Crash;
+
+/// Replaces the sections that exceed the size limit of an issue tracker.
+const CUT: &str = "The rest was too long for this report.";
+const REASONS_MAX: usize = 12;
+/// Maximum number of quoted logs, of lines per log, and of characters per line.
+const LOGS_MAX: usize = 3;
+const LINES_MAX: usize = 15;
+const LINE_CHARS_MAX: usize = 300;
+/// The class of the log lines that mention the violated object.
+const MARKED: &str = "marked";
+/// Evidence rules that fail because the system stopped working. Their runs are UNKNOWN, but worth a report.
+const LIVENESS_RULES: [&str; 4] = ["recovered", "objects-answered", "progress", "no-unexpected-exit"];
+
+/// Finds the first version number in the version output of a program.
+static VERSION: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\d+(\.\d+)+[-+.\w]*").unwrap_or_else(|_| unreachable!("it is valid")));
+
+/// The configuration of a run and the steps to reproduce it. Empty for a history file without a run.
+#[derive(Debug, Default)]
+pub struct Repetition {
+    /// How often the violation recurred: `9 of 10 runs`.
+    pub rate: Option<String>,
+    /// The description of the system in its descriptor.
+    pub description: String,
+    /// The comment above the workload in the descriptor.
+    pub workload_comment: String,
+    /// The values of the descriptor's settings in this run, as `name=value`.
+    pub settings: Vec<String>,
+    /// The purpose of each fault that has one, by its id.
+    pub fault_purposes: BTreeMap<u32, String>,
+    /// The command of the client program. Empty if the harness sent the requests itself.
+    pub client_program: Vec<String>,
+    /// The request of each listed operation as a shell command, with a title.
+    pub requests: Vec<(String, String)>,
+    /// The paths and templates of the files that a node has before its first start.
+    pub node_files: Vec<(String, String)>,
+    /// Arguments of `harness`.
+    pub argv: Vec<String>,
+    /// The names and contents of the files that `argv` refers to.
+    pub files: Vec<(String, String)>,
+    /// URL of a node's SQL server. The URL is not shown, but its password is hidden wherever it occurs.
+    pub database_url: Option<String>,
+}
+
+impl Repetition {
+    /// All texts that may contain a URL with a password.
+    fn texts(&self) -> impl Iterator<Item = &String> {
+        let named = [&self.requests, &self.node_files, &self.files]
+            .into_iter()
+            .flatten();
+        named
+            .map(|(_, text)| text)
+            .chain(&self.argv)
+            .chain(&self.database_url)
+    }
+}
+
+/// Writes the report. `None` if the run has neither a violation nor a system that stopped working.
+pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Option<String> {
+    if results.verdict != Outcome::Invalid && liveness_failures(results).is_empty() {
+        return None;
+    }
+    // The report is public, and a descriptor also has the password where it creates the user.
+    let add_passwords = |redaction: Redaction, text: &String| redaction.with_passwords_in(text);
+    let redaction = repetition.texts().fold(run.redaction.clone(), add_passwords);
+    let violation = results.violations.first();
+    let mut sections = vec![format!("# {}", title(results))];
+    sections.extend(summary(results, violation));
+    sections.push(configuration(results, repetition, &redaction));
+    sections.extend(timeline::sections(results, repetition));
+    if let Some(violation) = violation {
+        if let Some(stream) = &violation.stream {
+            sections.push(prose(&format!("{}:", capitalized(&line(&stream.about)))));
+            sections.push(stream_table(stream));
+        }
+        sections.push(reasons(violation, REASONS_MAX));
+        if results.has_violating_steps() {
+            sections.push("## Steps".to_owned());
+            sections.extend(steps(results));
+        }
+        // The steps have the log lines of their round.
+        if results.stepped_violation().is_none() {
+            sections.extend(node_logs(run, violation));
+        }
+    }
+    let crashes = crashes(results, LOGS_MAX);
+    if !crashes.is_empty() {
+        sections.push("## Crashes".to_owned());
+        sections.extend(crashes);
+    }
+    sections.extend(reproduce::sections(results, repetition, &redaction));
+    sections.iter_mut().for_each(|section| redaction.text(section));
+    Some(bounded(&sections, CUT))
+}
+
+/// The findings of the failed [`LIVENESS_RULES`], in an UNKNOWN run.
+fn liveness_failures(results: &Results) -> Vec<&str> {
+    let rules = results.coverage.evidence.iter();
+    let failed = rules.filter(|rule| !rule.ok && LIVENESS_RULES.contains(&rule.rule.as_str()));
+    let failed = failed.filter(|_| results.verdict == Outcome::Unknown);
+    failed.map(|rule| rule.value.as_str()).collect()
+}
+
+/// `etcd 3.4.23: stale read after a network partition`
+fn title(results: &Results) -> String {
+    let code = match (results.violations.first(), results.crashes.is_empty()) {
+        (Some(violation), _) => violation.code.as_str(),
+        (None, true) => "unavailable",
+        (None, false) => "crash",
+    };
+    let problem = match code.rsplit('.').next().unwrap_or(code) {
+        "going-back" => "an older value comes back".to_owned(),
+        "lost" | "lost-write" => "acknowledged writes are lost".to_owned(),
+        "diverged" | "diverging" => "nodes diverge permanently".to_owned(),
+        "aborted-effect" | "failed-took-effect" => "a failed update takes effect".to_owned(),
+        "came-out-twice" => "a message is delivered twice".to_owned(),
+        "two-decisions" => "two different values win".to_owned(),
+        "anomaly" => "isolation anomaly".to_owned(),
+        name => name.replace('-', " "),
+    };
+    let mut faults: Vec<&str> = Vec::new();
+    for fault in timeline::shown_faults(results).0 {
+        let noun = match (fault.kind.as_str(), fault.power) {
+            ("partition", _) => "a network partition",
+            ("kill", true) => "a power failure",
+            ("kill", false) => "a kill -9",
+            ("pause", _) => "a pause (SIGSTOP)",
+            ("packet", _) => "a network fault",
+            ("disk", _) => "a disk fault",
+            ("clock", _) => "clock skew",
+            ("upgrade", _) => "an upgrade",
+            ("member", _) => "a membership change",
+            ("client-pause" | "client-kill", _) => "a client failure",
+            _ => "a restart",
+        };
+        if !faults.contains(&noun) {
+            faults.push(noun);
+        }
+    }
+    let story = results.stepped_violation().and_then(|_| results.story());
+    faults.extend(story.and_then(|story| story.crash()).map(|kind| match kind {
+        Crash::Kill => "a kill -9",
+        Crash::PowerFailure => "a power failure",
+    }));
+    let after = match faults.is_empty() {
+        true => String::new(),
+        false => format!(" after {}", listed(&faults, "and")),
+    };
+    prose(&with_system(results, &format!("{problem}{after}")))
+}
+
+/// Puts `etcd 3.4.23: ` before a title, or capitalises the title if the history names no system.
+fn with_system(results: &Results, title: &str) -> String {
+    let Some(system) = &results.system else {
+        return capitalized(title);
+    };
+    let version = system
+        .version
+        .as_deref()
+        .and_then(|version| VERSION.find(version));
+    let version = version.map_or(String::new(), |version| format!(" {}", version.as_str()));
+    format!("{}{}: {title}", visible(&system.name, 60), visible(&version, 60))
+}
+
+/// The expected and the observed behaviour, and the idea of the scenario.
+fn summary(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
+    let expected = match violation.and_then(ViolationRow::expectation) {
+        Some(rule) => capitalized(
+            rule.trim_start_matches(checker::EXPECTED)
+                .trim_start_matches([':', ' ']),
+        ),
+        None if violation.is_some() => "The operations have a legal order.".to_owned(),
+        None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
+    };
+    let happened = match (violation, liveness_failures(results)) {
+        (Some(violation), _) => violation.sentence.clone(),
+        (None, failures) if failures.is_empty() => results.reason.sentence.clone(),
+        (None, failures) => format!("{}.", capitalized(&failures.join("; "))),
+    };
+    let mut sections = vec![
+        format!("**Expected:** {}", prose(&line(&expected))),
+        format!("**Happened:** {}", prose(&line(&happened))),
+    ];
+    let scenario = results.run.as_ref().and_then(|run| run.scenario.as_ref());
+    sections.extend(scenario.map(|it| format!("**Scenario:** {}", prose(&visible(&it.about, 400)))));
+    sections
+}
+
+/// A table of the version, the settings and the workload.
+fn configuration(results: &Results, repetition: &Repetition, redaction: &Redaction) -> String {
+    let mut rows = Vec::new();
+    let mut row = |name: &str, text: &str| {
+        if !text.is_empty() {
+            let text = visible(&redaction.apply(text), 1_000);
+            rows.push(format!("| {name} | {} |", cell(&text)));
+        }
+    };
+    row("System", &repetition.description);
+    if let Some(system) = &results.system {
+        row("Version", system.version.as_deref().unwrap_or("unknown"));
+        if let (Some(program), Some(sha256)) = (&system.program, &system.sha256) {
+            row("Executable", &format!("{program}, SHA-256 {sha256}"));
+        }
+    }
+    row("Settings", &repetition.settings.join(", "));
+    if let Some(run) = &results.run {
+        row("Nodes", &run.nodes.join(", "));
+        let workload = format!(
+            "{}, with {} clients. {}",
+            run.workload, run.clients, repetition.workload_comment
+        );
+        row("Workload", workload.trim_end());
+        row("Machine", &run.environment.os);
+    }
+    row("How often", repetition.rate.as_deref().unwrap_or(""));
+    match rows.is_empty() {
+        true => String::new(),
+        false => table("| | |", rows),
+    }
+}
+
+/// Excerpts of the nodes' logs from the time of the violation.
+fn node_logs(run: &Run<'_>, row: &ViolationRow) -> Vec<String> {
+    let Some(violation) = run.analysis.and_then(|analysis| analysis.violations.first()) else {
+        return Vec::new();
+    };
+    let logs = excerpts::around(run, violation, row);
+    let mut sections = Vec::new();
+    for log in logs.shown.into_iter().take(LOGS_MAX) {
+        // Lines that mention the object are the most useful.
+        let has_marked = log.lines.iter().any(|line| line.class == MARKED);
+        let is_wanted = |line: &&excerpts::LogLine| match has_marked {
+            true => line.class == MARKED,
+            false => line.number.is_some(),
+        };
+        let written = log.lines.iter().filter(is_wanted);
+        let text = |line: &excerpts::LogLine| {
+            let text: String = line.text.iter().map(|part| part.text.as_str()).collect();
+            visible(&text, LINE_CHARS_MAX)
+        };
+        let lines: Vec<String> = written.take(LINES_MAX).map(text).collect();
+        if !lines.is_empty() {
+            let name = match log.program.as_str() {
+                "" => log.node.clone(),
+                program => format!("{} ({program})", log.node),
+            };
+            let node = prose(&visible(&name, 80));
+            sections.push(format!("{node}:\n\n{}", code_block("", &lines.join("\n"))));
+        }
+    }
+    if !sections.is_empty() {
+        sections.insert(0, "## Logs".to_owned());
+    }
+    sections
+}

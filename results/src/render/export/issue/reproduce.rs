@@ -1,0 +1,83 @@
+//! The section "How to reproduce" of a bug report: commands, files and requests.
+
+use super::Repetition;
+use crate::document::Results;
+use crate::redaction::Redaction;
+use crate::render::markdown::{code_block, fenced, prose};
+use crate::text::{command, visible};
+
+/// Maximum length of a quoted file.
+const FILE_CHARS_MAX: usize = 12_000;
+
+/// Quotes a file under its name, or asks to attach a long file.
+fn file(name: &str, text: &str) -> String {
+    let name = prose(&visible(name, 100));
+    match text.chars().count() > FILE_CHARS_MAX {
+        true => format!("{name} is too long for this report, and has to be attached."),
+        false => format!("{name}:\n\n{}", code_block("", text.trim_end())),
+    }
+}
+
+/// Formats a command with placeholders, without quoting their braces.
+fn template(words: &[String]) -> String {
+    let is_plain =
+        |word: &String| !word.is_empty() && !word.contains([' ', '\'', '"', '$', '\n', ';', '&', '|']);
+    let words = words.iter().map(|word| match is_plain(word) {
+        true => word.clone(),
+        false => command(std::slice::from_ref(word)),
+    });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// Commands are redacted before they are quoted and cut, which could break a match.
+pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &Redaction) -> Vec<String> {
+    let mut sections = Vec::new();
+    if let Some(system) = &results.system
+        && !system.command.is_empty()
+    {
+        sections.push(
+            "Each node runs this command, where `{…}` stands for its name, address and data directory:"
+                .to_owned(),
+        );
+        sections.push(fenced(&visible(
+            &template(&redaction.words(&system.command)),
+            4_000,
+        )));
+        for (name, text) in &repetition.node_files {
+            sections.push(file(name, text));
+        }
+    }
+    if !repetition.requests.is_empty() {
+        let requests = repetition.requests.iter();
+        let requests = requests.map(|(label, request)| {
+            format!(
+                "# {}\n{}",
+                visible(label, 80),
+                visible(&redaction.apply(request), 1_000)
+            )
+        });
+        sections.push("The requests, with node names in place of addresses:".to_owned());
+        sections.push(fenced(&requests.collect::<Vec<_>>().join("\n")));
+    }
+    if !repetition.client_program.is_empty() {
+        sections.push(
+            "Each client is a process of this program, which decides where to send each request:".to_owned(),
+        );
+        let words = redaction.words(&repetition.client_program);
+        sections.push(fenced(&visible(&template(&words), 1_000)));
+    }
+    if let (Some(run), false) = (&results.run, repetition.argv.is_empty()) {
+        let version = visible(&run.environment.harness, 40);
+        sections.push(format!(
+            "With `harness` {version}, which starts the nodes and injects the faults:"
+        ));
+        let argv = redaction.arguments(&repetition.argv);
+        let typed = format!("harness {}", visible(&command(&argv), 2_000));
+        sections.push(fenced(&typed));
+        sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
+    }
+    if !sections.is_empty() {
+        sections.insert(0, "## How to reproduce".to_owned());
+    }
+    sections
+}

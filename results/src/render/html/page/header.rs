@@ -1,0 +1,180 @@
+//! The top of the page: breadcrumb, command and the tiles with the key figures.
+
+use super::tables::is_verified;
+use crate::document::Results;
+use crate::document::phases::SHRINK;
+use crate::run::Run;
+use crate::text::{self, count, counted, seconds, times, visible};
+use checker::{Analysis, Verdict};
+
+/// A key figure.
+pub struct Tile {
+    pub name: String,
+    pub value: String,
+    pub note: String,
+    /// Percentages of ok, failed and unknown operations, for a stacked bar.
+    pub bar: Option<[f64; 3]>,
+}
+
+impl Tile {
+    fn new(name: &str, value: String, note: String) -> Tile {
+        Tile {
+            name: name.to_owned(),
+            value,
+            note,
+            bar: None,
+        }
+    }
+}
+
+pub fn breadcrumb(results: &Results) -> String {
+    match &results.run {
+        Some(run) => {
+            let nemesis = if results.is_only_stepped() {
+                "steps".to_owned()
+            } else if run.nemesis.is_empty() {
+                "no faults".to_owned()
+            } else {
+                run.nemesis.join(",")
+            };
+            format!("{} / {} / {nemesis}", run.system, run.workload)
+        }
+        None => "history file".to_owned(),
+    }
+}
+
+/// The command with one flag and its value per line.
+pub fn command_lines(argv: &[String]) -> Vec<String> {
+    let mut lines = vec!["harness".to_owned()];
+    for word in argv {
+        let last = lines.last_mut().expect("there is a first line");
+        if word.starts_with("--") || last.starts_with("  ") && last.trim().contains(' ') {
+            lines.push(format!("  {word}"));
+        } else {
+            last.push(' ');
+            last.push_str(word);
+        }
+    }
+    lines.iter().map(|line| visible(line, 120)).collect()
+}
+
+/// The tiles, in the order of the page.
+pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
+    let mut tiles = vec![
+        duration(results),
+        operations(results),
+        objects(data),
+        clients(data),
+    ];
+    match results.stepped_rounds.filter(|_| results.is_only_stepped()) {
+        Some(rounds) => tiles.push(Tile::new("Stepped rounds", count(rounds), String::new())),
+        None => tiles.extend([faults(data), no_quorum(data, results)]),
+    }
+    tiles.extend(data.analysis.map(check));
+    tiles
+}
+
+fn duration(results: &Results) -> Tile {
+    let note = |(phase, noun)| Some(format!("+ {:.1} s {noun}", results.phase_s(phase)?));
+    let notes = [("set up", "setup"), (SHRINK, "shrinking")]
+        .into_iter()
+        .filter_map(note);
+    Tile::new(
+        "Duration",
+        format!("{:.1} s", results.tested_s()),
+        notes.collect::<Vec<_>>().join(" "),
+    )
+}
+
+fn operations(results: &Results) -> Tile {
+    let ops = &results.ops;
+    let percent = |number: usize| number as f64 / ops.total.max(1) as f64 * 100.0;
+    Tile {
+        bar: Some([ops.ok, ops.fail, ops.info].map(percent)),
+        ..Tile::new("Operations", count(ops.total), ops.outcomes())
+    }
+}
+
+fn objects(data: &Run<'_>) -> Tile {
+    let note = data.analysis.map(|analysis| {
+        let guarantee = analysis.property();
+        match (analysis.keys.invalid, analysis.keys.unknown) {
+            (0, 1) if !analysis.consistency.is_compositional() => "not decided".to_owned(),
+            (1, _) if !analysis.consistency.is_compositional() => format!("together not {guarantee}"),
+            (0, 0) => format!("all {guarantee}"),
+            (0, unknown) => format!("{} not decided", count(unknown)),
+            (invalid, _) => format!("{} not {guarantee}", count(invalid)),
+        }
+    });
+    Tile::new(
+        &format!("{}s", text::capitalized(text::noun(data.history))),
+        count(data.history.keys.len()),
+        note.unwrap_or_default(),
+    )
+}
+
+fn clients(data: &Run<'_>) -> Tile {
+    let header = data.history.header.as_ref();
+    let clients = header.map_or(0, |header| header.clients) as usize;
+    let nodes = data.history.nodes.len();
+    let note = match clients.checked_div(nodes) {
+        Some(per_node) if per_node > 0 && per_node * nodes == clients => format!("{per_node} per node"),
+        _ => String::new(),
+    };
+    Tile::new(
+        "Clients",
+        format!("{clients} on {}", counted(nodes, "node")),
+        note,
+    )
+}
+
+fn faults(data: &Run<'_>) -> Tile {
+    let power_failures = data.coverage.power_failures();
+    let installed = data.coverage.confirmed().1;
+    let kinds = data.coverage.kinds.iter();
+    let kinds: Vec<String> = kinds
+        .map(|kind| text::fault::counted(&kind.kind, kind.installed, power_failures))
+        .collect();
+    let note = match (installed, kinds.is_empty()) {
+        (0, true) => String::new(),
+        (0, false) => "none was active".to_owned(),
+        _ => kinds.join(" · "),
+    };
+    Tile::new("Faults", count(installed), note)
+}
+
+fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
+    if !data.coverage.knows_nodes {
+        return Tile::new(
+            "No quorum for",
+            "?".to_owned(),
+            "the nodes are unknown".to_owned(),
+        );
+    }
+    let duration_s = seconds(data.coverage.no_quorum_ns());
+    let mut note = times(data.coverage.no_quorum.len());
+    if !data.coverage.no_quorum.is_empty() {
+        let percent = duration_s / results.tested_s().max(0.001) * 100.0;
+        note += &format!(", {percent:.0} % of the run");
+    }
+    let on_and_off_ns = data.coverage.quorum_on_and_off_ns();
+    if on_and_off_ns > 0 {
+        note += &format!("; {:.1} s intermittent", seconds(on_and_off_ns));
+    }
+    Tile::new("No quorum for", format!("{duration_s:.1} s"), note)
+}
+
+fn check(analysis: &Analysis) -> Tile {
+    let note = match analysis.verdict {
+        // Neither a violation nor an order of the transactions was found.
+        Verdict::Unknown if analysis.undecided.is_empty() => "no proof was found",
+        Verdict::Unknown => "a limit was reached",
+        Verdict::Valid | Verdict::Invalid if is_verified(analysis) => "verified independently",
+        Verdict::Valid | Verdict::Invalid => "",
+    };
+    Tile::new(
+        "Checked in",
+        text::took(analysis.stats.took.as_secs_f64()),
+        note.to_owned(),
+    )
+}

@@ -1,0 +1,354 @@
+//! The tables in the lower half of the page: coverage, checks, environment and files.
+
+use crate::document::versions::VersionMixRow;
+use crate::document::{Check, Results, SystemRow};
+use crate::document::{Environment, RunInfo};
+use crate::text::{binary, count, counted, file_size, seconds, stretch, visible};
+use checker::Analysis;
+use evidence::coverage::{Coverage, Tally};
+use std::path::Path;
+
+/// Operations under one kind of fault.
+pub struct KindView {
+    pub name: String,
+    pub count: String,
+    /// How long faults were active.
+    pub active: String,
+    /// Operations that started during that time.
+    pub started: Tally,
+    /// The CSS class of the fault kind in the drawings.
+    pub swatch: &'static str,
+    /// Percentage of the main phase's operations.
+    pub share: f64,
+}
+
+pub struct CheckView {
+    pub class: &'static str,
+    pub sign: &'static str,
+    pub name: String,
+    pub result: String,
+    pub took: String,
+}
+
+/// The CSS class that a fault kind has in the drawings.
+pub fn swatch(kind: &str) -> &'static str {
+    match kind {
+        "partition" => "partition",
+        "kill" | "terminate" | "member" | "upgrade" => "kill",
+        "pause" => "pause",
+        _ => "disturbed",
+    }
+}
+
+pub fn kinds(coverage: &Coverage) -> Vec<KindView> {
+    let total = coverage.main.total().max(1) as f64;
+    let view = |name: String, swatch, number: String, active_ns, started: Tally| KindView {
+        name,
+        count: number,
+        active: format!("{:.1} s", seconds(active_ns)),
+        started,
+        swatch,
+        share: started.total() as f64 / total * 100.0,
+    };
+    let mut views: Vec<KindView> = coverage
+        .kinds
+        .iter()
+        .map(|kind| {
+            let name = crate::text::fault::kind(&kind.kind);
+            let swatch = swatch(&kind.kind);
+            view(name, swatch, count(kind.installed), kind.active_ns, kind.begun)
+        })
+        .collect();
+    if !coverage.kinds.is_empty() && coverage.knows_nodes {
+        views.push(view(
+            "no quorum (caused by the above)".to_owned(),
+            "no-quorum",
+            count(coverage.no_quorum.len()),
+            coverage.no_quorum_ns(),
+            coverage.no_quorum_begun,
+        ));
+    }
+    if !coverage.quorum_on_and_off.is_empty() {
+        views.push(view(
+            "quorum on and off (caused by the above)".to_owned(),
+            "on-and-off",
+            count(coverage.quorum_on_and_off.len()),
+            coverage.quorum_on_and_off_ns(),
+            coverage.on_and_off_begun,
+        ));
+    }
+    let calm = "no active fault".to_owned();
+    views.push(view(calm, "none", String::new(), coverage.calm_ns, coverage.calm));
+    views
+}
+
+/// Operations while the nodes had certain versions.
+pub struct MixView {
+    /// `3 × 2.10, 2 × 2.12`
+    pub nodes: String,
+    pub time: String,
+    /// `read 1,200 of 1,210, write 980 of 1,004`
+    pub served: String,
+}
+
+/// The rows of the table of versions. Empty without upgrades.
+pub fn versions(results: &Results) -> Vec<MixView> {
+    let mixes = results.versions.iter().flat_map(|versions| &versions.mixes);
+    let view = |mix: &VersionMixRow| {
+        let nodes = mix.nodes.iter();
+        let nodes = nodes.map(|(version, nodes)| format!("{nodes} × {version}"));
+        let served = mix.operations.iter();
+        let served = served.map(|(f, served)| format!("{f} {} of {}", count(served.ok), count(served.total)));
+        MixView {
+            nodes: nodes.collect::<Vec<_>>().join(", "),
+            time: format!("{:.1} s", mix.duration_s),
+            served: served.collect::<Vec<_>>().join(", "),
+        }
+    };
+    mixes.map(view).collect()
+}
+
+/// Figures with their descriptions, below the table of faults.
+pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> {
+    let mut figures = vec![
+        (
+            format!("{:.0} %", coverage.overlap_share * 100.0),
+            "of operations overlapped another on the same object".to_owned(),
+        ),
+        (
+            format!("{:.1} %", coverage.unknown_share * 100.0),
+            "have an unknown outcome; each one weakens the check".to_owned(),
+        ),
+    ];
+    if let Some(latency) = &results.ops.latency_ms {
+        let [median, p99] = [latency.p50, latency.p99].map(|ms| stretch((ms * 1e6) as u64));
+        figures.push((
+            median,
+            format!("median latency of successful operations; 99 % took at most {p99}"),
+        ));
+    }
+    if let Some((median, worst)) = coverage.recovery() {
+        figures.push((
+            stretch(median),
+            format!(
+                "median time from a fault's end until each kind of operation succeeded; {} at worst",
+                stretch(worst)
+            ),
+        ));
+    }
+    figures
+}
+
+pub fn checks(results: &Results) -> Vec<CheckView> {
+    let view = |check: &Check| {
+        let (class, sign) = match check.verdict.as_str() {
+            "valid" => ("sign-valid", "✓"),
+            "invalid" => ("sign-invalid", "✕"),
+            "not-asked" => ("sign-none", "–"),
+            _ => ("sign-unknown", "?"),
+        };
+        CheckView {
+            class,
+            sign,
+            name: visible(&check.name, 60),
+            result: match check.verdict.as_str() {
+                "not-asked" => format!("not applicable: {}", visible(&check.result, 300)),
+                _ => visible(&check.result, 300),
+            },
+            took: if check.took_s > 0.0 {
+                crate::text::took(check.took_s)
+            } else {
+                String::new()
+            },
+        }
+    };
+    results.checks.iter().map(view).collect()
+}
+
+/// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
+pub fn is_verified(analysis: &Analysis) -> bool {
+    !analysis.model.has_anomalies() || analysis.isolation.is_some()
+}
+
+pub fn checker_note(analysis: &Analysis) -> String {
+    let searched = match analysis.stats.states {
+        0 => "no search needed".to_owned(),
+        states => format!(
+            "{} searched with up to {}",
+            counted(states, "state"),
+            binary(analysis.stats.peak_bytes)
+        ),
+    };
+    let objects = match analysis.consistency.is_compositional() {
+        true => format!(
+            "{} in parallel",
+            counted(analysis.keys.total, analysis.model.noun())
+        ),
+        false => format!("all {}s together", analysis.model.noun()),
+    };
+    let is_undecided = !analysis.undecided.is_empty()
+        || !analysis.consistency.is_compositional() && analysis.keys.unknown > 0;
+    let limit = match !is_undecided && !analysis.reached_time_limit() {
+        true => "no limit was reached",
+        false => "a limit was reached",
+    };
+    let verified = match is_verified(analysis) {
+        true => "; every proof was verified by a second, independent checker",
+        false => "",
+    };
+    format!(
+        "Checker: {objects}, the largest with {}; algorithm “{}”; {searched}; {limit}{verified}.",
+        counted(analysis.stats.largest_key_ops, "operation"),
+        analysis.stats.algorithm
+    )
+}
+
+pub fn environment(results: &Results) -> Vec<(&'static str, String)> {
+    let Some(run) = &results.run else {
+        return Vec::new();
+    };
+    let machine = &run.environment;
+    let mut rows = vec![
+        ("System under test", system(run, results.system.as_ref())),
+        ("Started by", visible(&run.command.join(" "), 300)),
+        (
+            "Nodes",
+            format!("{}, one process each", crate::text::names(&run.nodes)),
+        ),
+        ("Network", network(&machine.network)),
+        ("Harness", harness(machine, run.seed)),
+        (
+            "Host",
+            format!(
+                "{} · {} · {:.0} GiB{}",
+                visible(&machine.os, 80),
+                counted(machine.cpus, "core"),
+                machine.memory_bytes as f64 / (1u64 << 30) as f64,
+                machine
+                    .load_max
+                    .map_or_else(String::new, |load| format!(" · load up to {load:.1}"))
+            ),
+        ),
+        (
+            "Clock",
+            match machine.clock_error_ms {
+                None => "one monotonic clock since the start of the setup; log lines are timed on arrival"
+                    .to_owned(),
+                Some(error) => format!(
+                    "operations and faults: the monotonic clock of the harness; log lines of the hosts: the same clock, give or \
+                     take {error:.1} ms"
+                ),
+            },
+        ),
+        ("Started", visible(&run.started_at, 40)),
+    ];
+    let replayed = run.replay_of.as_ref();
+    rows.extend(replayed.map(|id| ("Replay of", visible(id, 60))));
+    rows
+}
+
+/// The system and its version: `paxos · harness 0.1.0 · SHA-256 9f41c07e1122…`.
+fn system(run: &RunInfo, known: Option<&SystemRow>) -> String {
+    let version = known.and_then(|system| system.version.as_ref());
+    let digest = known.and_then(|system| system.sha256.as_ref());
+    let mut parts = vec![visible(&run.system, 60)];
+    parts.extend(version.map(|version| visible(version, 60)));
+    parts.extend(digest.map(|digest| format!("SHA-256 {}", visible(digest, 12))));
+    parts.join(" · ")
+}
+
+/// Version and commit of the harness, and the seed: `0.4.0 (a41c9e2) · seed 7`.
+fn harness(machine: &Environment, seed: u64) -> String {
+    let commit = machine.commit.as_ref();
+    let commit = commit.map_or_else(String::new, |commit| format!(" ({})", visible(commit, 20)));
+    format!("{}{commit} · seed {seed}", machine.harness)
+}
+
+/// Describes how the nodes were connected, and the limitations of that backend.
+fn network(backend: &str) -> String {
+    match backend {
+        "messages" => {
+            "messages over the nodes' stdin and stdout, subject to the rules of their links; no duplication \
+             or corruption; disks and clocks are the host's"
+                .to_owned()
+        }
+        "proxy" => {
+            "proxy: a TCP proxy for each directed link on loopback; no loss, duplication or reordering; \
+             packets are counted as chunks of a stream"
+                .to_owned()
+        }
+        "hosts" => {
+            "hosts: the real network between the hosts; faults drop packets in their kernels".to_owned()
+        }
+        switch => format!(
+            "{}: a namespace and an address per node; every packet passes through the harness",
+            visible(switch, 20)
+        ),
+    }
+}
+
+/// The run's files with their descriptions. If the directory is known, files that do not exist are omitted.
+pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String)> {
+    let describe = |name: &str| match name {
+        "report" => "this page; needs no network",
+        "history" => "every operation and fault, one per line",
+        "schedule" => "the planned faults",
+        "steps" => "the steps of the round above, for --schedule",
+        "trace" => "the messages, calls and log lines of those steps",
+        "options" => "every option of the run",
+        "nodes" => "each node's output, command and data",
+        "descriptor" => "the system's descriptor; beside it the small files that it refers to",
+        "junit" => "the checks in JUnit format, for CI servers",
+        "summary" => "a summary of this page in Markdown",
+        "drawing" => "the drawing above as a file",
+        "counterexample" => "the operations above, as input for harness check",
+        "witness" => "a legal order for each object",
+        _ => "",
+    };
+    let size = |file: &str| match directory.map(|directory| directory.join(file).metadata()) {
+        Some(Ok(metadata)) if metadata.is_file() => format!(", {}", file_size(metadata.len())),
+        _ => String::new(),
+    };
+    let mut files = Vec::new();
+    for (name, file) in &results.files {
+        if name == "report" {
+            // Omit the size: the report is still being written, so an existing file is an older version.
+            files.push((file.clone(), describe(name).to_owned()));
+        } else if directory.is_none_or(|directory| directory.join(file).exists()) {
+            files.push((file.clone(), format!("{}{}", describe(name), size(file))));
+        }
+    }
+    // Files that only some runs have.
+    for (file, description) in [
+        ("capture.pcapng", "every packet; Wireshark opens it"),
+        ("replays.jsonl", "the result of each replay, one per line"),
+    ] {
+        if directory.is_some_and(|directory| directory.join(file).is_file()) {
+            files.push((file.to_owned(), format!("{description}{}", size(file))));
+        }
+    }
+    files.push((
+        "results.json".to_owned(),
+        "verdict, counterexample, coverage, checks".to_owned(),
+    ));
+    files
+}
+
+/// The run's directory within the store. Empty for a history file.
+pub fn directory(results: &Results) -> String {
+    let run = results.run.as_ref();
+    run.map_or(String::new(), |run| {
+        visible(&format!("{}/{}/", run.system, run.id), 100)
+    })
+}
+
+pub fn footer(results: &Results) -> String {
+    match &results.run {
+        Some(run) => format!(
+            "Written by harness {} · run {}",
+            run.environment.harness,
+            visible(&run.id, 60)
+        ),
+        None => "Written by harness".to_owned(),
+    }
+}

@@ -1,0 +1,59 @@
+//! The section about a stepped round: a space-time diagram, and the same steps as text.
+//!
+//! Read next: `layout` for the places of lanes, rows and labels, `arrows` for the messages, `draw` for the SVG.
+
+mod arrows;
+mod draw;
+mod layout;
+mod shapes;
+
+use crate::document::Results;
+use crate::document::STEPS_FILE;
+use crate::document::phases::SHRINK;
+use crate::highlight::span::StyledSpan;
+use crate::text::visible;
+
+/// The section's content.
+pub struct SteppedView {
+    pub title: String,
+    pub subtitle: String,
+    /// The command that replays the steps. Empty if the run has no step file.
+    pub command: String,
+    /// A drawing with the names of the lanes, which stays in view above the diagram.
+    pub lane_names: String,
+    /// The diagram in horizontal slices, so that a printed page can end between two steps.
+    pub slices: Vec<String>,
+    pub notes: Vec<String>,
+    pub lines: Vec<Vec<StyledSpan>>,
+}
+
+/// `None` if the run has no stepped round.
+pub fn stepped(results: &Results) -> Option<SteppedView> {
+    let story = results.story()?;
+    let diagram = layout::diagram(&story);
+    let has_file = results.files.values().any(|file| file == STEPS_FILE);
+    let run = results.run.as_ref().filter(|_| has_file);
+    let outcome = if story.trace.is_violation {
+        ""
+    } else {
+        ", no violation"
+    };
+    let lines = story.lines();
+    let mut notes = story.notes();
+    if results.phase_s(SHRINK).is_some() {
+        notes.push(
+            "The sections below show the round as the search found it, before any shrinking.".to_owned(),
+        );
+    }
+    Some(SteppedView {
+        title: results.story_title(&story),
+        subtitle: format!("{}{outcome}", story.size()),
+        command: run.map_or(String::new(), |run| {
+            format!("harness replay {}", visible(&run.id, 60))
+        }),
+        lane_names: draw::lane_names(&diagram),
+        slices: draw::slices(&diagram, &story),
+        notes,
+        lines: lines.iter().map(|line| draw::styled(line)).collect(),
+    })
+}

@@ -1,0 +1,140 @@
+//! `junit.xml` for CI servers: a run is a test suite, and a check is a test case.
+//!
+//! | result | test case |
+//! | --- | --- |
+//! | violation, crash that shows a bug | *failure*, with the reason as message and the terminal summary as text |
+//! | undecided check, failed evidence rule, run without a verdict | *error*, because none of these is a pass |
+//! | rule that does not apply, failed evidence rule in an invalid run | *skipped* |
+//!
+//! Read next: `names` for how test cases are identified.
+
+mod names;
+
+use crate::document::{Check, Outcome, Results};
+use crate::render::terminal::{BlockOptions, final_block};
+use crate::text::{command, line, permitted, visible};
+use evidence::crashes;
+use names::Names;
+use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
+use std::time::Duration;
+
+/// An error from the XML writer, which indicates a bug.
+pub type JunitError = quick_junit::SerializeError;
+
+/// Formats the test suite of a run. `directory` is the run's directory, if it has one.
+pub fn junit_xml(results: &Results, directory: Option<&str>) -> Result<String, JunitError> {
+    junit_xml_of(&[(results, directory)])
+}
+
+/// Formats a test suite for each of several runs.
+pub fn junit_xml_of(runs: &[(&Results, Option<&str>)]) -> Result<String, JunitError> {
+    let mut report = Report::new("harness");
+    for (index, (results, directory)) in runs.iter().enumerate() {
+        let names = Names::new(results, runs, index + 1);
+        report.add_test_suite(suite(results, *directory, &names));
+    }
+    report.to_string().map(permitted)
+}
+
+fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite {
+    let block = final_block(results, directory, BlockOptions { color: false });
+    let mut suite = TestSuite::new(names.suite());
+    add_properties(&mut suite, results, directory);
+    let new_case = |check: &str, status: TestCaseStatus| {
+        let mut case = TestCase::new(names.case(check), status);
+        case.set_classname(names.class.as_str());
+        if let Some(file) = descriptor(results) {
+            case.extra.insert("file".into(), file.into());
+        }
+        case
+    };
+    for check in &results.checks {
+        let mut case = new_case(&check.name, status(results, check, &block));
+        case.set_time(Duration::try_from_secs_f64(check.took_s).unwrap_or_default());
+        if check.verdict == "invalid"
+            && check.keys.is_some()
+            && let Some(directory) = directory
+        {
+            // GitLab and Jenkins attach a file to a test case that names it in this form.
+            case.set_system_out(format!("[[ATTACHMENT|{}/counterexample.svg]]", line(directory)));
+        }
+        suite.add_test_case(case);
+    }
+    if results.verdict == Outcome::Error {
+        let sentence = &results.reason.sentence;
+        let status = problem(NonSuccessKind::Error, "error", sentence, Some(block));
+        suite.add_test_case(new_case("run", status));
+    } else {
+        suite.set_system_out(block);
+    }
+    suite
+}
+
+fn add_properties(suite: &mut TestSuite, results: &Results, directory: Option<&str>) {
+    if let Some(run) = &results.run {
+        suite.timestamp = run.started_at.parse().ok();
+        suite.add_property(Property::new("run", visible(&run.id, 80)));
+        suite.add_property(Property::new("seed", run.seed.to_string()));
+        let again = format!("harness {}", command(&run.argv));
+        suite.add_property(Property::new("again", visible(&again, 2000)));
+    }
+    if let Some(directory) = directory {
+        let report = format!("{}/report.html", line(directory));
+        suite.add_property(Property::new("report", report));
+    }
+    suite.add_property(Property::new("verdict", results.verdict.word()));
+    suite.add_property(Property::new("sentence", line(&results.reason.sentence)));
+}
+
+fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
+    let is_reason = check.keys.is_some() || results.violations.is_empty();
+    let (kind, error_type, message) = match check.verdict.as_str() {
+        "valid" => return TestCaseStatus::success(),
+        "invalid" if is_reason => (
+            NonSuccessKind::Failure,
+            results.reason.code.as_str(),
+            &results.reason.sentence,
+        ),
+        // A crash, or a failed rule that the user required, in addition to a violation.
+        "invalid" => {
+            let is_crash = check.name == crashes::RULE.replace('-', " ");
+            let error_type = if is_crash { crashes::CODE } else { &check.name };
+            (NonSuccessKind::Failure, error_type, &check.result)
+        }
+        // Missing evidence does not matter if the run is invalid.
+        verdict if results.verdict == Outcome::Invalid || verdict == "not-asked" => {
+            let mut skipped = TestCaseStatus::skipped();
+            skipped.set_message(line(&check.result));
+            return skipped;
+        }
+        _ => (NonSuccessKind::Error, "unknown", &check.result),
+    };
+    let description = (check.verdict == "invalid").then(|| block.to_owned());
+    problem(kind, error_type, message, description)
+}
+
+/// The status of a test case that did not succeed. The strings may come from the system under test.
+pub fn problem(
+    kind: NonSuccessKind,
+    code: &str,
+    message: &str,
+    description: Option<String>,
+) -> TestCaseStatus {
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_type(visible(code, 80));
+    status.set_message(line(message));
+    if let Some(description) = description {
+        status.set_description(description);
+    }
+    status
+}
+
+/// The path of the system's descriptor, if it is inside the checkout. CI servers link the results to that
+/// file.
+fn descriptor(results: &Results) -> Option<String> {
+    let options = &results.run.as_ref()?.options;
+    let system = options.get("system")?.as_str()?;
+    let file = system.strip_prefix("./").unwrap_or(system);
+    let is_inside = !file.starts_with('/') && !file.split('/').any(|part| part == "..");
+    (file.ends_with(".toml") && is_inside).then(|| line(file))
+}

@@ -1,0 +1,315 @@
+//! `summary.md`: the results of a run in Markdown, for a CI job summary or a pull request comment.
+//!
+//! The summary has the verdict, the counterexample, the faults during it, statistics, and the command that
+//! repeats the run. Text that may come from the system under test is written as code, so that no renderer
+//! turns it into markup, links or mentions.
+//!
+//! Read next: [`mod@crate::render::annotation`] for the message beside a commit.
+
+use crate::document::{
+    ChangeRow, CoreRow, Outcome, Results, STREAM_TITLES, StreamRow, ViolationRow, shown_changes, verdicts,
+};
+use crate::render::terminal::{call, claim, crash_details, is_headline, numbers, when};
+use crate::text::{command, count, counted, line, visible};
+
+/// Maximum length of a summary, in characters. GitHub limits comments to 65,536.
+pub const CHARS_MAX: usize = 60_000;
+/// Maximum number of rows in a table or list.
+const ROWS_MAX: usize = 40;
+/// The note that replaces truncated sections.
+const CUT: &str = "The rest is in the report.";
+
+/// Formats the summary of several runs: a table of all runs, then the full summary of the first invalid run
+/// or, if there is none, of the first run that is not valid.
+pub fn markdown_of(runs: &[(&Results, Option<&str>)]) -> String {
+    if let [(results, directory)] = runs {
+        return markdown(results, *directory);
+    }
+    let first = |is_wanted: &dyn Fn(Outcome) -> bool| {
+        let mut runs = runs.iter();
+        runs.find(|(results, _)| is_wanted(results.verdict))
+    };
+    let mut sections = vec![
+        format!(
+            "### {}: {}",
+            counted(runs.len(), "run"),
+            verdicts(runs.iter().map(|(results, _)| results.verdict))
+        ),
+        runs_table(runs),
+    ];
+    if runs.len() > ROWS_MAX {
+        let more = count(runs.len() - ROWS_MAX);
+        sections.push(format!("{more} more runs are in the store."));
+    }
+    let notable =
+        first(&|verdict| verdict == Outcome::Invalid).or_else(|| first(&|verdict| verdict != Outcome::Valid));
+    sections.extend(notable.map(|(results, directory)| markdown(results, *directory)));
+    bounded(&sections, CUT)
+}
+
+fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
+    let rows = runs.iter().take(ROWS_MAX).map(|(results, directory)| {
+        let run = results.run.as_ref();
+        let seed = run.map_or(String::new(), |run| run.seed.to_string());
+        let directory = directory.map_or(String::new(), |directory| cell(&line(directory)));
+        let sentence = cell(&line(&results.reason.sentence));
+        let verdict = results.verdict.word();
+        format!("| {seed} | {verdict} | {sentence} | {directory} |")
+    });
+    table("| seed | verdict | | run |", rows)
+}
+
+/// Formats the summary of a run. `directory` is the run's directory, if it has one.
+pub fn markdown(results: &Results, directory: Option<&str>) -> String {
+    let heading = prose(&line(&results.reason.sentence));
+    let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
+    // The details of an error continue the heading, so its crashes follow them.
+    let is_error = results.verdict == Outcome::Error;
+    if !is_error {
+        sections.extend(crashes(results, usize::MAX));
+    }
+    match (results.verdict, results.violations.first()) {
+        (Outcome::Invalid, Some(violation)) => counterexample(results, violation, &mut sections),
+        (Outcome::Unknown, _) => sections.push(missing(results)),
+        _ => {
+            let detail = results.reason.detail.iter().take(ROWS_MAX);
+            sections.extend(detail.map(|sentence| prose(&line(sentence))));
+        }
+    }
+    if is_error {
+        sections.extend(crashes(results, usize::MAX));
+    }
+    let remarks = results.remarks.iter().take(ROWS_MAX);
+    sections.extend(remarks.map(|remark| prose(&line(remark))));
+    let not_applicable = evidence::not_applicable(&results.coverage.evidence);
+    let numbers = numbers(results).into_iter().chain(not_applicable);
+    sections.push(list(numbers.map(|numbers| prose(&line(&numbers)))));
+    sections.extend(results.replays.as_ref().map(|replays| prose(&replays.sentence())));
+    if let Some(run) = &results.run {
+        let command = format!("harness {}", visible(&command(&run.argv), 2000));
+        sections.push(format!("To repeat the run:\n\n{}", fenced(&command)));
+    }
+    if let Some(directory) = directory {
+        let report = format!("{}/report.html", line(directory));
+        sections.push(format!("Report: {}", code(&report)));
+    }
+    bounded(&sections, CUT)
+}
+
+/// The first crashed nodes, each with the last lines of its log.
+pub(crate) fn crashes(results: &Results, crashes_max: usize) -> Vec<String> {
+    let mut sections = Vec::new();
+    for (sentence, log) in crash_details(results).into_iter().take(crashes_max) {
+        sections.extend(sentence.map(|sentence| prose(&sentence)));
+        if !log.is_empty() {
+            sections.push(code_block("", &log.join("\n")));
+        }
+    }
+    sections
+}
+
+/// The story of a stepped round that ends in a violation.
+pub(crate) fn steps(results: &Results) -> Vec<String> {
+    let Some(story) = results.story().filter(|story| story.trace.is_violation) else {
+        return Vec::new();
+    };
+    let title = format!("{} ({}):", results.story_title(&story), story.size());
+    let mut sections = vec![title, code_block("text", &story.text(false).join("\n"))];
+    sections.extend(story.notes().iter().map(|note| prose(note)));
+    sections
+}
+
+/// The first reasons why the results contradict each other, as a numbered list.
+pub(crate) fn reasons(violation: &ViolationRow, reasons_max: usize) -> String {
+    let reasons = (1..).zip(violation.edges.iter().take(reasons_max));
+    let reasons = reasons.map(|(number, edge)| format!("{number}. {}", prose(&line(&edge.sentence))));
+    reasons.collect::<Vec<_>>().join("\n")
+}
+
+/// The counterexample: its operations, the reasons, and the faults during it.
+fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Vec<String>) {
+    if violation.sentence != results.reason.sentence {
+        sections.push(prose(&line(&violation.sentence)));
+    }
+    let row = |member: &CoreRow| {
+        let node = member.node.as_ref().map_or("", String::as_str);
+        format!(
+            "| {} | {} | {} | {} | {} |",
+            visible(&member.label, 10),
+            member.client,
+            cell(&visible(node, 40)),
+            when(member, violation),
+            cell(&call(member, violation))
+        )
+    };
+    let rows = violation.shown_with_failed_sources().into_iter().map(row);
+    sections.push(table("| | client | node | when | operation |", rows));
+    sections.extend(violation.hidden());
+    sections.extend(violation.stream.as_ref().map(stream_table));
+    sections.push(reasons(violation, ROWS_MAX));
+    if violation.edges.len() > ROWS_MAX {
+        let more = count(violation.edges.len() - ROWS_MAX);
+        sections.push(format!("{more} more reasons are in the report."));
+    }
+    sections.push(prose(&line(&claim(results, violation))));
+    sections.extend(violation.caveat().map(|caveat| prose(&caveat)));
+    sections.extend(violation.expectation().map(|rule| prose(&line(rule))));
+    sections.extend(steps(results));
+    let Some(first) = violation.core.first() else {
+        return;
+    };
+    let first = visible(&first.label, 10);
+    let (changes, others) = shown_changes(results, violation);
+    let (earlier, later): (Vec<ChangeRow>, Vec<ChangeRow>) =
+        changes.into_iter().partition(ChangeRow::is_earlier);
+    for (title, changes) in [
+        (format!("Active when {first} began:"), earlier),
+        (format!("After {first} began:"), later),
+    ] {
+        if !changes.is_empty() {
+            let changes = changes.iter();
+            let changes =
+                changes.map(|change| format!("{} {}", change.after(), prose(&visible(&change.what, 200))));
+            sections.push(format!("{title}\n\n{}", list(changes)));
+        }
+    }
+    if others > 0 {
+        sections.push(format!("{} more changes are in the report.", count(others)));
+    }
+}
+
+/// Reasons for an unknown verdict: undecided objects with suggestions, and failed evidence rules.
+fn missing(results: &Results) -> String {
+    let mut items = Vec::new();
+    if let Some(unknown) = &results.unknown {
+        items.push(unknown.sentence());
+        items.extend(unknown.objects.iter().map(|object| object.sentence()));
+        items.extend(unknown.ways.iter().cloned());
+    }
+    let failed = results.coverage.evidence.iter().filter(|rule| !rule.ok);
+    let failed = failed.filter(|rule| !is_headline(results, rule));
+    items.extend(failed.take(ROWS_MAX).map(|rule| line(&rule.value)));
+    items.extend(results.reason.detail.last().map(|sentence| line(sentence)));
+    items.extend(results.remedy());
+    list(items.iter().map(|item| prose(item)))
+}
+
+/// Writes a table with a header such as `| a | b |`.
+pub(crate) fn table(head: &str, rows: impl IntoIterator<Item = String>) -> String {
+    let rule = " --- |".repeat(head.matches('|').count() - 1);
+    let rows: String = rows.into_iter().map(|row| format!("\n{row}")).collect();
+    format!("{head}\n|{rule}{rows}")
+}
+
+fn list(items: impl Iterator<Item = String>) -> String {
+    let items: Vec<String> = items.map(|item| format!("- {item}")).collect();
+    items.join("\n")
+}
+
+/// Joins as many sections as fit into [`CHARS_MAX`], separated by empty lines. `cut` replaces the rest.
+pub fn bounded(sections: &[String], cut: &str) -> String {
+    let mut text = String::new();
+    let mut chars = 0;
+    for section in sections.iter().filter(|section| !section.is_empty()) {
+        chars += section.chars().count() + 2;
+        if chars + cut.len() > CHARS_MAX {
+            text.push_str(cut);
+            text.push('\n');
+            break;
+        }
+        text.push_str(section);
+        text.push_str("\n\n");
+    }
+    text.truncate(text.trim_end().len());
+    text.push('\n');
+    text
+}
+
+/// Writes text that may contain untrusted values: as prose if no renderer could find markup in it, otherwise
+/// as code.
+///
+/// Escaping would not be enough, because renderers look for mentions and links after removing escapes.
+pub fn prose(text: &str) -> String {
+    let is_harmless = |c: char| c.is_alphanumeric() || " .,;:()%'+-−→–┊…·±\"=/?".contains(c);
+    let is_link = text.contains("://") || text.to_lowercase().contains("www.");
+    match text.chars().all(is_harmless) && !is_link && !text.starts_with([' ', '+', '-', '=', ':']) {
+        true => text.to_owned(),
+        false => code(text),
+    }
+}
+
+/// Writes one line of text as code.
+pub fn code(text: &str) -> String {
+    if text.is_empty() {
+        return String::new();
+    }
+    let fence = "`".repeat(longest_backtick_run(text) + 1);
+    // A renderer strips one space from each end if both ends have one.
+    let padding = match text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']) {
+        true => " ",
+        false => "",
+    };
+    format!("{fence}{padding}{text}{padding}{fence}")
+}
+
+/// Writes text as code in a table cell, where `|` ends the cell even inside code.
+pub fn cell(text: &str) -> String {
+    code(text).replace('|', r"\|")
+}
+
+/// Writes a command as a code block.
+pub fn fenced(text: &str) -> String {
+    code_block("sh", text)
+}
+
+/// Writes text as a code block in this language, which may be empty.
+pub fn code_block(language: &str, text: &str) -> String {
+    let fence = "`".repeat((longest_backtick_run(text) + 1).max(3));
+    format!("{fence}{language}\n{text}\n{fence}")
+}
+
+fn longest_backtick_run(text: &str) -> usize {
+    text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
+}
+
+/// Writes [`prose`] in a table cell.
+pub(crate) fn prose_cell(text: &str) -> String {
+    prose(text).replace('|', r"\|")
+}
+
+/// The changes that a subscription covers, and when their events arrived. The problem is in bold.
+pub(crate) fn stream_table(stream: &StreamRow) -> String {
+    let titles = STREAM_TITLES.join(" | ");
+    let mut table = vec![format!("| {titles} |"), "| --: | --- | --- | --- |".to_owned()];
+    table.extend(stream.changes.iter().map(|row| {
+        let cells = row.cells().map(|text| match row.is_problem {
+            true => format!("**{}**", cell(&text)),
+            false => cell(&text),
+        });
+        format!("| {} |", cells.join(" | "))
+    }));
+    table.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_with_markup_is_written_as_code() {
+        let plain = "Decree 147 was decided twice: first as 17, then as 42.";
+        assert_eq!(prose(plain), plain);
+        assert_eq!(prose("first as @you"), "`first as @you`");
+        assert_eq!(prose("first as `x`"), "`` first as `x` ``");
+        assert_eq!(prose("see https://x"), "`see https://x`");
+        assert_eq!(prose("<b>"), "`<b>`");
+        assert_eq!(cell("a|b"), r"`a\|b`");
+    }
+
+    #[test]
+    fn a_long_summary_is_cut_with_a_note() {
+        let text = bounded(&["a".repeat(CHARS_MAX - 100), "b".repeat(200)], CUT);
+        assert!(text.ends_with("\n\nThe rest is in the report.\n") && !text.contains('b'));
+        assert!(text.chars().count() <= CHARS_MAX);
+    }
+}
