@@ -78,10 +78,11 @@ impl HeldNetwork<'_> {
         self.worker.execute(Command::Flush);
     }
 
-    /// Lets nodes accept the connections on which nothing has been written, in case the server speaks first. Other
-    /// connections are accepted with their first message. Returns whether there was such a connection.
-    pub fn complete_handshakes(&self) -> bool {
-        lock(&self.holder).complete_handshakes()
+    /// Releases the packets that wait for idle nodes, and returns whether there were any. These are the ends of
+    /// connections whose last message has arrived, and the handshakes of connections on which nothing has been written,
+    /// in case the server speaks first. Other connections are accepted with their first message.
+    pub fn release_control(&self) -> bool {
+        lock(&self.holder).release_control()
     }
 
     /// Whether [`HeldNetwork::take_events`] would return a new message from this node to another node.

@@ -16,6 +16,8 @@ use difference::Kind;
 /// The most additional waits for a message that a timer sent in the recorded round. With random back-off, other
 /// timers can fire first.
 const EXTRA_WAITS_MAX: usize = 6;
+/// The longest wait for a message that the recorded round had without a wait.
+const LATE_MESSAGE_MS: u64 = 1000;
 
 /// The result of a replay. The stepper has the trace, which says whether the violation recurred.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,6 +31,15 @@ pub struct Replayed {
 /// Begins a round and follows the script, until the script ends or the trace is a violation. Skips the steps that
 /// are impossible.
 pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
+    replay_changed(script, &[], stepper)
+}
+
+/// Replays a recorded script in which some steps of the `changed` nodes have been removed.
+pub(crate) fn replay_changed(
+    script: &Script,
+    changed: &[usize],
+    stepper: &mut impl Stepper,
+) -> Result<Replayed, Stopped> {
     stepper.begin_round()?;
     let replayed = Replayed {
         first_difference: None,
@@ -36,6 +47,7 @@ pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, S
     };
     let mut replay = Replay {
         script,
+        changed,
         stepper,
         position: 0,
         has_stable_tags: None,
@@ -51,6 +63,7 @@ pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, S
 
 struct Replay<'a> {
     script: &'a Script,
+    changed: &'a [usize],
     stepper: &'a mut dyn Stepper,
     /// The position of the current step in the script.
     position: usize,
@@ -107,7 +120,22 @@ impl Replay<'_> {
         Ok(())
     }
 
+    /// Waits for the sender of a missing message, if that node has had the same steps as in the recorded round. Many
+    /// runtimes fire a timer that is due whenever a message wakes them. After a random back-off, a message can
+    /// therefore need a wait that the recorded round did not need. Returns whether it waited.
+    fn wait_for_sender(&mut self, pattern: &Pattern) -> Result<bool, Stopped> {
+        let mut nodes = self.stepper.trace().nodes.iter();
+        let sender = nodes.position(|name| *name == pattern.from);
+        let is_expected = pattern.sent_in.is_some() && self.replayed.first_difference.is_none();
+        let Some(node) = sender.filter(|node| is_expected && !self.changed.contains(node)) else {
+            return Ok(false);
+        };
+        let limit_ms = LATE_MESSAGE_MS;
+        self.perform(Action::Wait { node, limit_ms }).map(|()| true)
+    }
+
     fn handle(&mut self, handling: Handling, pattern: &Pattern) -> Result<(), Stopped> {
+        let has_waited = self.find(pattern).is_none() && self.wait_for_sender(pattern)?;
         let Some(index) = self.find(pattern) else {
             self.note(Kind::Missing(pattern.clone()));
             return Ok(());
@@ -126,7 +154,9 @@ impl Replay<'_> {
                 && (self.has_other_tag(&content, &expected)
                     || expected.differs_from(&content, &self.script.values(), keys))
         });
-        if differs {
+        if differs && has_waited {
+            self.note(Kind::Missing(pattern.clone()));
+        } else if differs {
             self.note(Kind::Content {
                 expected: pattern.clone(),
                 actual: Pattern::of(&message, trace),

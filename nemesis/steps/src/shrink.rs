@@ -8,7 +8,7 @@ mod causes;
 mod cuts;
 mod odds;
 
-use crate::replay::replay;
+use crate::replay::{replay, replay_changed};
 use crate::script::{Handling, Instruction, Script};
 use crate::stepper::Stepper;
 use crate::trace::{Action, Crash, Trace};
@@ -32,7 +32,7 @@ pub fn shrink(trace: &Trace, stepper: &mut impl Stepper) -> Trace {
             return confirm(best, larger, stepper);
         }
         let script = apply(&cuts, &best);
-        let Ok(replayed) = replay(&script, stepper) else {
+        let Ok(replayed) = replay_changed(&script, &changed_nodes(&cuts, &best), stepper) else {
             return best;
         };
         if stepper.trace().is_violation && size(stepper.trace()) < size(&best) {
@@ -81,6 +81,21 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
         .steps
         .retain(|step| !removals.iter().any(|cut| cut.steps.contains(&(step.number - 1))));
     script
+}
+
+/// The nodes that notice the cuts directly.
+fn changed_nodes(cuts: &[Cut], trace: &Trace) -> Vec<usize> {
+    let nodes = |&step: &usize| match trace.steps[step].action {
+        Action::Propose { node, .. }
+        | Action::Read { node }
+        | Action::Wait { node, .. }
+        | Action::Crash { node, .. } => [node; 2],
+        Action::Drop { message } => [trace.messages[message].from, trace.messages[message].to],
+        Action::Deliver { message }
+        | Action::Duplicate { message }
+        | Action::DeliverAndCutPower { message } => [trace.messages[message].to; 2],
+    };
+    cuts.iter().flat_map(|cut| &cut.steps).flat_map(nodes).collect()
 }
 
 /// The effort of understanding a trace. A power failure counts extra, because it suggests a missing sync.

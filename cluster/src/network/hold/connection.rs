@@ -5,7 +5,8 @@
 //! it. Sequence numbers stay unchanged.
 //!
 //! The last packet of the handshake waits for the first released data. Otherwise a server that handles one
-//! connection at a time would block on a connection whose request is held.
+//! connection at a time would block on a connection whose request is held. Likewise, a FIN or a reset waits
+//! until the receiver has handled the data before it. Otherwise two threads of the receiver would race.
 
 use super::super::EndpointId;
 use super::super::queue::Link;
@@ -49,6 +50,8 @@ struct End {
     /// Whether a FIN follows `data`.
     has_fin: bool,
     is_fin_forwarded: bool,
+    /// Whether the FIN or the reset waits for [`Connection::release_control`].
+    is_close_held: bool,
     /// Whether the socket no longer exists.
     is_gone: bool,
 }
@@ -65,6 +68,7 @@ impl End {
             released: 0,
             has_fin: false,
             is_fin_forwarded: false,
+            is_close_held: false,
             is_gone: false,
         }
     }
@@ -154,16 +158,20 @@ impl Connection {
     pub fn release(&mut self, side: Side, bytes: usize, outbox: &mut Outbox) {
         let end = &mut self.ends[side];
         end.released = end.data.len().min(end.released + bytes);
+        end.is_close_held = end.has_fin || end.is_gone;
         self.forward(outbox);
     }
 
-    /// Completes the handshake if no data waits to complete it. Returns whether it did.
-    pub fn complete_handshake(&mut self, outbox: &mut Outbox) -> bool {
-        let is_due = self.is_answered && !self.is_accepted && self.ends[0].data.is_empty();
-        if is_due {
+    /// Completes the handshake if no data waits to complete it, and lets a held FIN or reset arrive. Returns whether
+    /// there was anything to do.
+    pub fn release_control(&mut self, outbox: &mut Outbox) -> bool {
+        let before = outbox.len();
+        if self.is_answered && !self.is_accepted && self.ends[0].data.is_empty() {
             self.send(0, Control::None, &[], outbox);
         }
-        is_due
+        self.ends.iter_mut().for_each(|end| end.is_close_held = false);
+        self.forward(outbox);
+        outbox.len() > before
     }
 
     /// Removes the socket of one side. The other side gets a reset after the data that was sent to it.
@@ -188,7 +196,7 @@ impl Connection {
                 self.send(side, Control::None, &chunk, outbox);
             }
             let end = &mut self.ends[side];
-            if !end.data.is_empty() {
+            if !end.data.is_empty() || end.is_close_held {
                 continue;
             }
             if end.has_fin && !std::mem::replace(&mut end.is_fin_forwarded, true) {

@@ -255,9 +255,15 @@ impl Holder {
         self.held.clear();
     }
 
-    pub fn complete_handshakes(&mut self) -> bool {
-        let connections = self.connections.values_mut();
-        connections.fold(false, |any, it| it.complete_handshake(&mut self.outbox) | any)
+    pub fn release_control(&mut self) -> bool {
+        let mut has_released = false;
+        for number in self.connections.keys().copied().collect::<Vec<_>>() {
+            if self.change(number, Connection::release_control) == Some(true) {
+                has_released = true;
+                self.clean_up(number);
+            }
+        }
+        has_released
     }
 
     pub fn has_sent(&self, node: EndpointId) -> bool {

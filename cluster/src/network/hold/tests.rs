@@ -130,7 +130,10 @@ fn a_connection_keeps_its_order_and_is_never_duplicated() {
     pair.holder.deliver(first);
     assert_eq!(pair.received(), ["", "PREPARE "]);
     pair.holder.deliver(second);
-    assert_eq!(pair.received(), ["", "ACCEPT<Fin>"]);
+    assert_eq!(pair.received(), ["", "ACCEPT"]);
+    assert!(pair.holder.release_control());
+    assert_eq!(pair.received(), ["", "<Fin>"]);
+    assert!(!pair.holder.release_control());
 }
 
 #[test]
@@ -176,7 +179,9 @@ fn the_messages_of_a_crashed_node_can_still_arrive_but_none_reaches_it() {
     assert_eq!(pair.holder.take_events().lost, [request]);
     assert_eq!(pair.received()[0], "");
     pair.holder.deliver(response);
-    assert_eq!(pair.received()[0], "PROMISE<Reset>");
+    assert_eq!(pair.received()[0], "PROMISE");
+    assert!(pair.holder.release_control());
+    assert_eq!(pair.received()[0], "<Reset>");
 }
 
 #[test]

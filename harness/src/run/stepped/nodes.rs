@@ -124,7 +124,7 @@ impl<'a> Nodes<'a> {
                 if self.cluster.is_harness_idle() {
                     idle += POLL_PAUSES.1;
                     if node.is_none() {
-                        self.network.complete_handshakes();
+                        self.network.release_control();
                         self.deliver_new();
                     }
                 }
@@ -158,7 +158,7 @@ impl<'a> Nodes<'a> {
         self.network.exchange();
         loop {
             if self.cluster.is_harness_idle() && !self.framing.is_waiting() {
-                if !self.network.complete_handshakes() {
+                if !self.network.release_control() {
                     return Ok(());
                 }
                 self.network.exchange();

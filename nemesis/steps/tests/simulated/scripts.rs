@@ -51,6 +51,19 @@ fn a_replay_differs_only_after_the_bug_is_fixed() {
 }
 
 #[test]
+fn a_replay_waits_for_a_message_that_a_timer_sent_without_a_wait() {
+    // The second request is a retry.
+    let request = r#"{"do": "deliver", "from": "n3", "to": "n0", "sent_in": 1}"#;
+    let text =
+        format!(r#"{{"steps": [{{"do": "propose", "node": "n3", "value": 7}}, {request}, {request}]}}"#);
+    let mut cluster = Cluster::new(STYLES[1], None, 1);
+    let replayed = replay(&Script::from_json(&text).unwrap(), &mut cluster).unwrap();
+    assert_eq!(replayed.first_difference, None);
+    assert!(matches!(cluster.trace().steps[2].action, Action::Wait { .. }));
+    assert_eq!(deliveries(cluster.trace()), 2);
+}
+
+#[test]
 fn a_script_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
     let script = Script::from_json(
         r#"{"steps": [
