@@ -36,160 +36,67 @@
 //! ([`proof::verify`]) confirms the proof before the verdict is returned. The crate uses no async
 //! code, and reads the clock only for time limits and statistics.
 //!
-//! Read next: [`analysis`] for the result of a check, [`spec`] for specifications, [`search`] for
-//! the general search, [`proof`] for counterexamples, and [`anomalies`] for models that need no
-//! search.
+//! Read next: [`AnyModel`] for all models, [`analysis`] for the result of a check, [`Kind`] for the kinds of
+//! violation, [`spec`] for specifications, [`search`] for the general search, [`proof`] for counterexamples.
 
-mod algorithms;
-pub mod analysis;
-pub mod anomalies;
-mod beam;
-pub mod call;
-pub mod consistency;
-mod damage;
-mod earliest;
-pub mod elements;
-mod erased;
-pub mod eventual;
-mod fitting;
-mod groups;
-mod history_check;
-mod history_model;
-mod initial;
-mod isolation_levels;
-mod keys;
-mod label;
-mod model;
-mod objects;
-pub mod online;
-mod parallel;
+// Each module uses only the modules above it.
+mod verdict;
+
+pub mod search;
+
 pub mod proof;
+
+pub mod consistency;
+
+mod model;
+
+mod objects;
+
+mod models;
+
+mod catalog;
+
+mod compat;
 #[cfg(test)]
-mod random;
-mod renamed;
-mod responses;
-mod sentence;
-mod settings;
-mod severity;
-mod symptoms;
-#[cfg(test)]
-mod test_register;
-mod unchecked;
-mod violations;
-pub mod watch;
-mod witness;
-
-/// The general search for a legal order, for any specification.
-pub mod search {
-    #[doc(inline)]
-    pub use linearizable_core::search::*;
-
-    #[doc(hidden)]
-    pub use crate::renamed::search::*;
-}
-
-/// A profile of a search that reached a limit: memory, configurations and progress over time.
-pub mod profile {
-    #[doc(inline)]
-    pub use linearizable_core::profile::*;
-
-    #[doc(hidden)]
-    pub use crate::renamed::profile::*;
-}
+mod tests;
 
 #[doc(inline)]
 pub use linearizable_core::{budget, spec};
 
-pub use algorithms::Algorithm;
-pub use analysis::*;
 pub use budget::{Budget, Limit, Limits, ShrinkBudget};
-pub use call::{Call, CallOf, Calls, check_calls, explain};
-pub use consistency::Consistency;
-pub use fitting::fitting;
+pub use catalog::kinds::is_same_bug;
+pub use compat::paths::{analysis, anomalies, call, elements, eventual, online, profile, watch};
+pub use compat::{counterexample_events, fitting, witness, witnesses, witnesses_with};
 pub use history::{DeliveryOrder, Promises, Redelivery};
-pub use initial::{Initial, InitialError};
 pub use isolation::Level as IsolationLevel;
-pub use isolation_levels::IsolationLevels;
-pub use label::Label;
-pub use objects::Model;
-pub use profile::Sample;
-pub use proof::explain::Explanation;
-pub use responses::MalformedResponse;
-pub use search::{Inconclusive, SearchResult};
-pub use sentence::{EXPECTED, Span, SpanKind};
-pub use settings::Settings;
-pub use severity::{Finding, Severity};
+pub use linearizable_core::call::{Call, CallOf, Calls, check_calls};
+pub use linearizable_core::search::{Inconclusive, SearchResult};
+pub use linearizable_core::{Explanation, profile::Sample};
+pub use model::definition::Capability;
+pub use model::handle::{AnyAnalysis, AnyModel};
+pub use model::initial::{Initial, InitialError};
+pub use model::responses::MalformedResponse;
+pub use model::settings::{Algorithm, Options, Settings};
+pub use models::custom::{StateMachine, Step};
+pub use proof::calls::explain;
+pub use search::watch::{Progress, Watch};
 pub use spec::SequentialSpec;
-pub use symptoms::{is_same_bug, kind_name};
-pub use watch::{Progress, Watch};
-pub use witness::{counterexample_events, witness, witnesses, witnesses_with};
+pub use verdict::analysis::{
+    Analysis, BrokenOrder, CoreOperation, Frontier, IsolationLevels, KeyCounts, PossibleStates, Reason,
+    ReasonKind, Relaxation, Shrink, ShrinkEnd, Stats, Stream, StreamRow, Undecided, Verdict, Violation,
+};
+pub use verdict::consistency::Consistency;
+pub use verdict::error::{AnyCheckError, CheckError};
+pub use verdict::kind::{Family, Kind, Scope, kind_name};
+pub use verdict::label::Label;
+pub use verdict::sentence::{EXPECTED, Span, SpanKind, expected_rule};
+pub use verdict::severity::{Finding, Severity};
+pub use verdict::variant::Model;
 
 #[doc(hidden)]
-pub use renamed::{call::*, explain::*, modules::*, profile::*, search::*, watch::*};
+pub use compat::renamed::*;
 
 use history::History;
-
-/// Options of a check. [`Settings`] has additional options.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Options {
-    /// Limits on time and memory.
-    pub limits: Limits,
-    /// Time to spend on shrinking counterexamples.
-    pub shrink: ShrinkBudget,
-    /// Algorithm that decides the verdict. Shrinking always uses the fastest one.
-    pub algorithm: Algorithm,
-    /// Whether a failed compare-and-set, acquire or release proves that its condition was not met.
-    /// By default, failed operations are ignored, as in Jepsen.
-    pub strict_fail: bool,
-}
-
-/// Reason why a check has no verdict.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum CheckError {
-    /// The history calls an operation that the model does not have.
-    #[error("model `{model}` has no operation `{f}`; its operations are {known}")]
-    UnknownFunction {
-        /// Name of the model.
-        model: &'static str,
-        /// The unknown operation.
-        f: String,
-        /// Operations of the model.
-        known: String,
-    },
-    /// An operation has an invalid input, or a response that contradicts its event.
-    #[error("event {event}: {problem}")]
-    Malformed {
-        /// Index of the event in the file, from 0: the invocation of the operation, or its
-        /// completion if only the response is wrong.
-        event: u32,
-        /// The problem, and how to record the operation correctly.
-        problem: &'static str,
-    },
-    /// The history cannot be parsed as transactions for an isolation check.
-    #[error(transparent)]
-    Transactions(isolation::ReadError),
-    /// The independent checker disagrees with the algorithm. This is a bug in this crate.
-    #[error(
-        "the verdict on key {key} failed verification: {problem}; this is a bug in the checker, please report it"
-    )]
-    Disagreement {
-        /// Name of the key.
-        key: String,
-        /// The problem that the independent checker found.
-        problem: String,
-    },
-}
-
-impl CheckError {
-    pub(crate) fn unknown_function(model: &'static str, f: &str, known: &[&str]) -> CheckError {
-        let (f, known) = (proof::format::plain(f), proof::format::list(known));
-        CheckError::UnknownFunction { model, f, known }
-    }
-
-    pub(crate) fn malformed(event: u32, problem: &'static str) -> CheckError {
-        CheckError::Malformed { event, problem }
-    }
-}
 
 /// Checks a history against a model without limits. Keys are independent objects, and are checked
 /// in parallel.

@@ -5,6 +5,7 @@
 //! sentences; `local` for histories that hardly shrink because their values repeat.
 
 pub mod argument;
+pub(crate) mod calls;
 pub(crate) mod counterexample;
 pub mod explain;
 pub(crate) mod format;

@@ -2,6 +2,7 @@
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
+use regex::Regex;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -271,21 +272,20 @@ fn names_after<'a>(prefix: &str, code: &'a str) -> Vec<&'a str> {
     names
 }
 
+/// A file without its comments and unit tests.
+fn code_of(text: &str) -> String {
+    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+    let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+fn is_test(file: &Path) -> bool {
+    file.iter().any(|part| part == "tests" || part == "tests.rs")
+}
+
 /// The groups of top-level modules that use each other. An item that the crate's root re-exports counts as part of its
 /// module. Comments and unit tests do not count.
 fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
-    let code_of = |text: &str| -> String {
-        let lines = text
-            .split("#[cfg(test)]\nmod tests {")
-            .next()
-            .unwrap_or_default()
-            .lines();
-        lines
-            .filter(|line| !line.trim_start().starts_with("//"))
-            .collect::<Vec<_>>()
-            .join("\n")
-    };
-    let is_test = |file: &Path| file.iter().any(|part| part == "tests" || part == "tests.rs");
     let files: Vec<_> = sources
         .iter()
         .filter(|(file, _)| !is_test(file))
@@ -329,9 +329,7 @@ fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
 }
 
 /// The crates that still have cycles, with the number of modules in them. These numbers may only decrease.
-const KNOWN_CYCLES: [(&str, usize); 6] = [
-    ("checker", 26),
-    ("evidence", 6),
+const KNOWN_CYCLES: [(&str, usize); 4] = [
     ("history", 9),
     ("isolation", 2),
     ("linearizable", 2),
@@ -400,4 +398,75 @@ fn only_the_command_line_and_the_layers_above_it_use_clap() {
             file.display()
         );
     }
+}
+
+/// The lines of code in a crate that match a pattern, except in the files below `allowed`.
+fn matching_lines(src: &str, allowed: &[&str], pattern: &Regex) -> Vec<String> {
+    let mut found = Vec::new();
+    for (file, text) in sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(src)) {
+        if !is_test(&file) && !allowed.iter().any(|path| file.starts_with(path)) {
+            let code = code_of(&text);
+            let lines = code.lines().filter(|line| pattern.is_match(line));
+            found.extend(lines.map(|line| format!("{src}/{}: {line}", file.display())));
+        }
+    }
+    found
+}
+
+#[test]
+fn only_the_models_name_a_particular_model() {
+    let names = Vec::from_iter(checker::AnyModel::all().map(checker::AnyModel::name)).join("|");
+    let pattern = format!(
+        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})""#
+    );
+    let pattern = Regex::new(&pattern).expect("the pattern is valid");
+    for line in [
+        "model == Model::Bank",
+        "use crate::models::bank;",
+        r#"header.model == "decree""#,
+    ] {
+        assert!(pattern.is_match(line), "{line}");
+    }
+    let found = [
+        // The last two only re-export items.
+        matching_lines("checker/src", &["models", "lib.rs", "compat/paths.rs"], &pattern),
+        matching_lines("checker/evidence/src", &[], &pattern),
+        matching_lines("results/src", &[], &pattern),
+    ];
+    assert_eq!(
+        found.concat(),
+        [""; 0],
+        "ask the model for a `Capability` instead"
+    );
+}
+
+#[test]
+fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
+    let test =
+        r"\.(starts_with|ends_with|strip_prefix|strip_suffix|trim_start_matches|r?split(_once)?|contains)\(";
+    let pattern = format!(r#"\bcode{test}|\bsentence{test}"|{test}(checker::)?(EXPECTED\)|"Expected)"#);
+    let pattern = Regex::new(&pattern).expect("the pattern is valid");
+    for line in [
+        r#"code.ends_with(".lost")"#,
+        "it.starts_with(checker::EXPECTED)",
+        r#"sentence.starts_with("A")"#,
+    ] {
+        assert!(pattern.is_match(line), "{line}");
+    }
+    let found = [
+        // `kind_name` formats a code, and `expected_rule` reads the stored form of a rule.
+        matching_lines(
+            "checker/src",
+            &["verdict/kind.rs", "verdict/sentence.rs"],
+            &pattern,
+        ),
+        matching_lines("checker/evidence/src", &[], &pattern),
+        matching_lines("results/src", &[], &pattern),
+        matching_lines("harness/src", &[], &pattern),
+    ];
+    assert_eq!(
+        found.concat(),
+        [""; 0],
+        "use `checker::Kind::of` or `checker::expected_rule` instead"
+    );
 }

@@ -6,12 +6,12 @@ mod transaction;
 pub use history::text::*;
 pub use transaction::transaction;
 
-use checker::Model;
+use checker::{AnyModel, Capability};
 use history::History;
 
 /// Model of a history, from its header. `None` if it has no header, or an unknown model.
-pub fn model(history: &History) -> Option<Model> {
-    Model::from_name(&history.header.as_ref()?.model)
+pub fn model(history: &History) -> Option<AnyModel> {
+    AnyModel::from_name(&history.header.as_ref()?.model)
 }
 
 /// `12 of 120 runs (10 %)`
@@ -22,18 +22,17 @@ pub fn rate(found: usize, runs: usize) -> String {
 
 /// Noun for an object of the history: `decree`, `register`.
 pub fn noun(history: &History) -> &'static str {
-    model(history).map_or("object", Model::noun)
+    model(history).map_or("object", AnyModel::noun)
 }
 
 /// Whether the history has a single object, the whole database. Its key means nothing to the system.
 pub fn is_whole_database(history: &History) -> bool {
-    let model = model(history);
-    matches!(model, Some(Model::ListAppend | Model::RwRegister | Model::Bank))
+    model(history).is_some_and(|model| model.has(Capability::WholeDatabase))
 }
 
 /// Meaning of a null result in the history: `undecided`, `empty`.
 pub fn nothing(history: &History) -> &'static str {
-    model(history).map_or("null", Model::null_meaning)
+    model(history).map_or("null", AnyModel::null_meaning)
 }
 
 /// Percent-encodes text for a URL.

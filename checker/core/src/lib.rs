@@ -42,7 +42,7 @@ mod renamed;
 pub mod search;
 pub mod spec;
 #[cfg(test)]
-#[path = "../../src/test_register.rs"]
+#[path = "../../src/tests/register.rs"]
 mod test_register;
 
 pub use budget::{Budget, Limit, Limits, ShrinkBudget};

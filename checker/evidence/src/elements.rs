@@ -4,26 +4,16 @@
 //! queue may equally have lost the message, and the history cannot distinguish the two cases. Only an
 //! at-most-once queue may lose a message together with the response to its dequeue.
 
-use crate::{Rule, finished};
-use checker::{Analysis, Model};
+use crate::{Rule, recorded};
+use checker::AnyAnalysis;
 use history::History;
 use history::text::counted;
 
 pub(crate) const NAME: &str = "elements-accounted-for";
 
-/// Nouns for an element of a model, and for the operation that removes one. `None` for models without
-/// removal.
-fn nouns(model: Model) -> Option<(&'static str, &'static str)> {
-    match model {
-        Model::Queue | Model::TotalQueue => Some(("message", "dequeue")),
-        Model::PriorityQueue | Model::Stack => Some(("element", "removal")),
-        _ => None,
-    }
-}
-
 /// Checks that no element is missing. `None` for models without removal.
-pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Rule> {
-    let (message, _) = nouns(analysis.model)?;
+pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option<Rule> {
+    let (message, _) = analysis.model.removal_nouns()?;
     let summary = analysis.census.as_ref()?;
     let missing = missing(analysis);
     let may_lose = history.promises.at_most_once == Some(true) && summary.lost.count == 0;
@@ -31,7 +21,7 @@ pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Ru
         return Some(Rule::new(NAME, false, missing.clone()));
     }
     // A run drains its queues at the end. Other histories may stop with elements still queued.
-    let was_drained = finished::final_ops_ns(history).is_some();
+    let was_drained = recorded::final_ops_ns(history).is_some();
     match summary.never_read.count {
         unread if unread > 0 && was_drained => {
             let confirmed = counted(unread, &format!("confirmed {message}"));
@@ -49,8 +39,8 @@ pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Ru
 /// Describes the missing elements, and the operations that may have taken some of them: `3 confirmed messages
 /// never came out; 2 dequeues of unknown outcome may have taken two of them`. `None` if no element is
 /// missing.
-pub fn missing(analysis: &Analysis) -> Option<String> {
-    let (message, dequeue) = nouns(analysis.model)?;
+pub fn missing(analysis: &AnyAnalysis) -> Option<String> {
+    let (message, dequeue) = analysis.model.removal_nouns()?;
     let summary = analysis.census.as_ref()?;
     let missing = summary.lost.count + summary.unaccounted.count;
     if missing == 0 {
@@ -82,11 +72,12 @@ fn number_word(number: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
 
     /// Checks a sequential queue history, given as one `f value type` line per operation.
-    fn analysis(script: &str) -> (History, Analysis) {
+    fn analysis(script: &str) -> (History, AnyAnalysis) {
         let history = history(script);
-        let analysis = checker::check(&history, Model::Queue).unwrap();
+        let analysis = AnyAnalysis::from(checker::check(&history, Model::Queue).unwrap());
         (history, analysis)
     }
 
@@ -205,7 +196,7 @@ mod tests {
             for (model, is_fifo) in [(Model::Queue, true), (Model::TotalQueue, false)] {
                 let mut settings = checker::Settings::default();
                 settings.promises = history.promises.clone();
-                let analysis = settings.check(&history, model).unwrap();
+                let analysis = AnyAnalysis::from(settings.check(&history, model).unwrap());
                 let is_valid = analysis.verdict == checker::Verdict::Valid;
                 let expected = is_possible(&script, &[], 0, is_fifo);
                 assert_eq!(is_valid, expected, "{model:?}: {script:#?}");

@@ -1,6 +1,6 @@
 //! How many final operations got a response, and which objects and nodes did not respond at all.
 
-use crate::{finished, operations};
+use crate::{operations, recorded};
 use history::text::{count, counted, names};
 use history::{History, Operation, Outcome};
 
@@ -53,7 +53,7 @@ impl Tally {
 impl FinalResponses {
     /// Counts the final operations. `None` if the run did not get that far.
     pub fn new(history: &History) -> Option<FinalResponses> {
-        let from_ns = finished::final_ops_ns(history)?;
+        let from_ns = recorded::final_ops_ns(history)?;
         let mut all = Tally::default();
         let mut objects = vec![Tally::default(); history.keys.len()];
         let mut nodes = vec![Tally::default(); history.nodes.len()];

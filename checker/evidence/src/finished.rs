@@ -5,8 +5,9 @@
 //! The same is true if no final read got a response.
 
 use crate::final_responses::FinalResponses;
-use crate::{Coverage, Rule, operations, standstill};
-use checker::Analysis;
+use crate::recorded::{self, last_phase};
+use crate::{Coverage, Rule, operations};
+use checker::AnyAnalysis;
 use history::text::{counted, seconds};
 use history::{History, Note, Phase, StopReason, timeline};
 
@@ -50,7 +51,7 @@ impl RunFacts {
 /// written by this harness.
 pub(crate) fn run_finished(
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     run: Option<&RunFacts>,
     coverage: &Coverage,
     writer: Writer,
@@ -87,7 +88,7 @@ pub(crate) fn run_finished(
 }
 
 /// Checks the final operations of a run that performed them.
-fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) -> Rule {
+fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponses) -> Rule {
     if responses.operations == 0 {
         return Rule::new(NAME, true, "the run finished; it had nothing to read".to_owned());
     }
@@ -111,7 +112,7 @@ fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) 
         0 => String::new(),
         others => format!(", nor of {}", counted(others, "other object")),
     };
-    let object = standstill::object(history, analysis.model, *first);
+    let object = recorded::object(history, analysis.model, *first);
     Rule::new(
         NAME,
         false,
@@ -120,7 +121,7 @@ fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) 
 }
 
 /// The rule for a run without final operations: `--fail-fast` stopped it, or there were none.
-fn without_final_ops(history: &History, analysis: &Analysis, coverage: &Coverage) -> Rule {
+fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> Rule {
     let is_early =
         |(_, note): &(u64, Note)| matches!(note, Note::Stop(StopReason::Violation | StopReason::Stall));
     if !history.notes.iter().any(is_early) {
@@ -132,24 +133,6 @@ fn without_final_ops(history: &History, analysis: &Analysis, coverage: &Coverage
         true => Rule::not_applicable(NAME, value),
         false => Rule::new(NAME, false, value),
     }
-}
-
-/// Last phase in the history of a run. Every run begins with its set-up.
-pub(crate) fn last_phase(history: &History) -> Option<Phase> {
-    let phases = timeline::phases(history);
-    history.header.as_ref()?;
-    match phases.first()?.0 {
-        Phase::SetUp => phases.last().map(|(phase, ..)| *phase),
-        _ => None,
-    }
-}
-
-/// Start of the final operations of a run that reached them. `None` for other histories.
-pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
-    if !matches!(last_phase(history), Some(Phase::Final | Phase::TearDown)) {
-        return None;
-    }
-    timeline::phase_start_ns(history, Phase::Final)
 }
 
 /// Whether none of the final reads is still open. Earlier versions wrote no tear-down phase for runs that

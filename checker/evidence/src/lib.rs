@@ -20,6 +20,7 @@ mod finished;
 mod locks;
 mod operations;
 mod progress;
+mod recorded;
 mod rounds;
 mod rule;
 mod silent_nodes;
@@ -34,12 +35,12 @@ pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
 pub use finished::{RunFacts, Writer};
-pub use locks::counts_jobs;
 pub use progress::{final_stall, stall};
+pub use recorded::counts_jobs;
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;
 
-use checker::{Analysis, Model, Verdict};
+use checker::{AnyAnalysis, Capability, Verdict};
 use history::text::{count, visible};
 use history::{History, Phase};
 
@@ -49,7 +50,7 @@ use history::{History, Phase};
 /// written by this harness, and `writer` tells whether the run is still in progress.
 pub fn rules(
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     coverage: &Coverage,
     run: Option<&RunFacts>,
     writer: Writer,
@@ -65,10 +66,10 @@ pub fn rules(
         rules.push(faults::no_unexpected_exit(history, &coverage.faults));
         return rules;
     }
-    if analysis.model.is_eventual() {
+    if analysis.model.has(Capability::Eventual) {
         rules.push(final_reads::every_node_read(history));
     }
-    if analysis.model == Model::Kafka {
+    if analysis.model.has(Capability::FinalPolls) {
         rules.push(final_reads::every_log_read(history));
     }
     let requested: Vec<String> = history
@@ -91,7 +92,7 @@ pub fn rules(
             rules.push(progress::under_faults(&coverage.progress));
         }
         // A run that was cut off during recovery did not wait for its nodes.
-        if finished::last_phase(history) != Some(Phase::Recover) {
+        if recorded::last_phase(history) != Some(Phase::Recover) {
             rules.extend(faults::recovered(&coverage.node_recovery));
         }
     }
@@ -105,7 +106,7 @@ pub fn rules(
     rules
 }
 
-fn checker_finished(analysis: &Analysis) -> Rule {
+fn checker_finished(analysis: &AnyAnalysis) -> Rule {
     let decided = analysis.keys.valid + analysis.keys.invalid;
     let is_finished = analysis.verdict != Verdict::Unknown;
     let value = match (analysis.consistency.is_compositional(), is_finished) {

@@ -3,8 +3,8 @@
 //! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, but does not fail the
 //! rule.
 
-use crate::{Rule, finished};
-use checker::Model;
+use crate::{Rule, recorded};
+use checker::{AnyModel, Capability};
 use history::text::counted;
 use history::{History, Outcome};
 
@@ -21,12 +21,8 @@ struct Lock {
 
 /// Checks that every lock could be acquired at the end, unless a client may still hold it. `None` if every
 /// lock could be acquired, and for other models.
-pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
-    let is_lock = matches!(
-        model,
-        Model::Mutex | Model::OwnedMutex | Model::ReentrantMutex | Model::FencedLock
-    );
-    let from_ns = finished::final_ops_ns(history).filter(|_| is_lock)?;
+pub(crate) fn are_free(history: &History, model: AnyModel) -> Option<Rule> {
+    let from_ns = recorded::final_ops_ns(history).filter(|_| model.has(Capability::Lock))?;
     let mut locks = vec![Lock::default(); history.keys.len()];
     for operation in &history.operations {
         let lock = &mut locks[operation.key as usize];
@@ -56,12 +52,4 @@ pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
     let locks = counted(locks, "lock");
     let value = format!("{locks} could not be acquired at the end{reason} {them}");
     Some(Rule::new(NAME, ok, value))
-}
-
-/// Whether the objects are counters that jobs increment under a lock. The counters are in the harness's
-/// memory, so only the lock can cause a violation.
-pub fn counts_jobs(history: &History) -> bool {
-    let header = history.header.as_ref();
-    let workload = header.and_then(|header| header.workload.split('/').next());
-    matches!(workload, Some("jobs" | "fenced-jobs"))
 }

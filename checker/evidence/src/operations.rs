@@ -1,16 +1,14 @@
 //! Rules about operations: whether they succeeded, overlapped, and have known outcomes.
 
 use crate::{Coverage, Rule, list};
-use checker::Model;
+use checker::{AnyModel, Capability};
+use history::functions::{self, Effect};
 use history::{History, Operation, Outcome};
 
 /// Smallest share of operations that has to overlap another one on the same object.
 const OVERLAP_SHARE_MIN: f64 = 0.05;
 /// The share of operations with an unknown outcome has to be below this.
 const UNKNOWN_SHARE_MAX: f64 = 0.30;
-
-/// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
-const CONDITIONAL: [&str; 3] = ["cas", "acquire", "release"];
 
 /// Each function of the workload succeeded in the main phase.
 pub fn every_function_worked(coverage: &Coverage) -> Rule {
@@ -48,7 +46,7 @@ pub fn nothing_answered(history: &History) -> Option<Rule> {
 pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
     match operation.outcome {
         Outcome::Ok => true,
-        Outcome::Fail => CONDITIONAL.contains(&history.function_name(operation)),
+        Outcome::Fail => functions::effect(history.function_name(operation)) == Some(Effect::Conditional),
         Outcome::Info => false,
     }
 }
@@ -57,9 +55,10 @@ pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
 ///
 /// The rule does not apply to models that can be checked without overlap: eventually consistent objects,
 /// models that are checked for anomalies, and unique IDs.
-pub fn overlap(model: Model, coverage: &Coverage) -> Rule {
+pub fn overlap(model: AnyModel, coverage: &Coverage) -> Rule {
     const NAME: &str = "operations-overlap";
-    if model.is_eventual() || model.has_anomalies() || model == Model::UniqueIds {
+    if model.has(Capability::Eventual) || model.has(Capability::Anomalies) || model.has(Capability::OrderFree)
+    {
         return Rule::not_applicable(NAME, "this model does not need overlap".to_owned());
     }
     let value = format!(

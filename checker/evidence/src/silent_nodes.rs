@@ -1,7 +1,7 @@
 //! The rule that no node stops responding in a run without faults. Runs with faults instead check that every
 //! node recovered.
 
-use crate::{Rule, finished};
+use crate::{Rule, recorded};
 use history::text::{names, seconds};
 use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
@@ -26,7 +26,7 @@ struct Silence {
 /// A node that refuses operations is not silent: it may no longer be the primary.
 pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     let served_by_primary = history.header.as_ref()?.served_by_primary;
-    let final_ns = finished::final_ops_ns(history).filter(|_| !served_by_primary)?;
+    let final_ns = recorded::final_ops_ns(history).filter(|_| !served_by_primary)?;
     let recover_ns = phase_start_ns(history, Phase::Recover)?;
     let mut nodes = vec![Silence::default(); history.nodes.len()];
     for operation in &history.operations {

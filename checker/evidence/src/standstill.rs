@@ -4,9 +4,9 @@
 //! A single queue whose leader is gone can stall while all other queues work. Its operations then have
 //! unknown outcomes, which make any history legal.
 
-use crate::{Rule, finished, operations};
-use checker::Model;
-use history::text::{count, counted, names, seconds, visible};
+use crate::{Rule, operations, recorded};
+use checker::AnyModel;
+use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
 use std::collections::BTreeSet;
 
@@ -59,8 +59,8 @@ impl Standstill {
     }
 
     /// `queue 2 through n3`
-    fn place(&self, history: &History, model: Model) -> String {
-        let object = object(history, model, self.key as u32);
+    fn place(&self, history: &History, model: AnyModel) -> String {
+        let object = recorded::object(history, model, self.key as u32);
         let nodes = self
             .nodes
             .iter()
@@ -73,17 +73,8 @@ impl Standstill {
     }
 }
 
-/// `queue 2`, or `the queue` if there is only one.
-pub(crate) fn object(history: &History, model: Model, key: u32) -> String {
-    let key = history.keys[key as usize];
-    match key.is_null() {
-        true => format!("the {}", model.noun()),
-        false => format!("{} {}", model.noun(), visible(&history.values.json(key), 40)),
-    }
-}
-
 /// Checks that every object responds at the end. `None` if no object stalled for long.
-pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> {
+pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rule> {
     let end = End::new(history)?;
     let mut open: Vec<Standstill> = vec![Standstill::default(); history.keys.len()];
     let mut has_final_response = vec![false; history.keys.len()];
@@ -176,7 +167,7 @@ impl End {
     /// `None` if the history lacks timestamps, or the run was cut off.
     fn new(history: &History) -> Option<End> {
         if history.header.is_some() {
-            let from_ns = finished::final_ops_ns(history)?;
+            let from_ns = recorded::final_ops_ns(history)?;
             let used_ns = from_ns;
             return Some(End { from_ns, used_ns });
         }
@@ -199,6 +190,7 @@ impl End {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
 
     /// Queue 1 always responds. Queue 2 responds at 0 s, then not until `answers_s`.
     fn history(answers_s: u64) -> History {
@@ -225,7 +217,7 @@ mod tests {
 
     #[test]
     fn an_object_that_fails_at_the_end_is_named_with_its_node() {
-        let rule = objects_answered(&history(99), Model::Queue).unwrap();
+        let rule = objects_answered(&history(99), Model::Queue.any()).unwrap();
         assert!(!rule.ok);
         assert_eq!(
             rule.value,
@@ -235,7 +227,7 @@ mod tests {
 
     #[test]
     fn the_longest_standstill_is_reported_even_if_it_ended() {
-        let rule = objects_answered(&history(8), Model::Queue).unwrap();
+        let rule = objects_answered(&history(8), Model::Queue.any()).unwrap();
         assert!(rule.ok);
         assert!(
             rule.value
@@ -243,6 +235,6 @@ mod tests {
             "{}",
             rule.value
         );
-        assert!(objects_answered(&history(0), Model::Queue).is_none());
+        assert!(objects_answered(&history(0), Model::Queue.any()).is_none());
     }
 }

@@ -1,7 +1,7 @@
 //! The rule that subscribers received events. Without events, no guarantee about events can be violated.
 
 use crate::Rule;
-use checker::Model;
+use checker::{AnyModel, Capability};
 use history::History;
 use history::text::{count, counted};
 
@@ -10,8 +10,8 @@ const NAME: &str = "events-received";
 const EVENTS_MIN: usize = 10;
 
 /// Counts the events of subscriptions; `None` for other models.
-pub(crate) fn events_received(history: &History, model: Model) -> Option<Rule> {
-    if model != Model::Watch {
+pub(crate) fn events_received(history: &History, model: AnyModel) -> Option<Rule> {
+    if !model.has(Capability::Subscriptions) {
         return None;
     }
     let events = history.watch_events.iter().filter(|event| event.kind.is_change());
@@ -27,6 +27,7 @@ pub(crate) fn events_received(history: &History, model: Model) -> Option<Rule> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
 
     #[test]
     fn a_run_with_too_few_events_fails_the_rule() {
@@ -40,12 +41,12 @@ mod tests {
             }));
             history::read_bytes(lines.join("\n").as_bytes()).unwrap()
         };
-        let rule = |events| events_received(&history(events), Model::Watch).unwrap();
+        let rule = |events| events_received(&history(events), Model::Watch.any()).unwrap();
         assert_eq!(
             (rule(0).ok, rule(0).value.as_str()),
             (false, "no event reached 1 subscription")
         );
         assert!(rule(EVENTS_MIN).ok && !rule(EVENTS_MIN - 1).ok);
-        assert_eq!(events_received(&history(0), Model::CasRegister), None);
+        assert_eq!(events_received(&history(0), Model::CasRegister.any()), None);
     }
 }

@@ -4,7 +4,7 @@
 //! Linearizability is monotonic in t, so a binary search finds it.
 
 use super::{Bound, is_read};
-use crate::call::metered_search;
+use crate::search::calls::metered_search;
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 
 /// Returns the smallest t in nanoseconds. `min_ns` is a known lower bound. `times` holds the start and end of

@@ -72,7 +72,7 @@ pub(super) fn cut<S: SequentialSpec + ?Sized>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_register::BYTE_REGISTER;
+    use crate::tests::register::BYTE_REGISTER;
     use crate::{Call, Calls};
 
     type RegisterCall = Call<Option<u8>, u8>;

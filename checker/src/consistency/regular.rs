@@ -3,7 +3,7 @@
 //! Equal reads between the same updates are checked only once.
 
 use super::{Answer, is_read};
-use crate::call::metered_search;
+use crate::search::calls::metered_search;
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 
 /// Maximum number of calls in all searches together.

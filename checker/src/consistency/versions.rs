@@ -1,9 +1,9 @@
 //! k-atomicity: the smallest k such that every read observed one of the last k states.
 
 use super::Bound;
-use crate::call::metered_search;
-use crate::search::frontier;
-use crate::{Budget, CallOf, SearchResult, SequentialSpec, beam};
+use crate::search::calls::metered_search;
+use crate::search::{beam, frontier};
+use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 use std::collections::VecDeque;
 
 /// Largest k that is tried.

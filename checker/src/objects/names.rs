@@ -8,7 +8,7 @@ use history::text::capitalized;
 const FIRST_WORDS: [&str; 5] = ["the", "key", "priority", "queue", "stack"];
 
 /// The name of an object: `alone` if it has no key, such as "The lock", otherwise "Lock 7".
-pub(super) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) -> String {
+pub(crate) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) -> String {
     match history.keys[key as usize] {
         key if key.is_null() => alone.to_owned(),
         key => format!("{noun} {}", value(&history.values, key)),
@@ -17,7 +17,7 @@ pub(super) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) ->
 
 /// Capitalizes a name for the start of a sentence: "The object" for "the object". A key such as `x` is
 /// unchanged.
-pub(super) fn upper_first(name: &str) -> String {
+pub(crate) fn upper_first(name: &str) -> String {
     let first_word = name.split(' ').next().unwrap_or_default();
     match name.contains(' ') && FIRST_WORDS.contains(&first_word) {
         true => capitalized(name),
@@ -28,7 +28,7 @@ pub(super) fn upper_first(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sentence::lower_first;
+    use crate::verdict::sentence::lower_first;
 
     #[test]
     fn only_the_words_of_the_checker_change_their_case() {

@@ -2,13 +2,13 @@
 //! `semaphore`.
 
 use crate::proof::format::duration;
-use crate::sentence::lower_first;
+use crate::verdict::sentence::lower_first;
 use history::holds::{HoldEnd, holds};
 use history::{History, Outcome};
 
 /// The sentence for two overlapping holds: "Clients 1 and 5 held the lock at the same time for 210 ms, until
 /// client 1 released it."
-pub(super) fn two_holders(history: &History, name: &str, first: u32, second: u32) -> String {
+pub(crate) fn two_holders(history: &History, name: &str, first: u32, second: u32) -> String {
     let operation = |number: u32| &history.operations[number as usize];
     let client = |number: u32| history.client(operation(number));
     let from = operation(first).end_ns.max(operation(second).end_ns);

@@ -4,16 +4,16 @@ use crate::Call;
 use crate::proof::format::gap;
 use history::{History, Operation, Outcome};
 
-pub(super) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
+pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
     &history.operations[call.number as usize]
 }
 
-pub(super) fn client<I, O>(history: &History, call: &Call<I, O>) -> u64 {
+pub(crate) fn client<I, O>(history: &History, call: &Call<I, O>) -> u64 {
     history.client(operation(history, call))
 }
 
 /// All operations on the object of a call, failed ones included.
-pub(super) fn on_same_object<'h, I, O>(
+pub(crate) fn on_same_object<'h, I, O>(
     history: &'h History,
     call: &Call<I, O>,
 ) -> impl Iterator<Item = &'h Operation> + use<'h, I, O> {
@@ -23,13 +23,13 @@ pub(super) fn on_same_object<'h, I, O>(
 }
 
 /// The operations on the object of a call that ended `ok`.
-pub(super) fn acknowledged<'h, I, O>(history: &'h History, call: &Call<I, O>) -> Vec<&'h Operation> {
+pub(crate) fn acknowledged<'h, I, O>(history: &'h History, call: &Call<I, O>) -> Vec<&'h Operation> {
     let is_ok = |operation: &&Operation| operation.outcome == Outcome::Ok;
     on_same_object(history, call).filter(is_ok).collect()
 }
 
 /// The [`gap`] between two calls.
-pub(super) fn wait<I, O>(history: &History, first: &Call<I, O>, second: &Call<I, O>) -> String {
+pub(crate) fn wait<I, O>(history: &History, first: &Call<I, O>, second: &Call<I, O>) -> String {
     let [first, second] = [first, second].map(|call| operation(history, call));
     gap(first, second)
 }

@@ -15,7 +15,7 @@ const MISSED_MIN: usize = 2;
 /// A single node can lag behind the others. So one of these operations must run on a node that had the
 /// update, or they must run on several nodes. `sees` returns whether an operation observed the update, and
 /// `None` if its response does not show that.
-pub(super) fn is_rolled_back(operations: &[&Operation], sees: impl Fn(&Operation) -> Option<bool>) -> bool {
+pub(crate) fn is_rolled_back(operations: &[&Operation], sees: impl Fn(&Operation) -> Option<bool>) -> bool {
     let seen = operations
         .iter()
         .filter(|operation| sees(operation) == Some(true));

@@ -7,9 +7,6 @@ use petgraph::algo::{dijkstra, toposort};
 use petgraph::graph::{DiGraph, EdgeReference, NodeIndex};
 use petgraph::visit::EdgeRef;
 
-#[doc(hidden)]
-pub use crate::renamed::argument::*;
-
 /// Operations, numbered as they are added, and the orders that are forced between them.
 #[derive(Debug, Default)]
 pub struct Argument {
@@ -79,6 +76,9 @@ pub fn is_cycle(reasons: &[Reason]) -> bool {
     let starts = reasons.iter().cycle().skip(1).map(|reason| reason.from);
     !reasons.is_empty() && ends.zip(starts).all(|(end, start)| end == start)
 }
+
+#[doc(hidden)]
+pub use is_cycle as is_loop;
 
 #[cfg(test)]
 mod tests {

@@ -11,16 +11,14 @@ use super::format::Subject;
 use super::free_updates::{FreeUpdates, ReachedState};
 use super::shrink::{Core, free, relaxation, shrink, shrink_within};
 use super::{local, parts, verify};
-use crate::call::{select, with_unknown_outcome};
-use crate::sentence::{expectation, response};
+use crate::search::calls::{select, with_unknown_outcome};
+use crate::verdict::sentence::{expectation, response};
 use crate::{BrokenOrder, Budget, CallOf, SequentialSpec, Shrink, ShrinkEnd, Violation};
 use reasons::REASONED_MAX;
 use rustc_hash::FxHashSet;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-#[doc(hidden)]
-pub use crate::renamed::explain::*;
 pub use linearizable_core::Explanation;
 
 /// For larger cores, the longest legal prefix is reported instead of all orders.
@@ -305,3 +303,7 @@ fn permutations(size: usize, may_follow: impl Fn(usize, usize) -> bool) -> Vec<V
     }
     orders
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `Explanation`")]
+pub type Telling = crate::Explanation;

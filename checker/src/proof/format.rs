@@ -1,6 +1,6 @@
 //! Formats operations and values for sentences. Formatting that needs no history is in [`history::text`].
 
-use crate::sentence::{self, response, unmarked};
+use crate::verdict::sentence::{self, response, unmarked};
 use crate::{CallOf, Label, ReasonKind, SequentialSpec};
 use history::{History, Operation, Value, Values, text};
 use std::borrow::Cow;

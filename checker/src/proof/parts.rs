@@ -1,7 +1,7 @@
-//! The parts of a violation, made from marked sentences (see [`crate::sentence`]).
+//! The parts of a violation, made from marked sentences (see [`crate::verdict::sentence`]).
 
 use super::format::Subject;
-use crate::sentence::{self, split, unmarked};
+use crate::verdict::sentence::{self, split, unmarked};
 use crate::{BrokenOrder, CoreOperation, Label, Reason, ReasonKind, Relaxation, Shrink, Violation};
 
 /// The marked letter of a core operation.

@@ -5,7 +5,7 @@
 //! illegal. So if the kept calls have no legal order, neither has the history. The core is minimal when no
 //! further call can be relaxed.
 
-use crate::call::{metered_search, select, with_unknown_outcome};
+use crate::search::calls::{metered_search, select, with_unknown_outcome};
 use crate::spec::is_pure;
 use crate::{Budget, Call, CallOf, Relaxation, SearchResult, SequentialSpec, ShrinkEnd};
 use history::NEVER;

@@ -3,7 +3,7 @@
 use super::{json, print_text, refuse};
 use crate::cli::{ListFormat, ListOptions, Listing};
 use crate::plan::{systems, workload};
-use checker::Model;
+use checker::AnyModel;
 use comfy_table::{Table, presets};
 use results::text::visible;
 use results::{RunFilter, RunRow, Store};
@@ -154,10 +154,10 @@ fn checks() -> List {
 }
 
 fn models() -> List {
-    let row = |model: Model| vec![model.names().join(", "), model.about().to_owned()];
+    let row = |model: AnyModel| vec![model.names().join(", "), model.about().to_owned()];
     List {
         columns: &[("model", "name"), ("operations", "description")],
-        rows: Model::ALL.into_iter().map(row).collect(),
+        rows: AnyModel::all().map(row).collect(),
     }
 }
 

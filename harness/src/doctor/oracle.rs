@@ -6,7 +6,7 @@
 //! candidates that the checker accepts. That is fast enough for histories of a few operations.
 
 use anyhow::{Context, Result};
-use checker::{Limits, Model, Options, Verdict};
+use checker::{AnyModel, Limits, Model, Options, Verdict};
 use history::{Event, EventType};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -23,7 +23,7 @@ pub const READS: [&str; 2] = ["read", "contains"];
 /// The operations on one object so far.
 #[derive(Clone, Debug)]
 pub struct Oracle {
-    model: Model,
+    model: AnyModel,
     events: Vec<Event>,
 }
 
@@ -42,15 +42,16 @@ pub enum Expected {
 
 impl Oracle {
     /// Reads the operations on `key` from a history file, which may still grow.
-    pub fn from_file(path: &Path, model: Model, key: u64) -> Result<Oracle> {
+    pub fn from_file(path: &Path, model: AnyModel, key: u64) -> Result<Oracle> {
         let text = std::fs::read_to_string(path).context("cannot read the history")?;
         // This skips the header and everything else that is not an operation.
         let events = text.lines().filter_map(|line| serde_json::from_str(line).ok());
         let has_key = |event: &Event| event.key == Some(key.into());
         // Without subscriptions, the keys of the watch workload are plain registers.
-        let model = match model {
-            Model::Watch => Model::CasRegister,
-            model => model,
+        let model = if model == Model::Watch {
+            Model::CasRegister.any()
+        } else {
+            model
         };
         let as_register = |mut event: Event| {
             if event.f == "delete" {
@@ -99,7 +100,7 @@ impl Oracle {
         let mut settings = checker::Settings::from(options);
         // Add a header, as in the history of a run.
         settings.allows_extra_results = true;
-        match settings.check(&history, self.model) {
+        match self.model.check(&history, &settings) {
             Ok(analysis) if analysis.verdict == Verdict::Invalid => {
                 let violation = analysis.violations.into_iter().next();
                 let sentence = violation.map(|violation| violation.sentence);
@@ -120,8 +121,8 @@ impl Oracle {
             return Expected::Unknown;
         };
         let returns_new_value = matches!(
-            (self.model, last.f.as_str()),
-            (Model::UniqueIds, _) | (Model::FencedLock, "acquire")
+            (self.model.variant(), last.f.as_str()),
+            (Some(Model::UniqueIds), _) | (Some(Model::FencedLock), "acquire")
         );
         if returns_new_value && self.accepts(EventType::Ok, json!(self.unused_number())) {
             return Expected::Described("a new value");
@@ -137,8 +138,8 @@ impl Oracle {
         }
         match results.is_empty() {
             false => Expected::Ok(results),
-            true if READS.contains(&last.f.as_str()) => Expected::Described(match self.model {
-                Model::Bank => "the balance of each account",
+            true if READS.contains(&last.f.as_str()) => Expected::Described(match self.model.variant() {
+                Some(Model::Bank) => "the balance of each account",
                 _ => "another result",
             }),
             true if self.accepts(EventType::Fail, Value::Null) => Expected::Fail,
@@ -269,8 +270,8 @@ impl Oracle {
         let steps = transaction.as_array().map_or(&[][..], Vec::as_slice);
         let mut candidates = vec![transaction.clone()];
         for (index, step) in steps.iter().enumerate() {
-            let results = match (step[0].as_str(), self.model) {
-                (Some("r"), Model::ListAppend) => self.lists(&step[1]),
+            let results = match (step[0].as_str(), self.model.variant()) {
+                (Some("r"), Some(Model::ListAppend)) => self.lists(&step[1]),
                 (Some("r" | "read"), _) => inputs.iter().chain([&Value::Null]).cloned().collect(),
                 _ => continue,
             };
@@ -341,7 +342,10 @@ mod tests {
         for (number, event) in (0..).zip(&mut events) {
             (event.index, event.time) = (number, number);
         }
-        Oracle { model, events }
+        Oracle {
+            model: model.any(),
+            events,
+        }
     }
 
     const OK: EventType = EventType::Ok;

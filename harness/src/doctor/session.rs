@@ -185,8 +185,8 @@ impl Session {
         let clients = (0..).zip(&nodes).map(new_client).collect::<Result<_>>()?;
         let has_function = |function: &str| workload.operations.has_optional(function);
         let has_read = workload.operations.has("read");
-        let script = match workload.kind.model {
-            Model::Decree if !has_read || workload.reads_may_lag => Script::of_proposals(has_read),
+        let script = match workload.kind.model.variant() {
+            Some(Model::Decree) if !has_read || workload.reads_may_lag => Script::of_proposals(has_read),
             _ => Script::new(workload.kind, &has_function),
         };
         Ok(Session {

@@ -29,7 +29,7 @@ mod transactions;
 mod watch;
 
 use bank::BankWorkload;
-use checker::Model;
+use checker::{AnyModel, Capability, Model};
 pub use choice::{Chosen, choose, section};
 pub use decrees::Decrees;
 use guarded::GuardedWorkload;
@@ -214,7 +214,7 @@ pub struct Kind {
     pub optional: &'static [&'static str],
     /// The checker needs the results of these functions. For the others, *ok* is enough.
     pub returning: &'static [&'static str],
-    pub model: Model,
+    pub model: AnyModel,
     make: Make,
 }
 
@@ -265,7 +265,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["propose", "read"],
         optional: &[],
         returning: &["propose", "read"],
-        model: Model::Decree,
+        model: Model::Decree.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::decree())),
     },
     Kind {
@@ -274,7 +274,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister,
+        model: Model::CasRegister.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::register())),
     },
     Kind {
@@ -283,7 +283,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "cas", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister,
+        model: Model::CasRegister.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
     },
     Kind {
@@ -292,7 +292,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::MultiRegister,
+        model: Model::MultiRegister.any(),
         make: |rng, keys, _| Arc::new(MultiKeyWorkload { rng, keys }),
     },
     Kind {
@@ -301,7 +301,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister,
+        model: Model::CasRegister.any(),
         make: |rng, keys, _| Arc::new(GuardedWorkload(Mixed::new(rng, keys, recipes::register()))),
     },
     Kind {
@@ -310,7 +310,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["add", "read"],
         optional: &["contains", "remove"],
         returning: &["read", "contains"],
-        model: Model::Set,
+        model: Model::Set.any(),
         make: |rng, keys, options| Arc::new(SetWorkload::new(rng, keys, options.has_function)),
     },
     Kind {
@@ -319,7 +319,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["append", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Append,
+        model: Model::Append.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::append())),
     },
     Kind {
@@ -328,7 +328,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["enqueue", "dequeue"],
         optional: &[],
         returning: &["dequeue"],
-        model: Model::Queue,
+        model: Model::Queue.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::queue())),
     },
     Kind {
@@ -337,7 +337,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["add", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Counter,
+        model: Model::Counter.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::counter())),
     },
     Kind {
@@ -346,7 +346,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["acquire", "release"],
         optional: &[],
         returning: &[],
-        model: Model::OwnedMutex,
+        model: Model::OwnedMutex.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
@@ -355,7 +355,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["acquire", "release"],
         optional: &[],
         returning: &["acquire"],
-        model: Model::FencedLock,
+        model: Model::FencedLock.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
@@ -364,7 +364,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["generate"],
         optional: &[],
         returning: &["generate"],
-        model: Model::UniqueIds,
+        model: Model::UniqueIds.any(),
         make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::unique_ids())),
     },
     Kind {
@@ -373,7 +373,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::ListAppend,
+        model: Model::ListAppend.any(),
         make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
     },
     Kind {
@@ -382,7 +382,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::RwRegister,
+        model: Model::RwRegister.any(),
         make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
     },
     Kind {
@@ -391,7 +391,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["transfer", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Bank,
+        model: Model::Bank.any(),
         make: |rng, _, _| Arc::new(BankWorkload(rng)),
     },
     Kind {
@@ -400,7 +400,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &["delete", "txn", "compact"],
         returning: &["read"],
-        model: Model::Watch,
+        model: Model::Watch.any(),
         make: |rng, keys, options| Arc::new(WatchWorkload::new(rng, keys, options.has_function)),
     },
 ];
@@ -420,7 +420,7 @@ impl Kind {
 
     /// Whether the workload is checked at a configurable isolation level.
     pub fn has_isolation(&self) -> bool {
-        matches!(self.model, Model::ListAppend | Model::RwRegister)
+        self.model.has(Capability::IsolationLevel)
     }
 
     pub fn make_with(&self, seed: u64, options: &WorkloadOptions<'_>) -> Arc<dyn Workload> {

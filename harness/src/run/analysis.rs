@@ -11,7 +11,10 @@ mod settings;
 pub use settings::CheckSettings;
 
 use anyhow::{Context, Result, bail};
-use checker::{Analysis, CheckError, Consistency, Model, ShrinkBudget, Verdict, Watch};
+use checker::{
+    Analysis, AnyAnalysis, AnyCheckError, AnyModel, Capability, CheckError, Consistency, Model, ShrinkBudget,
+    Verdict, Watch,
+};
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
 use history::{History, Import, Imported, Note, Promises, SourceLines};
@@ -35,7 +38,7 @@ pub struct RunAnalysis {
     /// The remarks about how the file was read. The results have them too.
     pub reading_remarks: Vec<String>,
     history: History,
-    analysis: Analysis,
+    analysis: AnyAnalysis,
     coverage: Coverage,
     checker_settings: checker::Settings,
 }
@@ -62,7 +65,7 @@ fn stored_consistency(history: &History) -> Result<Consistency> {
 }
 
 /// The requested consistency model, or else the run's. It has to apply to the model.
-fn consistency(requested: &CheckSettings, history: &History, model: Model) -> Result<Consistency> {
+fn consistency(requested: &CheckSettings, history: &History, model: AnyModel) -> Result<Consistency> {
     let consistency = requested
         .consistency
         .map_or_else(|| stored_consistency(history), Ok)?;
@@ -75,22 +78,18 @@ fn consistency(requested: &CheckSettings, history: &History, model: Model) -> Re
 }
 
 /// Rejects promises that do not apply to the model.
-fn check_promises(promises: &Promises, model: Model) -> Result<()> {
-    let is_lock = matches!(
-        model,
-        Model::Mutex | Model::OwnedMutex | Model::ReentrantMutex | Model::FencedLock
-    );
-    let is_queue = matches!(model, Model::Queue | Model::TotalQueue);
+fn check_promises(promises: &Promises, model: AnyModel) -> Result<()> {
     let name = model.name();
-    if (promises.redelivery.is_some() || promises.order.is_some()) && !is_queue {
+    if (promises.redelivery.is_some() || promises.order.is_some()) && !model.has(Capability::DeliveryPromises)
+    {
         bail!("--redelivery, --at-most-once and --queue-order are for queues, not for {name}; see --model");
     }
-    if promises.overdraft.is_some() && model != Model::Bank {
+    if promises.overdraft.is_some() && !model.has(Capability::Overdraft) {
         bail!("--overdraft is for banks, not for {name}; see --model");
     }
     match promises.lease_ns {
-        Some(_) if !is_lock => bail!("--lease is for locks, not for {name}; see --model"),
-        Some(0) if model != Model::FencedLock => {
+        Some(_) if !model.has(Capability::Lock) => bail!("--lease is for locks, not for {name}; see --model"),
+        Some(0) if !model.has(Capability::FencingTokens) => {
             bail!(
                 "--lease 0 checks only that fencing tokens increase, and {name} has no tokens; use --model fenced-lock"
             )
@@ -225,7 +224,7 @@ fn check(
         model_choice::refuse_subtractions(&history, &lines)?;
     }
     if let Some(initial) = &requested.initial {
-        initial.set(&mut history, model)?;
+        model.set_initial(&mut history, initial)?;
     }
     let settings = requested.checker();
     check_promises(&settings.promises, model)?;
@@ -239,12 +238,12 @@ fn check(
     settings.consistency = consistency(requested, &history, model)?;
     // The evidence rules read the promises from the history.
     history.promises.at_most_once = settings.promises.at_most_once;
-    let mut analysis = settings.check_watched(&history, model, watch);
+    let mut analysis = model.check_watched(&history, &settings, watch);
     if analysis.is_err()
         && let Some(remark) = odd_responses::mark_unknown(&mut history, &lines, model, &settings)
     {
         remarks.push(remark);
-        analysis = settings.check_watched(&history, model, watch);
+        analysis = model.check_watched(&history, &settings, watch);
     }
     let analysis = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(odd_responses::unchecked(&history, model));
@@ -290,18 +289,15 @@ fn check(
 }
 
 /// The model in the header, or without a header the only model that supports all operations of the history.
-fn model_of_history(history: &History) -> Result<Model> {
+fn model_of_history(history: &History) -> Result<AnyModel> {
     if let Some(header) = &history.header {
         return crate::plan::config::parse_model(&header.model).map_err(anyhow::Error::msg);
     }
-    let mut candidates = checker::fitting(history);
-    if candidates.is_empty() {
-        candidates = odd_responses::fitting(history);
-    }
+    let candidates = AnyModel::fitting(history);
     match candidates.as_slice() {
         [model] => Ok(*model),
         // Every model accepts an empty history.
-        _ if history.operations.is_empty() => Ok(Model::Decree),
+        _ if history.operations.is_empty() => Ok(Model::Decree.any()),
         [] => bail!(
             "no model has all operations of this history ({}); `harness list models` lists the operations of each model, and --map \
              THEIRS=OURS renames them",
@@ -320,7 +316,10 @@ fn model_of_history(history: &History) -> Result<Model> {
 }
 
 /// Adds a fix or a location to an error of the checker.
-fn explain_check_error(history: &History, lines: &SourceLines, error: CheckError) -> anyhow::Error {
+fn explain_check_error(history: &History, lines: &SourceLines, error: AnyCheckError) -> anyhow::Error {
+    let AnyCheckError::Check(error) = error else {
+        return error.into();
+    };
     match &error {
         CheckError::UnknownFunction { f, .. } => {
             let f = results::text::visible(f, 40);
@@ -343,8 +342,8 @@ fn explain_check_error(history: &History, lines: &SourceLines, error: CheckError
 /// order is right. Returns a remark if the time limit prevented that comparison.
 fn refuse_ambiguous_order(
     history: &History,
-    model: Model,
-    analysis: &Analysis,
+    model: AnyModel,
+    analysis: &AnyAnalysis,
     mut settings: checker::Settings,
 ) -> Result<Option<String>> {
     let (Some(first), None) = (history.backwards.first(), &history.header) else {
@@ -356,7 +355,7 @@ fn refuse_ambiguous_order(
         .limits
         .time
         .map(|time| time.saturating_sub(analysis.stats.took));
-    let by_time = settings.check(&sorted, model)?;
+    let by_time = model.check(&sorted, &settings)?;
     let (line_verdict, time_verdict) = match (analysis.verdict, by_time.verdict) {
         (Verdict::Valid, Verdict::Invalid) => ("valid", "invalid"),
         (Verdict::Invalid, Verdict::Valid) => ("invalid", "valid"),
@@ -383,7 +382,7 @@ pub fn write_report_without_verdict(results: &Results, history: &History, direct
 fn write_page(
     results: &Results,
     history: &History,
-    analysis: Option<&Analysis>,
+    analysis: Option<&AnyAnalysis>,
     coverage: &Coverage,
     directory: &RunDir,
 ) -> Result<()> {
@@ -445,9 +444,9 @@ impl RunAnalysis {
     }
 
     /// The model that the run itself is checked against.
-    pub fn stored_model(&self) -> Option<Model> {
+    pub fn stored_model(&self) -> Option<AnyModel> {
         let header = self.history.header.as_ref()?;
-        Model::from_name(&header.model)
+        AnyModel::from_name(&header.model)
     }
 
     pub fn write_report(&self, directory: &RunDir) -> Result<()> {
@@ -493,8 +492,8 @@ impl RunAnalysis {
             // The search for a witness has no time limit, and would continue where the check gave up.
             return Ok(());
         }
-        let has_linearizations =
-            !self.analysis.model.has_anomalies() && self.analysis.consistency == Consistency::Linearizable;
+        let has_linearizations = !self.analysis.model.has(Capability::Anomalies)
+            && self.analysis.consistency == Consistency::Linearizable;
         if is_valid && !has_linearizations {
             // An order for each key proves neither the absence of anomalies nor a weaker consistency model.
             return Ok(());
@@ -522,8 +521,9 @@ impl RunAnalysis {
     /// Writes a legal order for each key, as indices of invocations.
     fn write_witness(&self, out: &mut impl Write) -> std::io::Result<()> {
         let witnesses = self
-            .checker_settings
-            .witnesses(&self.history, self.analysis.model)
+            .analysis
+            .model
+            .witnesses(&self.history, &self.checker_settings)
             .map_err(std::io::Error::other)?;
         for (key, order) in witnesses {
             let operations = order.iter();
@@ -541,8 +541,9 @@ impl RunAnalysis {
     fn write_counterexample(&self, out: &mut impl Write) -> std::io::Result<()> {
         let violation = &self.analysis.violations[0];
         let events = self
-            .checker_settings
-            .counterexample_events(&self.history, self.analysis.model, violation)
+            .analysis
+            .model
+            .counterexample_events(&self.history, &self.checker_settings, violation)
             .map_err(std::io::Error::other)?;
         for event in events {
             serde_json::to_writer(&mut *out, &event)?;

@@ -51,7 +51,7 @@ pub use subscription::{Ended, Subscription, SubscriptionSource};
 use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use anyhow::{Context, Result};
-use checker::Model;
+use checker::AnyModel;
 use cluster::network::MaelstromClient;
 use cluster::{Access, Cluster};
 use descriptor::{NodeInfo, Operations, RequestVariables};
@@ -255,7 +255,7 @@ pub struct ClientSpec {
     /// Shared counters for clients that run jobs under a lock.
     pub resources: Option<Arc<Resources>>,
     /// The model that results have to fit. Without a model, all results are recorded unchanged.
-    pub model: Option<Model>,
+    pub model: Option<AnyModel>,
     /// The offset between the keys in the history and the keys in requests.
     pub keys: KeyShift,
     /// Set if the workload has decrees.

@@ -9,7 +9,7 @@ use crate::run::analysis::complete_settings;
 use crate::ui::events::{Event, Events};
 use crate::ui::progress::Console;
 use anyhow::{Context, Result};
-use checker::{Model, Settings};
+use checker::{AnyModel, Settings};
 use evidence::coverage::Coverage;
 use evidence::crashes;
 use history::{History, Note, Phase, StopReason, timeline};
@@ -31,7 +31,7 @@ const WEAKER_MODEL_LIMITS: checker::Limits = checker::Limits {
 
 pub struct ViolationMonitor {
     pub history: PathBuf,
-    pub model: Model,
+    pub model: AnyModel,
     /// Records why the run stopped.
     pub recorder: Arc<Recorder>,
     /// Becomes true at the first violation.
@@ -87,7 +87,7 @@ struct Finding {
 }
 
 /// Checks the growing file until there is a finding, possibly forever.
-async fn first_finding(file: PathBuf, model: Model) -> Result<Finding> {
+async fn first_finding(file: PathBuf, model: AnyModel) -> Result<Finding> {
     let mut pause = PAUSE_MIN;
     loop {
         tokio::time::sleep(pause).await;
@@ -110,14 +110,14 @@ fn pause_after(duration: Duration) -> Duration {
     PAUSE_MIN.max(duration * PAUSE_FACTOR)
 }
 
-fn check(file: &Path, model: Model) -> Result<Option<Finding>> {
+fn check(file: &Path, model: AnyModel) -> Result<Option<Finding>> {
     let history = history::read_file(file).context("cannot read the history so far")?;
     let mut settings = complete_settings(Settings::default(), &history);
     if settings.consistency != checker::Consistency::Linearizable {
         settings.limits = WEAKER_MODEL_LIMITS;
     }
-    let analysis = settings
-        .check(&history, model)
+    let analysis = model
+        .check(&history, &settings)
         .context("cannot check the history so far")?;
     let crashes = evidence::crashes(&history, &timeline::faults(&history));
     let (code, sentence) = if let Some(violation) = analysis.violations.into_iter().next() {
@@ -147,6 +147,7 @@ fn main_phase_duration(history: &History) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
     use std::io::Write;
     use tempfile::NamedTempFile;
 
@@ -166,12 +167,12 @@ mod tests {
 
     #[test]
     fn a_pending_operation_is_no_violation_but_its_wrong_result_is() {
-        assert_eq!(check(file(SO_FAR).path(), Model::Decree).unwrap(), None);
+        assert_eq!(check(file(SO_FAR).path(), Model::Decree.any()).unwrap(), None);
         // The line of the completion is still being written.
         let torn = file(&format!("{SO_FAR}{}", &TWO_DECISIONS[..30]));
-        assert_eq!(check(torn.path(), Model::Decree).unwrap(), None);
+        assert_eq!(check(torn.path(), Model::Decree.any()).unwrap(), None);
         let whole = file(&format!("{SO_FAR}{TWO_DECISIONS}\n"));
-        let finding = check(whole.path(), Model::Decree).unwrap().unwrap();
+        let finding = check(whole.path(), Model::Decree.any()).unwrap().unwrap();
         assert!(finding.sentence.contains("decided twice"), "{finding:?}");
         assert_eq!(finding.after, Duration::from_nanos(19));
     }
@@ -183,7 +184,7 @@ mod tests {
             let line = format!(
                 r#"{{"index":3,"time":20,"process":"cluster","type":"info","f":"exit","value":{value}}}"#
             );
-            check(file(&format!("{SO_FAR}{line}\n")).path(), Model::Decree).unwrap()
+            check(file(&format!("{SO_FAR}{line}\n")).path(), Model::Decree.any()).unwrap()
         };
         assert_eq!(exit("exit status 1"), None);
         let finding = exit("signal 11 (SIGSEGV)").unwrap();
@@ -194,11 +195,11 @@ mod tests {
     #[tokio::test]
     async fn a_violation_is_found_and_a_missing_file_is_an_error() {
         let whole = file(&format!("{SO_FAR}{TWO_DECISIONS}\n"));
-        let finding = first_finding(whole.path().to_owned(), Model::Decree).await;
+        let finding = first_finding(whole.path().to_owned(), Model::Decree.any()).await;
         assert!(finding.is_ok(), "{finding:?}");
         let gone = whole.path().to_owned();
         drop(whole);
-        assert!(first_finding(gone, Model::Decree).await.is_err());
+        assert!(first_finding(gone, Model::Decree.any()).await.is_err());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use super::violation::violation_row;
 use super::*;
 use super::{availability, efficiency, short_partitions, time_limit};
 use crate::text::{self, count, counted};
-use checker::{Analysis, Consistency, Limit, Verdict};
+use checker::{AnyAnalysis, Capability, Consistency, Limit, Verdict};
 use evidence::coverage::{Coverage, Tally};
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
@@ -20,7 +20,7 @@ impl Results {
     pub fn new(
         info: Option<&RunInfo>,
         history: &History,
-        analysis: &Analysis,
+        analysis: &AnyAnalysis,
         coverage: &Coverage,
     ) -> Results {
         Results::with_evidence(
@@ -39,7 +39,7 @@ impl Results {
     pub fn with_evidence(
         info: Option<&RunInfo>,
         history: &History,
-        analysis: &Analysis,
+        analysis: &AnyAnalysis,
         coverage: &Coverage,
         strictness: Strictness,
         writer: Writer,
@@ -74,7 +74,7 @@ impl Results {
         // Only valid histories have legal orders.
         let has_witness = info.is_some()
             && analysis.verdict == Verdict::Valid
-            && !analysis.model.has_anomalies()
+            && !analysis.model.has(Capability::Anomalies)
             && !is_weaker;
         let proof: &[_] = match analysis.violations.is_empty() {
             _ if has_witness => &[("witness", WITNESS_FILE)],
@@ -280,7 +280,7 @@ fn coverage_row(coverage: &Coverage) -> CoverageRow {
 }
 
 /// The check against the model, followed by one check per evidence rule.
-fn checks(analysis: &Analysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
+fn checks(analysis: &AnyAnalysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
     let rule_check = |rule: &Rule| Check {
         name: rule.name(),
         verdict: match (rule.asked, rule.ok) {
@@ -300,7 +300,7 @@ fn checks(analysis: &Analysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> 
     std::iter::once(model_check(analysis)).chain(rules).collect()
 }
 
-fn model_check(analysis: &Analysis) -> Check {
+fn model_check(analysis: &AnyAnalysis) -> Check {
     let (keys, stats) = (&analysis.keys, &analysis.stats);
     let objects = counted(keys.total, analysis.model.noun());
     let undecided = least_progress(&analysis.undecided);

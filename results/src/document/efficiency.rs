@@ -3,7 +3,7 @@
 
 use crate::document::RunInfo;
 use crate::text::{count, seconds};
-use checker::{Analysis, Model};
+use checker::{AnyAnalysis, Capability};
 use evidence::coverage::Coverage;
 use history::History;
 
@@ -11,7 +11,7 @@ use history::History;
 pub fn remark(
     info: Option<&RunInfo>,
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     coverage: &Coverage,
 ) -> Option<String> {
     let messages = info?.server_messages.filter(|messages| *messages > 0)?;
@@ -20,7 +20,7 @@ pub fn remark(
         "Nodes exchanged {} messages, {per_operation:.1} per operation",
         count(messages)
     );
-    if analysis.model == Model::EventualSet
+    if analysis.model.has(Capability::StableLatency)
         && let Some(latencies) = checker::eventual::stable_latencies(history)
     {
         remark.push_str(&format!(

@@ -1,7 +1,7 @@
 //! Operation errors: the most frequent errors, and how many updates with an unknown outcome took effect.
 
 use crate::text::{count, visible};
-use checker::{Analysis, Model};
+use checker::{AnyAnalysis, Capability};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use schemars::JsonSchema;
@@ -121,13 +121,13 @@ pub struct UnknownUpdatesRow {
 impl UnknownUpdatesRow {
     /// Returns `None` if there are no such updates, or if the model's results cannot show which of them took
     /// effect.
-    pub(super) fn new(history: &History, analysis: &Analysis) -> Option<UnknownUpdatesRow> {
+    pub(super) fn new(history: &History, analysis: &AnyAnalysis) -> Option<UnknownUpdatesRow> {
         let row = match &analysis.census {
             Some(summary) => UnknownUpdatesRow {
                 count: summary.unknown,
                 took_effect: summary.recovered.count,
             },
-            None if matches!(analysis.model, Model::CasRegister | Model::Decree) => in_registers(history),
+            None if analysis.model.has(Capability::PlainValues) => in_registers(history),
             None => return None,
         };
         (row.count > 0).then_some(row)
@@ -151,7 +151,7 @@ impl UnknownUpdatesRow {
 /// Counts the unknown updates whose value was returned for their object. An object's initial value proves
 /// nothing, and neither does a value that another update may also have written.
 fn in_registers(history: &History) -> UnknownUpdatesRow {
-    let is_read = |operation: &&Operation| matches!(history.function_name(operation), "read" | "get");
+    let is_read = |operation: &&Operation| history::functions::is_read(history.function_name(operation));
     let unknown: Vec<(u32, Option<Value>)> = history
         .operations
         .iter()

@@ -3,7 +3,7 @@
 use super::{Results, ViolationRow};
 use crate::story::{self, Story};
 use crate::text::{capitalized, line};
-use checker::Model;
+use checker::AnyModel;
 use std::io::{ErrorKind, Read};
 use std::path::Path;
 use steps::Trace;
@@ -76,7 +76,7 @@ impl Results {
 
     /// `Decree 7, step by step`
     pub(crate) fn story_title(&self, story: &Story<'_>) -> String {
-        let noun = Model::from_name(&self.model).map_or("key", Model::noun);
+        let noun = AnyModel::from_name(&self.model).map_or("key", AnyModel::noun);
         format!("{} {}, step by step", capitalized(noun), story.trace.key)
     }
 }

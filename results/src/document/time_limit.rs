@@ -1,11 +1,11 @@
 //! Messages about a check that hit a time limit. Time limits are the only way in which a check's results
 //! depend on the speed of the machine.
 
-use checker::{Analysis, ShrinkEnd, Verdict};
+use checker::{AnyAnalysis, ShrinkEnd, Verdict};
 use evidence::Rule;
 
 /// Warns that the violations or the isolation levels may be incomplete, and names the limit to raise.
-pub(super) fn remark(analysis: &Analysis) -> Option<String> {
+pub(super) fn remark(analysis: &AnyAnalysis) -> Option<String> {
     let mut ends = analysis
         .violations
         .iter()
@@ -30,7 +30,7 @@ pub(super) fn remark(analysis: &Analysis) -> Option<String> {
 
 /// The reason for an unknown verdict when the time limit ended a check that has no undecided searches to
 /// describe.
-pub(super) fn unknown_sentence(analysis: &Analysis, failed: &Rule) -> Option<String> {
+pub(super) fn unknown_sentence(analysis: &AnyAnalysis, failed: &Rule) -> Option<String> {
     let is_cause =
         failed.rule == "checker-finished" && analysis.reached_time_limit() && analysis.undecided.is_empty();
     is_cause.then(|| {
@@ -53,7 +53,7 @@ mod tests {
         let history = history::read_bytes(lines.as_bytes()).unwrap();
         let mut settings = Settings::default();
         (settings.limits.time, settings.shrink) = (time, shrink);
-        let analysis = settings.check(&history, model).unwrap();
+        let analysis = checker::AnyAnalysis::from(settings.check(&history, model).unwrap());
         Results::new(None, &history, &analysis, &Coverage::new(&history))
     }
 

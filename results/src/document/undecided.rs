@@ -4,7 +4,7 @@
 use super::RunInfo;
 use super::build::bounded;
 use crate::text::{self, binary, command, count, counted, visible};
-use checker::{Analysis, Limit, Undecided};
+use checker::{AnyAnalysis, Limit, Undecided};
 use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -96,7 +96,11 @@ pub struct SuspectRow {
 
 impl UnknownRow {
     /// Describes the undecided objects. `None` if every object was decided.
-    pub(super) fn new(info: Option<&RunInfo>, history: &History, analysis: &Analysis) -> Option<UnknownRow> {
+    pub(super) fn new(
+        info: Option<&RunInfo>,
+        history: &History,
+        analysis: &AnyAnalysis,
+    ) -> Option<UnknownRow> {
         let undecided = least_progress(&analysis.undecided);
         let first = undecided.first()?;
         Some(UnknownRow {
@@ -254,7 +258,7 @@ fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
 fn suggestions(
     info: Option<&RunInfo>,
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     undecided: &[&Undecided],
 ) -> Vec<String> {
     let check = match info {

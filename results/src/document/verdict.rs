@@ -10,7 +10,7 @@ use super::spans::spans;
 use super::weaker::still;
 use super::{Outcome, ReasonGiven, availability, core_operations};
 use crate::text::{self, count, counted};
-use checker::{Analysis, Model, Violation};
+use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness, crashes};
 use history::History;
@@ -19,7 +19,7 @@ pub use remedy::REMEDIES;
 
 pub fn decide(
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     coverage: &Coverage,
     rules: &[Rule],
     crashes: &[Crash],
@@ -134,7 +134,7 @@ pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<Strin
     }
 }
 
-fn violation_reason(history: &History, analysis: &Analysis, violation: &Violation) -> ReasonGiven {
+fn violation_reason(history: &History, analysis: &AnyAnalysis, violation: &Violation) -> ReasonGiven {
     let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
     let headline = match evidence::counts_jobs(history) {
         true => Some("Two jobs held the same lock at once, and an addition was lost.".to_owned()),
@@ -171,10 +171,11 @@ fn violation_reason(history: &History, analysis: &Analysis, violation: &Violatio
 ///
 /// Returns `None` for a single object, for transactions, and for decrees, where one decree that was decided
 /// twice is the clearest headline.
-fn findings_sentence(analysis: &Analysis) -> Option<String> {
+fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
     const KINDS_MAX: usize = 3;
     let (findings, invalid) = (analysis.findings(), analysis.keys.invalid);
-    if invalid < 2 || analysis.model.has_anomalies() || analysis.model == Model::Decree {
+    if invalid < 2 || analysis.model.has(Capability::Anomalies) || analysis.model.has(Capability::DecidedOnce)
+    {
         return None;
     }
     let noun = match analysis.model.noun() {
@@ -202,7 +203,7 @@ fn findings_sentence(analysis: &Analysis) -> Option<String> {
 }
 
 /// The reason kind and sentence for an unknown verdict, given the first failed rule.
-fn unknown_reason(analysis: &Analysis, failed: &Rule) -> (&'static str, String) {
+fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, String) {
     match failed.rule.as_str() {
         "checker-finished" if !analysis.consistency.is_compositional() => (
             "checker-limit",
@@ -248,10 +249,10 @@ fn without_faults(history: &History) -> &'static str {
 }
 
 /// `All 21,372 operations on 342 decrees are linearizable, without faults.`
-fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -> String {
+fn valid_sentence(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> String {
     let property = analysis.property();
     let without_faults = without_faults(history);
-    if analysis.model == Model::Watch {
+    if analysis.model.has(Capability::Subscriptions) {
         let events = history.watch_events.iter().filter(|event| event.kind.is_change());
         return format!(
             "All {} of {} came as promised{without_faults}, and agree with {}.",

@@ -11,7 +11,7 @@ use super::stream::{StreamRow, stream_row};
 use super::weaker::still;
 use super::{AnswerRow, ChangeRow, FaultRow, changes};
 use crate::text::{self, counted};
-use checker::{ReasonKind, Violation};
+use checker::{Capability, Kind, ReasonKind, Scope, Violation};
 use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -110,22 +110,22 @@ impl ViolationRow {
 
     /// Whether transactions contradict an isolation level.
     pub fn is_about_isolation(&self) -> bool {
-        self.code.starts_with("transactions.")
+        self.has_scope(Scope::Transactions)
     }
 
     /// Whether a subscription violated one of its guarantees.
     pub fn is_about_events(&self) -> bool {
-        self.code.starts_with("watch.")
+        self.has_scope(Scope::Subscription)
     }
 
     /// Whether data was lost, or nodes diverged permanently, in an object that is otherwise allowed to return
     /// stale state.
     pub fn is_about_lasting_state(&self) -> bool {
-        let is_weak = ["store.", "bank.", "eventual-"]
-            .iter()
-            .any(|object| self.code.starts_with(object));
-        let names = [".lost", ".lost-transfer", ".diverged", ".vanished"];
-        is_weak && names.iter().any(|name| self.code.ends_with(name))
+        self.has_scope(Scope::FinalState)
+    }
+
+    fn has_scope(&self, scope: Scope) -> bool {
+        Kind::of(&self.code).is_some_and(|kind| kind.scope == scope)
     }
 
     /// Whether the operations have times. Some histories from other tools record only the order.
@@ -137,7 +137,7 @@ impl ViolationRow {
     /// The violated rule: `Expected: a decree is decided once.` `None` if no single rule is violated.
     pub fn expectation(&self) -> Option<&str> {
         let mut detail = self.detail.iter().map(String::as_str);
-        detail.find(|sentence| sentence.starts_with(checker::EXPECTED))
+        detail.find(|sentence| checker::expected_rule(sentence).is_some())
     }
 
     /// A sentence that counts the operations that [`ViolationRow::shown`] omits. `None` if all are shown.
@@ -368,7 +368,7 @@ pub struct LogRow {
 /// Builds the row of a violation. Its `logs` are added by [`super::Results::add_log_excerpts`].
 pub(super) fn violation_row(
     history: &History,
-    model: checker::Model,
+    model: checker::AnyModel,
     violation: &Violation,
     faults: &[FaultRow],
 ) -> ViolationRow {
@@ -378,7 +378,7 @@ pub(super) fn violation_row(
         .map(|member| core_row(history, member))
         .collect();
     let operations = || core_operations(history, violation);
-    if !model.has_anomalies() && operations().any(|operation| operation.key != violation.key) {
+    if !model.has(Capability::Anomalies) && operations().any(|operation| operation.key != violation.key) {
         for (row, operation) in core.iter_mut().zip(operations()) {
             row.key = Some(bounded(history, history.keys[operation.key as usize]));
         }

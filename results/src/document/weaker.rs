@@ -1,8 +1,8 @@
 //! Sentences on the weaker consistency models that still hold for an object with a violation.
 
 use crate::text;
-use checker::weaker::{Answer, Bound, Guarantee, RemainingGuarantees};
-use checker::{Severity, Violation};
+use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
+use checker::{Family, Kind, Severity, Violation};
 use history::History;
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
@@ -17,7 +17,8 @@ pub(super) fn still(history: &History, violation: &Violation) -> Vec<String> {
 /// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
 /// stale forever, so reporting that such a model holds would wrongly suggest that nothing was lost.
 fn is_data_lost(code: &str) -> bool {
-    Severity::new(code) == Severity::DataLost || code.ends_with(".dirty-read")
+    Kind::of(code)
+        .is_some_and(|kind| kind.family.severity == Severity::DataLost || *kind.family == Family::DIRTY_READ)
 }
 
 /// Describes the weaker consistency models that are known to hold or to be violated. If all are violated,
@@ -98,8 +99,9 @@ mod tests {
                 .chain(events.iter().enumerate().map(event))
                 .collect();
             let history = history::read_bytes(lines.join("\n").as_bytes()).unwrap();
-            let analysis = checker::check(&history, checker::Model::Counter).unwrap();
-            violation_row(&history, checker::Model::Counter, &analysis.violations[0], &[])
+            let analysis =
+                checker::AnyAnalysis::from(checker::check(&history, checker::Model::Counter).unwrap());
+            violation_row(&history, analysis.model, &analysis.violations[0], &[])
         };
         assert!(violation("jobs/lease").still.is_empty());
         assert!(!violation("counter").still.is_empty());

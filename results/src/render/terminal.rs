@@ -9,7 +9,7 @@ use crate::document::{
     shown_changes,
 };
 use crate::text::{beside, command, count, counted, fault, line, listed, times, took, transaction, visible};
-use checker::Model;
+use checker::AnyModel;
 use evidence::Rule;
 
 /// How to print the summary.
@@ -312,7 +312,7 @@ pub fn is_headline(results: &Results, rule: &Rule) -> bool {
 /// The objects that the checker could not decide, and suggestions.
 fn undecided(results: &Results, lines: &mut Vec<String>) {
     let Some(unknown) = &results.unknown else { return };
-    let noun = Model::from_name(&results.model).map_or("object", Model::noun);
+    let noun = AnyModel::from_name(&results.model).map_or("object", AnyModel::noun);
     lines.push(format!("   {}", unknown.sentence()));
     for object in &unknown.objects {
         lines.push(format!("   {}: {}", object.name(noun), object.sentence()));

@@ -138,7 +138,8 @@ fn system_limits_and_witness_are_present_where_they_apply() {
         },
         ..checker::Options::default()
     };
-    let analysis = checker::check_with(&history, checker::Model::Decree, &hour).unwrap();
+    let analysis =
+        checker::AnyAnalysis::from(checker::check_with(&history, checker::Model::Decree, &hour).unwrap());
     let coverage = evidence::coverage::Coverage::new(&history);
     let render = |info: Option<&RunInfo>| {
         let results = Results::new(info, &history, &analysis, &coverage);

@@ -147,7 +147,7 @@ pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Resul
 
 /// Checks a history with these options, and returns the results, the terminal summary and the report.
 pub fn render_with(history: &History, model: Model, options: &checker::Options) -> (Results, String, String) {
-    let analysis = checker::check_with(history, model, options).unwrap();
+    let analysis = checker::AnyAnalysis::from(checker::check_with(history, model, options).unwrap());
     let coverage = Coverage::new(history);
     let mut results = Results::new(None, history, &analysis, &coverage);
     // Zero the durations, which differ between test runs.

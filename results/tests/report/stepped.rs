@@ -33,7 +33,7 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
     run.write(STEPS_FILE, b"{}").unwrap();
     let mut script = Script::decided_twice();
     let history = script.kill(1, "n3", 100, 200).history();
-    let analysis = checker::check(&history, checker::Model::Decree).unwrap();
+    let analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
     let coverage = Coverage::new(&history);
     let mut results = Results::new(Some(&crate::ci::info()), &history, &analysis, &coverage);
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);

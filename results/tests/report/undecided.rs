@@ -164,15 +164,17 @@ fn the_number_of_progress_samples_is_bounded() {
         time: None,
         memory_bytes: Some(1 << 20),
     };
-    let analysis = checker::check_with(
-        &history,
-        Model::CasRegister,
-        &checker::Options {
-            limits,
-            ..checker::Options::default()
-        },
-    )
-    .unwrap();
+    let analysis = checker::AnyAnalysis::from(
+        checker::check_with(
+            &history,
+            Model::CasRegister,
+            &checker::Options {
+                limits,
+                ..checker::Options::default()
+            },
+        )
+        .unwrap(),
+    );
     for undecided in &analysis.undecided {
         assert!((1..=checker::course::SAMPLES_MAX).contains(&undecided.course.len()));
         assert!(

@@ -7,6 +7,7 @@
 
 mod refusals;
 
+use checker::{AnyModel, Capability};
 use history::{History, Operation, Outcome};
 
 /// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
@@ -84,20 +85,20 @@ pub fn are_conditional(history: &History) -> Vec<bool> {
         .collect()
 }
 
-/// Whether a transaction is read-only. A substring search is safe: quotes within a value are escaped, so a
-/// value cannot look like the start of a step.
 fn only_reads(history: &History, operation: &Operation) -> bool {
-    let steps = history.values.json(operation.input);
-    let mut updates = ["[\"append\"", "[\"w\"", "[\"write\""].into_iter();
-    !updates.any(|update| steps.contains(update))
+    let mut steps = history::transaction::steps(&history.values, operation.input).flatten();
+    steps.all(|step| step.is_read())
 }
 
 /// For each decree, the time when an operation first returned its decided value. From then on a single node
 /// can respond. `u64::MAX` for other objects.
 fn decided_ns(history: &History) -> Vec<u64> {
     let mut decided_ns = vec![u64::MAX; history.keys.len()];
-    let header = history.header.as_ref();
-    if header.is_some_and(|header| header.model == "decree") {
+    let model = history
+        .header
+        .as_ref()
+        .and_then(|header| AnyModel::from_name(&header.model));
+    if model.is_some_and(|model| model.has(Capability::DecidedOnce)) {
         for operation in &history.operations {
             if operation.outcome == Outcome::Ok && !operation.output.is_null() {
                 let decided_ns = &mut decided_ns[operation.key as usize];

@@ -2,9 +2,8 @@
 
 use super::random_history::{RegisterCall, all_calls};
 use crate::consistency::*;
-use crate::history_model::HistoryModel;
-use crate::objects::register::{Op, Register, Response};
-use crate::test_register::BYTE_REGISTER;
+use crate::models::register::{Op, Register, Response};
+use crate::tests::register::BYTE_REGISTER;
 use crate::{Limits, Settings};
 use history::{NEVER, Value};
 
@@ -152,12 +151,12 @@ fn an_order_that_is_not_found_within_the_limits_is_unknown() {
             "{output} without memory"
         );
     }
-    // The writes of six clients have more orders than are tried.
+    // The writes of six clients have more orders than fit in the memory.
     let mut calls: Vec<RegisterCall> = (0..48)
         .map(|number| call(number, Some(number as u8 % 6 + 1), 0))
         .collect();
     calls.push(call(48, None, 9));
-    assert_eq!(check(&calls, 6, None), Answer::Unknown);
+    assert_eq!(check(&calls, 6, Some(1 << 20)), Answer::Unknown);
 }
 
 #[test]

@@ -4,8 +4,7 @@
 use super::definition::answer;
 use super::random_history::{all_calls, guarantees, long, to_history};
 use crate::consistency::*;
-use crate::history_model::HistoryModel;
-use crate::objects::register::Register;
+use crate::models::register::Register;
 use crate::{Limits, Settings};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;

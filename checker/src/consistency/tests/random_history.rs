@@ -1,8 +1,8 @@
 //! Random register histories, and helpers that check them.
 
 use super::super::{RemainingGuarantees, remaining_guarantees};
-use crate::history_model::{self, HistoryModel};
-use crate::objects::register::Register;
+use crate::models::register::Register;
+use crate::objects::object;
 use crate::proof::shrink;
 use crate::{Budget, Call, CallOf, Limits, SearchResult, SequentialSpec, Settings};
 use history::{History, NEVER};
@@ -149,5 +149,5 @@ pub fn guarantees(random: &RandomHistory) -> Option<RemainingGuarantees> {
 /// Parses the calls of a history of one register.
 pub fn all_calls<'h>(register: &Register<'h>, history: &'h History) -> Vec<CallOf<Register<'h>>> {
     let numbers: Vec<u32> = (0..history.operations.len() as u32).collect();
-    history_model::parse_calls(register, history, &numbers).unwrap()
+    object::parse_calls(register, history, &numbers).unwrap()
 }

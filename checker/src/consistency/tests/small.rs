@@ -6,7 +6,7 @@ use crate::Limits;
 use crate::consistency::age::with_earlier_reads;
 use crate::consistency::context::cut;
 use crate::consistency::*;
-use crate::test_register::BYTE_REGISTER;
+use crate::tests::register::BYTE_REGISTER;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 

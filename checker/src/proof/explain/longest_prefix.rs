@@ -6,7 +6,7 @@ use super::super::free_updates::{FreeUpdates, ReachedState, Visited};
 use super::super::verify::CORE_MAX;
 use super::{Counterexample, STATES_MAX};
 use crate::proof::parts;
-use crate::sentence::unmarked;
+use crate::verdict::sentence::unmarked;
 use crate::{Frontier, SequentialSpec};
 use rustc_hash::FxHashSet;
 use std::collections::BTreeSet;
@@ -120,7 +120,7 @@ mod tests {
     use super::super::explain_core;
     use crate::proof::format::Subject;
     use crate::proof::shrink::Core;
-    use crate::test_register::TestRegister;
+    use crate::tests::register::TestRegister;
     use crate::{Budget, Calls, Limits, Violation};
     use std::time::Instant;
 

@@ -9,7 +9,7 @@ use super::{Counterexample, ORDERED_MAX};
 use crate::proof::argument::Argument;
 use crate::proof::parts::{self, letter};
 use crate::proof::{shrink, verify};
-use crate::sentence::{SpanKind, split, unmarked};
+use crate::verdict::sentence::{SpanKind, split, unmarked};
 use crate::{CallOf, Reason, ReasonKind, SequentialSpec};
 use history::text::listed;
 use petgraph::graph::NodeIndex;

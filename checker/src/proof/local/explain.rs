@@ -5,7 +5,8 @@ use super::LocalProof;
 use crate::proof::format::{Subject, plain};
 use crate::proof::parts;
 use crate::proof::shrink::relaxation;
-use crate::sentence::{lower_first, response, unmarked};
+use crate::verdict::kind::kinds;
+use crate::verdict::sentence::{lower_first, response, unmarked};
 use crate::{CallOf, PossibleStates, Reason, ReasonKind, SequentialSpec, Violation};
 use history::text::listed;
 use std::time::Duration;
@@ -49,7 +50,13 @@ pub(in crate::proof) fn explain<S: SequentialSpec + ?Sized>(
     }
     detail.push(justification.clone());
     let core: Vec<u32> = proof.core.iter().map(|index| case.call(*index).number).collect();
-    let mut violation = parts::violation(subject.key, "impossible-response", &sentence, &core, calls.len());
+    let mut violation = parts::violation(
+        subject.key,
+        kinds::IMPOSSIBLE_RESPONSE.code,
+        &sentence,
+        &core,
+        calls.len(),
+    );
     violation.detail = detail;
     violation.reasons = vec![case.reason(&known)];
     violation.weakened = relaxation(spec, calls, &proof.core);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::search::{SearchResult, frontier};
-use crate::test_register::BYTE_REGISTER;
+use crate::tests::register::BYTE_REGISTER;
 use crate::{Call, Calls, Limits, Violation};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;

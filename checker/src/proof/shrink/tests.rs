@@ -4,7 +4,7 @@
 use super::*;
 use crate::proof::verify::no_order_works;
 use crate::search::{Inconclusive, frontier};
-use crate::test_register::BYTE_REGISTER;
+use crate::tests::register::BYTE_REGISTER;
 use crate::{Call, Limit, Limits, ShrinkBudget};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;

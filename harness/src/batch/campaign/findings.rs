@@ -158,9 +158,12 @@ mod tests {
     #[test]
     fn lost_data_comes_before_frequent_stale_reads() {
         let campaign = campaign();
-        let codes: [&[(&str, usize)]; 2] = [&[("stale-read", 2)], &[("stale-read", 2), ("lost-write", 3)]];
+        let codes: [&[(&str, usize)]; 2] = [
+            &[("set.stale-read", 2)],
+            &[("set.stale-read", 2), ("set.lost", 3)],
+        ];
         let runs = [0, 1].map(|index| run(&campaign, index, Outcome::Invalid, codes[index as usize]));
-        assert_eq!(group(&runs)[0].code, "lost-write");
+        assert_eq!(group(&runs)[0].code, "set.lost");
     }
 
     #[test]

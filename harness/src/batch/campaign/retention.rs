@@ -60,7 +60,7 @@ mod tests {
         add(0, Outcome::Invalid, &[("stale", 4)]);
         add(1, Outcome::Invalid, &[("stale", 5)]);
         add(2, Outcome::Invalid, &[("stale", 2)]);
-        add(3, Outcome::Invalid, &[("lost", 7)]);
+        add(3, Outcome::Invalid, &[("set.lost", 7)]);
         (4..12).for_each(|index| add(index, Outcome::Unknown, &[]));
         let is_kept = |index: &u64| root.path().join(format!("mydb/{index}")).exists();
         let kept: Vec<u64> = (0..12).filter(is_kept).collect();

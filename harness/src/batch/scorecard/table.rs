@@ -18,7 +18,7 @@ pub fn kind_name(code: &str) -> String {
     match code {
         "progress" => "no progress".to_owned(),
         "recovered" => "no recovery".to_owned(),
-        _ => code.rsplit('.').next().unwrap_or(code).replace('-', " "),
+        _ => checker::kind_name(code),
     }
 }
 

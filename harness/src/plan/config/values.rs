@@ -1,7 +1,7 @@
 //! Option values and their lookup by name. Errors suggest the closest known name.
 
 use anyhow::{Result, anyhow};
-use checker::Consistency;
+use checker::{Capability, Consistency};
 use cluster::network::Latency;
 use descriptor::suggest;
 use nemesis::{Package, PackageError};
@@ -81,7 +81,7 @@ impl Nemesis {
 /// A model, and its name as the user typed it.
 #[derive(Clone, Copy, Debug)]
 pub struct NamedModel {
-    pub model: checker::Model,
+    pub model: checker::AnyModel,
     /// Whether the name denotes a grow-only counter. The model itself also allows decrements.
     pub only_grows: bool,
 }
@@ -120,9 +120,9 @@ pub fn parse_nemesis(text: &str) -> Result<Nemesis> {
     })
 }
 
-pub fn parse_model(text: &str) -> Result<checker::Model> {
-    let names = checker::Model::ALL.map(checker::Model::name);
-    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
+pub fn parse_model(text: &str) -> Result<checker::AnyModel> {
+    let names = checker::AnyModel::all().map(checker::AnyModel::name);
+    checker::AnyModel::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
 }
 
 /// Parses an isolation level, or a product's name for one: `postgres:repeatable-read`.
@@ -152,17 +152,18 @@ pub fn parse_consistency(text: &str) -> Result<Consistency> {
 }
 
 /// Refuses a consistency model that does not apply to a model.
-pub fn check_consistency(consistency: Consistency, model: checker::Model) -> Result<()> {
-    if consistency.applies_to(model) {
+pub fn check_consistency(consistency: Consistency, model: checker::AnyModel) -> Result<()> {
+    if model.supports(consistency) {
         return Ok(());
     }
-    let models = checker::Model::ALL.into_iter();
-    let models = models.filter(|model| Consistency::Sequential.applies_to(*model));
-    let models: Vec<&str> = models.map(checker::Model::name).collect();
-    let remedy = match (model, Consistency::Linearizable.applies_to(model)) {
-        (checker::Model::ListAppend | checker::Model::RwRegister | checker::Model::MultiRegister, _) => {
-            "for transactions, use --isolation, such as strong-session-serializable"
-        }
+    let models = checker::AnyModel::all();
+    let models = models.filter(|model| model.supports(Consistency::Sequential));
+    let models: Vec<&str> = models.map(checker::AnyModel::name).collect();
+    let remedy = match (
+        model.has(Capability::Transactions),
+        model.supports(Consistency::Linearizable),
+    ) {
+        (true, _) => "for transactions, use --isolation, such as strong-session-serializable",
         (_, true) => "use `linearizable`",
         (_, false) => "omit the consistency model",
     };

@@ -3,15 +3,15 @@
 use super::odd_responses::place;
 use crate::run::analysis::CheckSettings;
 use anyhow::{Result, bail};
-use checker::{Analysis, Model, Verdict};
+use checker::{AnyAnalysis, AnyModel, Capability, Model, Verdict};
 use history::{History, Operation, Outcome, SourceLines};
 use isolation::ReadError;
 use results::text::visible;
 
 /// Rejects a violation of a plain register whose reads return versions, which no client wrote.
-pub fn refuse_versions(history: &History, analysis: &Analysis) -> Result<()> {
+pub fn refuse_versions(history: &History, analysis: &AnyAnalysis) -> Result<()> {
     let is_violated = analysis.model == Model::CasRegister && analysis.verdict == Verdict::Invalid;
-    if is_violated && history.header.is_none() && checker::fitting(history) == [Model::VersionedRegister] {
+    if is_violated && history.header.is_none() && AnyModel::fitting(history) == [Model::VersionedRegister] {
         bail!(
             "the results have versions, which the model cas-register takes for a part of the value; use --model \
              versioned-register, or ignore the versions of records with --map output.version=none"
@@ -21,8 +21,8 @@ pub fn refuse_versions(history: &History, analysis: &Analysis) -> Result<()> {
 }
 
 /// A remark if the model ignores the subscriptions of a history.
-pub fn unchecked_subscriptions(history: &History, model: Model) -> Option<String> {
-    (model != Model::Watch && !history.subscriptions.is_empty()).then(|| {
+pub fn unchecked_subscriptions(history: &History, model: AnyModel) -> Option<String> {
+    (!model.has(Capability::Subscriptions) && !history.subscriptions.is_empty()).then(|| {
         format!(
             "The model {} does not check subscriptions; --model watch does.",
             model.name()
@@ -62,20 +62,17 @@ pub fn with_source_lines(mut error: ReadError, history: &History, lines: &Source
 }
 
 /// Adjusts a model to the operations of the history and to `--isolation`.
-pub fn with_isolation(model: Model, settings: &CheckSettings, history: &History) -> Result<Model> {
+pub fn with_isolation(model: AnyModel, settings: &CheckSettings, history: &History) -> Result<AnyModel> {
     let model = model.for_history(history);
-    let is_guess = settings.model.is_none();
-    match (model, settings.isolation) {
-        // Unlike `rw-register`, this model allows transactions to write the initial value again.
-        (Model::RwRegister, None) if is_guess && settings.initial.is_some() => Ok(Model::MultiRegister),
-        (Model::ListAppend | Model::RwRegister, _) | (_, None) => Ok(model),
-        // The history was recorded for another check of the same transactions.
-        (Model::MultiRegister | Model::ReadUncommitted | Model::ReadCommitted, Some(_)) if is_guess => {
-            Ok(Model::RwRegister)
-        }
-        (other, Some(level)) => bail!(
+    let model = match settings.model {
+        Some(_) => model,
+        None => model.for_options(settings.initial.is_some(), settings.isolation.is_some()),
+    };
+    match settings.isolation {
+        Some(level) if !model.has(Capability::IsolationLevel) => bail!(
             "--isolation {level} is for transactions, not for {}; use --model list-append or --model rw-register",
-            other.name()
+            model.name()
         ),
+        _ => Ok(model),
     }
 }

@@ -4,12 +4,10 @@
 //! In files from other tools, many malformed responses more likely mean that the file was misread, which is
 //! an error. Current runs record these outcomes as unknown themselves, but runs of earlier versions did not.
 
-use checker::{MalformedResponse, Model, Settings};
+use checker::{AnyModel, MalformedResponse, Settings};
 use history::{History, SourceLines};
 use results::text::count;
 
-/// In files from other tools, at most one in this many responses to a function may be malformed.
-const MALFORMED_ONE_IN: usize = 10;
 /// Maximum number of line numbers in a remark.
 const LINES_MAX: usize = 5;
 
@@ -18,13 +16,13 @@ const LINES_MAX: usize = 5;
 pub fn mark_unknown(
     history: &mut History,
     source: &SourceLines,
-    model: Model,
+    model: AnyModel,
     settings: &Settings,
 ) -> Option<String> {
     // If the history has other problems too, the caller reports the original error.
-    let odd = settings.malformed_responses(history, model).ok()?;
+    let odd = model.malformed_responses(history, settings).ok()?;
     let problem = odd.first()?.problem;
-    if history.header.is_none() && !are_few(history, &odd) {
+    if history.header.is_none() && !MalformedResponse::are_few(&odd, history) {
         return None;
     }
     let mut lines: Vec<usize> = odd
@@ -52,7 +50,7 @@ pub fn mark_unknown(
 }
 
 /// A remark about updates of a run that returned results which the model does not check.
-pub fn unchecked(history: &History, model: Model) -> Option<String> {
+pub fn unchecked(history: &History, model: AnyModel) -> Option<String> {
     let functions = model.unchecked_results(history);
     (!functions.is_empty()).then(|| {
         format!(
@@ -61,37 +59,6 @@ pub fn unchecked(history: &History, model: Model) -> Option<String> {
             model.name()
         )
     })
-}
-
-/// The models without anomalies that support all operations of a history, once a few malformed responses are
-/// ignored.
-pub fn fitting(history: &History) -> Vec<Model> {
-    let fits = |model: &Model| {
-        let mut history = history.clone();
-        let odd = mark_unknown(
-            &mut history,
-            &SourceLines::default(),
-            *model,
-            &Settings::default(),
-        );
-        odd.is_some() && checker::fitting(&history).contains(model)
-    };
-    Model::ALL.into_iter().filter(fits).collect()
-}
-
-/// Whether the malformed responses are a small fraction of the responses to each function.
-fn are_few(history: &History, odd: &[MalformedResponse]) -> bool {
-    let mut counts = vec![(0, 0); history.functions.len()];
-    for operation in &history.operations {
-        if operation.outcome == history::Outcome::Ok {
-            counts[usize::from(operation.f)].0 += 1;
-        }
-    }
-    for response in odd {
-        let operation = &history.operations[response.operation as usize];
-        counts[usize::from(operation.f)].1 += 1;
-    }
-    counts.into_iter().all(|(all, odd)| odd * MALFORMED_ONE_IN <= all)
 }
 
 fn line(history: &History, lines: &SourceLines, response: &MalformedResponse) -> usize {
@@ -110,6 +77,7 @@ pub fn place(history: &History, lines: &SourceLines, event: u32) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
     use checker::Verdict;
 
     /// A set history with `right` correct reads, and one read that returned a string.
@@ -130,15 +98,15 @@ mod tests {
     #[test]
     fn one_malformed_response_among_many_becomes_unknown_and_is_reported_by_line() {
         let mut few = history(9, "");
-        assert_eq!(fitting(&few), [Model::Set]);
+        assert_eq!(AnyModel::fitting(&few), [Model::Set]);
         let settings = Settings::default();
-        let remark = mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings).unwrap();
+        let remark = mark_unknown(&mut few, &SourceLines::default(), Model::Set.any(), &settings).unwrap();
         let start =
             "1 response does not fit the model, so its outcome counts as unknown (line 4): a read of a set";
         assert!(remark.starts_with(start), "{remark}");
         assert_eq!(settings.check(&few, Model::Set).unwrap().verdict, Verdict::Valid);
         assert_eq!(
-            mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings),
+            mark_unknown(&mut few, &SourceLines::default(), Model::Set.any(), &settings),
             None
         );
     }
@@ -151,16 +119,16 @@ mod tests {
             mark_unknown(
                 &mut history(8, ""),
                 &SourceLines::default(),
-                Model::Set,
+                Model::Set.any(),
                 &settings
             ),
             None
         );
-        assert!(fitting(&history(8, "")).is_empty());
+        assert!(AnyModel::fitting(&history(8, "")).is_empty());
         let remark = mark_unknown(
             &mut history(0, &format!("{header}\n")),
             &SourceLines::default(),
-            Model::Set,
+            Model::Set.any(),
             &settings,
         );
         assert!(remark.unwrap().contains("(line 5)"));

@@ -4,7 +4,7 @@
 
 use super::CheckSettings;
 use anyhow::{Result, bail};
-use checker::{Analysis, ShrinkBudget, Verdict};
+use checker::{AnyAnalysis, ShrinkBudget, Verdict};
 use history::{Alternatives, Imported, Reading};
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -20,9 +20,9 @@ const LISTED_MAX: usize = 6;
 /// When a reading has the opposite verdict.
 pub fn compare(
     alternatives: &Alternatives,
-    first: &Analysis,
+    first: &AnyAnalysis,
     settings: &CheckSettings,
-    check: impl Fn(Imported, &CheckSettings) -> Result<Analysis>,
+    check: impl Fn(Imported, &CheckSettings) -> Result<AnyAnalysis>,
 ) -> Result<Option<String>> {
     let (is_valid, opposite) = match first.verdict {
         Verdict::Valid => (true, Verdict::Invalid),

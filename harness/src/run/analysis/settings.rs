@@ -1,7 +1,7 @@
 //! The model and promises that a history is checked against, and the limits of the check.
 
 use crate::plan::config::{CHECKER_MEMORY, CHECKER_TIMEOUT, NamedModel, RunConfig};
-use checker::{Algorithm, Limits, Model, ShrinkBudget};
+use checker::{Algorithm, AnyModel, Limits, ShrinkBudget};
 use evidence::Strictness;
 use history::Promises;
 use serde_json::{Map, Value};
@@ -67,7 +67,7 @@ impl CheckSettings {
         }
     }
 
-    pub fn model(&self) -> Option<Model> {
+    pub fn model(&self) -> Option<AnyModel> {
         self.model.map(|named| named.model)
     }
 

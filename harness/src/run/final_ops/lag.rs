@@ -9,7 +9,7 @@ use crate::plan::workload::{PlannedOperation, Repeat};
 use crate::run::analysis::complete_settings;
 use crate::run::client::Client;
 use anyhow::Result;
-use checker::{Finding, Limits, Model, Settings, Severity, ShrinkBudget};
+use checker::{AnyModel, Finding, Limits, Settings, Severity, ShrinkBudget};
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,8 +20,6 @@ use tokio::time::Instant;
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// Time limit of each check. A history that needs longer keeps its first final reads.
 const CHECK_TIME_MAX: Duration = Duration::from_secs(10);
-/// Findings of lost data that no later read can change.
-const SETTLED: [&str; 2] = ["had two decisions", "lost events"];
 
 /// A client with the keys of its final operations. The checker looks at the last read of each client, so the
 /// same client has to repeat a read.
@@ -66,13 +64,16 @@ pub async fn read_again(readers: &mut [Reader], plan: &Plan, history: &Path, end
 }
 
 /// The invalid keys of the history so far, if any of them seems to have lost data.
-fn suspects(file: &Path, model: Model, limits: Limits) -> Result<BTreeSet<u64>> {
+fn suspects(file: &Path, model: AnyModel, limits: Limits) -> Result<BTreeSet<u64>> {
     let history = history::read_file(file)?;
     let mut settings = complete_settings(Settings::default(), &history);
     (settings.limits, settings.shrink) = (limits, ShrinkBudget::Nothing);
-    let analysis = settings.check(&history, model)?;
-    let may_be_lag =
-        |finding: &Finding| finding.severity == Severity::DataLost && !SETTLED.contains(&finding.description);
+    let analysis = model.check(&history, &settings)?;
+    let may_be_lag = |finding: &Finding| {
+        model
+            .family(finding)
+            .is_some_and(|family| family.severity == Severity::DataLost && !family.is_final)
+    };
     if !analysis.findings.iter().any(may_be_lag) {
         return Ok(BTreeSet::new());
     }

@@ -339,7 +339,11 @@ impl<'a> ClusterStepper<'a> {
         events.sort_by_key(|(time, _)| *time);
         let lines: Vec<String> = events.iter().map(|(_, event)| format!("{event}\n")).collect();
         let history = history::read_bytes(lines.concat().as_bytes())?;
-        let analysis = checker::Settings::default().check(&history, self.plan.kind.model)?;
+        let analysis = self
+            .plan
+            .kind
+            .model
+            .check(&history, &checker::Settings::default())?;
         Ok(!analysis.violations.is_empty())
     }
 }

@@ -1,7 +1,7 @@
 //! Transaction isolation levels: their section of the document, and sentences that describe them.
 
 use crate::text::{count, counted, listed};
-use checker::{Analysis, IsolationLevel, IsolationLevels};
+use checker::{AnyAnalysis, IsolationLevel, IsolationLevels};
 use evidence::Rule;
 use history::History;
 use schemars::JsonSchema;
@@ -23,7 +23,7 @@ pub struct IsolationRow {
 
 impl IsolationRow {
     /// `None` if no isolation level was checked.
-    pub fn new(analysis: &Analysis) -> Option<IsolationRow> {
+    pub fn new(analysis: &AnyAnalysis) -> Option<IsolationRow> {
         let levels = analysis.isolation.as_ref()?;
         let owned = |levels: &[IsolationLevel]| names(levels).into_iter().map(str::to_owned).collect();
         let anomalies = levels.anomalies.iter();
@@ -43,7 +43,7 @@ fn names(levels: &[IsolationLevel]) -> Vec<&'static str> {
 }
 
 /// `All 2,000 transactions satisfy isolation level serializable, without faults.`
-pub(super) fn valid_sentence(history: &History, analysis: &Analysis) -> Option<String> {
+pub(super) fn valid_sentence(history: &History, analysis: &AnyAnalysis) -> Option<String> {
     let level = analysis.isolation.as_ref()?.level;
     let without_faults = super::without_faults(history);
     let transactions = match history.operations.len() {
@@ -54,7 +54,7 @@ pub(super) fn valid_sentence(history: &History, analysis: &Analysis) -> Option<S
 }
 
 /// The reason if neither a violation nor an order of the transactions was found.
-pub(super) fn open_sentence(analysis: &Analysis, failed: &Rule) -> Option<String> {
+pub(super) fn open_sentence(analysis: &AnyAnalysis, failed: &Rule) -> Option<String> {
     let level = analysis.isolation.as_ref()?.level;
     (failed.rule == "checker-finished").then(|| {
         format!(
@@ -65,7 +65,7 @@ pub(super) fn open_sentence(analysis: &Analysis, failed: &Rule) -> Option<String
 
 /// Remarks on the levels that the transactions satisfy and violate, and on the anomalies. Empty if they would
 /// add nothing to the headline, or if no level was checked.
-pub fn remarks(analysis: &Analysis) -> Vec<String> {
+pub fn remarks(analysis: &AnyAnalysis) -> Vec<String> {
     let Some(levels) = &analysis.isolation else {
         return Vec::new();
     };
@@ -130,7 +130,9 @@ mod tests {
         let history = history::read_bytes(lines.as_bytes()).unwrap();
         let mut settings = Settings::default();
         settings.isolation = level;
-        remarks(&settings.check(&history, Model::ListAppend).unwrap())
+        remarks(&checker::AnyAnalysis::from(
+            settings.check(&history, Model::ListAppend).unwrap(),
+        ))
     }
 
     #[test]

@@ -129,16 +129,8 @@ fn title(results: &Results) -> String {
         (None, true) => "unavailable",
         (None, false) => "crash",
     };
-    let problem = match code.rsplit('.').next().unwrap_or(code) {
-        "going-back" => "an older value comes back".to_owned(),
-        "lost" | "lost-write" => "acknowledged writes are lost".to_owned(),
-        "diverged" | "diverging" => "nodes diverge permanently".to_owned(),
-        "aborted-effect" | "failed-took-effect" => "a failed update takes effect".to_owned(),
-        "came-out-twice" => "a message is delivered twice".to_owned(),
-        "two-decisions" => "two different values win".to_owned(),
-        "anomaly" => "isolation anomaly".to_owned(),
-        name => name.replace('-', " "),
-    };
+    let title = checker::Kind::of(code).and_then(|kind| kind.title);
+    let problem = title.map_or_else(|| checker::kind_name(code), str::to_owned);
     let mut faults: Vec<&str> = Vec::new();
     for fault in timeline::shown_faults(results).0 {
         let noun = match (fault.kind.as_str(), fault.power) {
@@ -186,10 +178,7 @@ fn with_system(results: &Results, title: &str) -> String {
 /// The expected and the observed behaviour, and the idea of the scenario.
 fn summary(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
     let expected = match violation.and_then(ViolationRow::expectation) {
-        Some(rule) => capitalized(
-            rule.trim_start_matches(checker::EXPECTED)
-                .trim_start_matches([':', ' ']),
-        ),
+        Some(rule) => capitalized(checker::expected_rule(rule).unwrap_or(rule)),
         None if violation.is_some() => "The operations have a legal order.".to_owned(),
         None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
     };

@@ -31,7 +31,7 @@ use crate::text::{count, counted, visible};
 use ::evidence::coverage::Coverage;
 use ::evidence::crashes::CODE as CRASH;
 use askama::Template;
-use checker::Analysis;
+use checker::AnyAnalysis;
 use header::{Tile, breadcrumb, command_lines, tiles};
 use history::History;
 use replays::{ReplaysView, replays};
@@ -107,7 +107,7 @@ struct OtherView {
 pub fn report_html(
     results: &Results,
     history: &History,
-    analysis: Option<&Analysis>,
+    analysis: Option<&AnyAnalysis>,
     coverage: &Coverage,
     directory: Option<&Path>,
 ) -> Result<String, askama::Error> {

@@ -7,7 +7,7 @@ use crate::document::Results;
 use crate::render::html::svg::theme::{Theme, with_colours};
 use crate::render::html::timeline::{self, Context};
 use crate::render::html::visible_ops::VisibleOps;
-use checker::Analysis;
+use checker::AnyAnalysis;
 use evidence::coverage::Coverage;
 use history::History;
 
@@ -17,7 +17,7 @@ const DRAWING: &str = include_str!("../../../templates/drawing.css");
 pub fn counterexample_svg(
     results: &Results,
     history: &History,
-    analysis: &Analysis,
+    analysis: &AnyAnalysis,
     coverage: &Coverage,
 ) -> Option<String> {
     let redaction = results.redaction();

@@ -1,5 +1,5 @@
 //! Tests the memory use of the search and its report at a limit. Its verdicts are compared with brute force
-//! in `checker/src/random.rs`.
+//! in `checker/src/tests/random.rs`.
 
 use super::*;
 use crate::test_register::TestRegister;

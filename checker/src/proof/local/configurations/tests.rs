@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::search::frontier;
-use crate::test_register::BYTE_REGISTER;
+use crate::tests::register::BYTE_REGISTER;
 use crate::{Budget, Call, Calls, Limits};
 use history::NEVER;
 use rand::{RngExt, SeedableRng};

@@ -205,7 +205,9 @@ fn witness(history: &History) -> Option<WitnessView> {
         .filter(|key| sizes[*key] <= OPERATIONS_MAX)
         .max_by_key(|key| sizes[*key])? as u32;
     let model = text::model(history)?;
-    let order = checker::witness(history, model, key).ok()??;
+    let order = model
+        .witness(history, &checker::Settings::default(), key)
+        .ok()??;
     let calls: Vec<String> = order
         .iter()
         .map(|number| text::operation::call(history, &history.operations[*number as usize]))

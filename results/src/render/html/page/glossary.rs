@@ -2,7 +2,7 @@
 
 use crate::document::Results;
 use crate::text;
-use checker::Model;
+use checker::{AnyModel, Capability};
 use evidence::coverage::Coverage;
 use history::fault::PacketEffect;
 use history::{Fault, History};
@@ -26,7 +26,7 @@ fn meaning(term: &str) -> &'static str {
 
 /// The glossary terms that a report may use, and whether this report uses each.
 fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 15] {
-    let model = Model::from_name(&results.model);
+    let model = AnyModel::from_name(&results.model);
     let consistency = results.consistency.as_deref();
     let has_faults = !coverage.faults.is_empty();
     let any_fault = |is_wanted: fn(&Fault) -> bool| coverage.faults.iter().any(|span| is_wanted(&span.fault));
@@ -41,7 +41,10 @@ fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 15] {
             consistency == Some("ordered-sequential"),
         ),
         ("regular", consistency == Some("regular")),
-        ("seen in the end", model.is_some_and(Model::is_eventual)),
+        (
+            "seen in the end",
+            model.is_some_and(|model| model.has(Capability::Eventual)),
+        ),
         ("ok, failed, unknown", true),
         ("real time, value", !results.violations.is_empty()),
         ("like 1", results.violations.len() > 1),
@@ -90,6 +93,7 @@ fn is_stutter(fault: &Fault) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use checker::Model;
     use history::timeline::FaultSpan;
 
     fn terms(faults: Vec<FaultSpan>) -> Vec<String> {

@@ -5,7 +5,7 @@ use crate::document::Results;
 use crate::document::phases::SHRINK;
 use crate::run::Run;
 use crate::text::{self, count, counted, seconds, times, visible};
-use checker::{Analysis, Verdict};
+use checker::{AnyAnalysis, Verdict};
 
 /// A key figure.
 pub struct Tile {
@@ -164,7 +164,7 @@ fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
     Tile::new("No quorum for", format!("{duration_s:.1} s"), note)
 }
 
-fn check(analysis: &Analysis) -> Tile {
+fn check(analysis: &AnyAnalysis) -> Tile {
     let note = match analysis.verdict {
         // Neither a violation nor an order of the transactions was found.
         Verdict::Unknown if analysis.undecided.is_empty() => "no proof was found",

@@ -4,7 +4,7 @@ use crate::document::versions::VersionMixRow;
 use crate::document::{Check, Results, SystemRow};
 use crate::document::{Environment, RunInfo};
 use crate::text::{binary, count, counted, file_size, seconds, stretch, visible};
-use checker::Analysis;
+use checker::{AnyAnalysis, Capability};
 use evidence::coverage::{Coverage, Tally};
 use std::path::Path;
 
@@ -166,11 +166,11 @@ pub fn checks(results: &Results) -> Vec<CheckView> {
 }
 
 /// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
-pub fn is_verified(analysis: &Analysis) -> bool {
-    !analysis.model.has_anomalies() || analysis.isolation.is_some()
+pub fn is_verified(analysis: &AnyAnalysis) -> bool {
+    !analysis.model.has(Capability::Anomalies) || analysis.isolation.is_some()
 }
 
-pub fn checker_note(analysis: &Analysis) -> String {
+pub fn checker_note(analysis: &AnyAnalysis) -> String {
     let searched = match analysis.stats.states {
         0 => "no search needed".to_owned(),
         states => format!(

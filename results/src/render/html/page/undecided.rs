@@ -5,7 +5,7 @@ use crate::document::{LimitsRow, Results, SuspectRow, UndecidedRow};
 use crate::render::html::operations::link_to_key;
 use crate::render::html::search_profile;
 use crate::text::{count, moment, visible};
-use checker::Analysis;
+use checker::AnyAnalysis;
 use history::History;
 
 pub struct UndecidedView {
@@ -38,7 +38,7 @@ pub struct SuspectView {
 }
 
 /// `None` if every object was decided.
-pub fn undecided(results: &Results, history: &History, analysis: &Analysis) -> Option<UndecidedView> {
+pub fn undecided(results: &Results, history: &History, analysis: &AnyAnalysis) -> Option<UndecidedView> {
     let unknown = results.unknown.as_ref()?;
     let noun = analysis.model.noun();
     let limits = results.checks.first().and_then(|check| check.limits.as_ref());

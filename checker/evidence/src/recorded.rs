@@ -1,0 +1,40 @@
+//! Facts that several rules read from a history: its phases, its workload, and the names of its objects.
+
+use checker::AnyModel;
+use history::text::visible;
+use history::{History, Phase, timeline};
+
+/// Last phase in the history of a run. Every run begins with its set-up.
+pub(crate) fn last_phase(history: &History) -> Option<Phase> {
+    let phases = timeline::phases(history);
+    history.header.as_ref()?;
+    match phases.first()?.0 {
+        Phase::SetUp => phases.last().map(|(phase, ..)| *phase),
+        _ => None,
+    }
+}
+
+/// Start of the final operations of a run that reached them. `None` for other histories.
+pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
+    if !matches!(last_phase(history), Some(Phase::Final | Phase::TearDown)) {
+        return None;
+    }
+    timeline::phase_start_ns(history, Phase::Final)
+}
+
+/// Whether the objects are counters that jobs increment under a lock. The counters are in the harness's
+/// memory, so only the lock can cause a violation.
+pub fn counts_jobs(history: &History) -> bool {
+    let header = history.header.as_ref();
+    let workload = header.and_then(|header| header.workload.split('/').next());
+    matches!(workload, Some("jobs" | "fenced-jobs"))
+}
+
+/// `queue 2`, or `the queue` if there is only one.
+pub(crate) fn object(history: &History, model: AnyModel, key: u32) -> String {
+    let key = history.keys[key as usize];
+    match key.is_null() {
+        true => format!("the {}", model.noun()),
+        false => format!("{} {}", model.noun(), visible(&history.values.json(key), 40)),
+    }
+}

@@ -1,0 +1,134 @@
+//! The declaration of a model.
+
+use super::Checker;
+use super::results::{CheckedResults, Update};
+use crate::{AnyModel, CheckError, Family, Kind, Model, Promises};
+use history::History;
+
+/// Everything about a model. A model starts from [`Definition::new`], and sets the fields that differ.
+pub(crate) struct Definition {
+    /// Name on the command line and in files, followed by its aliases.
+    pub names: &'static [&'static str],
+    /// The name in the frozen enum. New models have none.
+    pub variant: Option<Model>,
+    /// One-line description, which names the operations.
+    pub about: &'static str,
+    /// See [`AnyModel::noun`].
+    pub noun: &'static str,
+    /// See [`AnyModel::null_meaning`].
+    pub null_meaning: &'static str,
+    /// See [`AnyModel::property`].
+    pub property: &'static str,
+    /// See [`AnyModel::removal_nouns`].
+    pub removal_nouns: Option<(&'static str, &'static str)>,
+    pub capabilities: &'static [Capability],
+    /// The functions that a history may call; `None` for any.
+    pub functions: Option<&'static [&'static str]>,
+    /// The updates whose results the model does not check; see `updates!`.
+    pub updates: &'static [Update],
+    /// Exceptions to `updates`.
+    pub checked_results: Option<CheckedResults>,
+    /// Rejects a history from another tool whose arguments or results have an unclear meaning.
+    pub validate_foreign: fn(&History) -> Result<(), CheckError>,
+    /// The kinds of violation, besides the kinds that any object can have.
+    pub kinds: &'static [&'static [Kind]],
+    /// The violation if the last reads of an object lack acknowledged data.
+    pub loss: &'static Family,
+    pub inference: Inference,
+    /// A model that is not inferred if this model is.
+    pub displaces: Option<AnyModel>,
+    /// The model to infer instead if the user gives an initial value, or an isolation level.
+    pub for_initial_value: Option<AnyModel>,
+    pub for_isolation_level: Option<AnyModel>,
+    /// Another model that has to check this history.
+    pub for_history: fn(&History) -> Option<AnyModel>,
+    /// Fills in the default promises, and returns another model if that model has to check them.
+    pub for_promises: fn(&mut Promises) -> Option<AnyModel>,
+    pub checker: &'static dyn Checker,
+}
+
+impl Definition {
+    /// A linearizable object that is never inferred.
+    pub const fn new(checker: &'static dyn Checker) -> Definition {
+        Definition {
+            names: &[],
+            variant: None,
+            about: "",
+            noun: "object",
+            null_meaning: "null",
+            property: "linearizable",
+            removal_nouns: None,
+            capabilities: &[],
+            functions: None,
+            updates: &[],
+            checked_results: None,
+            validate_foreign: |_| Ok(()),
+            kinds: &[],
+            loss: &Family::LOST_UPDATE,
+            inference: Inference::Never,
+            displaces: None,
+            for_initial_value: None,
+            for_isolation_level: None,
+            for_history: |_| None,
+            for_promises: |_| None,
+            checker,
+        }
+    }
+}
+
+/// How a model is inferred from a history if the user does not specify one.
+pub(crate) enum Inference {
+    /// The model shares its operations with another model.
+    Never,
+    /// The model accepts the functions, inputs and outputs of all operations.
+    ByOperations,
+    /// The history calls one of these functions, which no other model has.
+    ByFunction(&'static [&'static str]),
+    /// The history passes a test.
+    ByTest(fn(&History) -> bool),
+    /// The model that `choose` returns is the only candidate. The rule with the lowest rank is tried first.
+    Decisive {
+        rank: u8,
+        choose: fn(&History) -> Option<AnyModel>,
+    },
+}
+
+/// A property of a model that options, rules of evidence and reports depend on; see [`AnyModel::has`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Capability {
+    /// The model is defined by the anomalies that it forbids, rather than by a legal order.
+    Anomalies,
+    /// Only the final reads have to be correct; see [`crate::eventual`].
+    Eventual,
+    /// Only polls at the end show lost messages; see [`crate::anomalies::read_out`].
+    FinalPolls,
+    /// The weaker [`Consistency`](crate::Consistency) models apply, because clients read the state.
+    WeakerConsistency,
+    /// The objects take an [`Initial`](crate::Initial) value.
+    InitialValue,
+    /// The operations are transactions on several registers or lists, which isolation levels describe.
+    Transactions,
+    /// [`Settings::isolation`](crate::Settings::isolation) sets the verdict.
+    IsolationLevel,
+    /// The only object is the whole database, and its key means nothing to the system.
+    WholeDatabase,
+    /// The promises about redelivery and the order of delivery apply.
+    DeliveryPromises,
+    /// The promise about overdrafts applies.
+    Overdraft,
+    /// The object is a lock with one holder, and may have a lease.
+    Lock,
+    /// The lock can be checked by its fencing tokens alone.
+    FencingTokens,
+    /// The model checks the events of subscriptions.
+    Subscriptions,
+    /// The verdict does not depend on the order of operations, so they need not overlap.
+    OrderFree,
+    /// The first update that takes effect fixes the value.
+    DecidedOnce,
+    /// Results are the plain values of updates, so they show which updates took effect.
+    PlainValues,
+    /// [`crate::eventual::stable_latencies`] measures how fast elements spread.
+    StableLatency,
+}

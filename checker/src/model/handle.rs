@@ -1,0 +1,260 @@
+//! The public handle of a model, and the steps that all checks share.
+
+use super::{Checker, Definition, Orders, Task, results};
+use crate::verdict::{kind, severity};
+use crate::{
+    Analysis, AnyCheckError, Capability, CheckError, Consistency, Family, Finding, Kind, Model, Scope,
+    Settings, Violation, Watch,
+};
+use history::{Event, History};
+use std::time::Instant;
+
+/// Any model: a variant of [`Model`], a newer built-in model, or a [custom](AnyModel::custom) one.
+///
+/// ```
+/// use checker::{AnyModel, Scope, Settings, Verdict};
+///
+/// let history = history::read_bytes(br#"{"process":0,"type":"invoke","f":"push","value":1}"#)?;
+/// let stack = AnyModel::from_name("stack").expect("the model is built in");
+/// assert_eq!(stack.check(&history, &Settings::default())?.verdict, Verdict::Valid);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Copy)]
+pub struct AnyModel(pub(crate) &'static Definition);
+
+/// The result of a check against an [`AnyModel`].
+pub type AnyAnalysis = Analysis<AnyModel>;
+
+impl AnyModel {
+    /// Name on the command line and in files.
+    pub fn name(self) -> &'static str {
+        self.0.names[0]
+    }
+
+    /// The name, followed by its aliases.
+    pub fn names(self) -> &'static [&'static str] {
+        self.0.names
+    }
+
+    /// The variant of the frozen enum, if the model has one.
+    pub fn variant(self) -> Option<Model> {
+        self.0.variant
+    }
+
+    /// One-line description.
+    pub fn about(self) -> &'static str {
+        self.0.about
+    }
+
+    /// Noun for one object in a sentence: "1 decree", "3 decrees".
+    pub fn noun(self) -> &'static str {
+        self.0.noun
+    }
+
+    /// Meaning of the response null: "empty" for a queue.
+    pub fn null_meaning(self) -> &'static str {
+        self.0.null_meaning
+    }
+
+    /// Property of a valid object, such as "linearizable". Results use it as the name of the check.
+    pub fn property(self) -> &'static str {
+        self.0.property
+    }
+
+    /// Nouns for an element, and for the operation that removes one. `None` unless every element has to come out.
+    pub fn removal_nouns(self) -> Option<(&'static str, &'static str)> {
+        self.0.removal_nouns
+    }
+
+    /// Whether the model has a capability.
+    pub fn has(self, capability: Capability) -> bool {
+        self.0.capabilities.contains(&capability)
+    }
+
+    /// Whether the verdict depends on reads at the end, so that the system needs time to converge before them.
+    pub fn needs_final_reads(self) -> bool {
+        self.has(Capability::Eventual) || self.has(Capability::FinalPolls)
+    }
+
+    /// Whether histories can be checked for a consistency model.
+    pub fn supports(self, consistency: Consistency) -> bool {
+        match consistency {
+            Consistency::Linearizable => !self.has(Capability::Anomalies) && !self.has(Capability::Eventual),
+            _ => self.has(Capability::WeakerConsistency),
+        }
+    }
+
+    /// The model to use for a history: `list-append` becomes `append` if the history has no transactions.
+    pub fn for_history(self, history: &History) -> AnyModel {
+        (self.0.for_history)(history).unwrap_or(self)
+    }
+
+    /// The kinds of violation that the model can report.
+    pub fn kinds(self) -> impl Iterator<Item = &'static Kind> {
+        self.0.kinds.iter().copied().flatten().chain(kind::kinds::ALL)
+    }
+
+    /// The kind of one of the model's violations.
+    pub(crate) fn kind(self, violation: &Violation) -> &'static Kind {
+        let kind = self.kinds().find(|kind| kind.code == violation.code);
+        debug_assert!(kind.is_some(), "{self:?} does not declare {}", violation.code);
+        kind.unwrap_or(&kind::kinds::GENERAL)
+    }
+
+    /// Whether a violation, which may come from the caller, has a scope.
+    pub(crate) fn has_scope(self, violation: &Violation, scope: Scope) -> bool {
+        self.kinds()
+            .any(|kind| kind.code == violation.code && kind.scope == scope)
+    }
+
+    /// The family of the violations that a finding of this model counts.
+    pub fn family(self, finding: &Finding) -> Option<&'static Family> {
+        let mut families = self
+            .kinds()
+            .map(|kind| kind.family)
+            .chain([self.0.loss, &Family::DIVERGED]);
+        families.find(|family| family.description == finding.description)
+    }
+
+    /// Counts violations by family.
+    pub(crate) fn findings(self, violations: &[Violation]) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for violation in violations {
+            severity::count(&mut findings, *self.kind(violation).family);
+        }
+        findings
+    }
+
+    /// Checks a history. Keys are independent objects, and are checked in parallel.
+    ///
+    /// # Errors
+    /// See [`AnyCheckError`].
+    pub fn check(self, history: &History, settings: &Settings) -> Result<AnyAnalysis, AnyCheckError> {
+        self.check_watched(history, settings, &Watch::default())
+    }
+
+    /// Like [`AnyModel::check`], and reports the progress to `watch`.
+    pub fn check_watched(
+        self,
+        history: &History,
+        settings: &Settings,
+        watch: &Watch,
+    ) -> Result<AnyAnalysis, AnyCheckError> {
+        let began = Instant::now();
+        let mut analysis = self.run(history, settings, |checker, task| {
+            results::validate(task)?;
+            checker.check(task, watch)
+        })?;
+        analysis.stats.took = began.elapsed();
+        Ok(analysis)
+    }
+
+    /// Returns a legal order of one key's operations as operation numbers, omitting operations that had no
+    /// effect; `None` if there is no legal order. The limits do not apply, and the order respects real time
+    /// regardless of [`Settings::consistency`].
+    pub fn witness(
+        self,
+        history: &History,
+        settings: &Settings,
+        key: u32,
+    ) -> Result<Option<Vec<u32>>, AnyCheckError> {
+        let mut orders = self.run(history, settings, |checker, task| {
+            checker.legal_orders(task, key..key + 1)
+        })?;
+        Ok(orders.pop().map(|(_, order)| order))
+    }
+
+    /// Returns the [witness](AnyModel::witness) of every key that has one, in the order of the keys.
+    pub fn witnesses(self, history: &History, settings: &Settings) -> Result<Orders, AnyCheckError> {
+        let keys = 0..history.keys.len() as u32;
+        self.run(history, settings, |checker, task| {
+            checker.legal_orders(task, keys)
+        })
+    }
+
+    /// Returns a violation as a small history that any checker can verify.
+    ///
+    /// The history contains the core unchanged. Every other relevant update of the object is invoked before the
+    /// core and has an unknown outcome. `settings` must be the settings of the check that found the violation.
+    pub fn counterexample_events(
+        self,
+        history: &History,
+        settings: &Settings,
+        violation: &Violation,
+    ) -> Result<Vec<Event>, AnyCheckError> {
+        self.run(history, settings, |checker, task| {
+            checker.counterexample(task, violation)
+        })
+    }
+
+    /// Runs `job` with the model that the history and the promises call for.
+    pub(crate) fn run<T>(
+        self,
+        history: &History,
+        settings: &Settings,
+        job: impl FnOnce(&dyn Checker, Task<'_>) -> Result<T, CheckError>,
+    ) -> Result<T, AnyCheckError> {
+        let (model, mut settings) = (self.for_history(history), settings.clone());
+        let model = (model.0.for_promises)(&mut settings.promises).unwrap_or(model);
+        if let Some(known) = model.0.functions
+            && let Some(f) = history.functions.iter().find(|f| !known.contains(&f.as_str()))
+        {
+            return Err(CheckError::unknown_function(model.name(), f, known).into());
+        }
+        let (checker, settings) = (model.0.checker, &settings);
+        let result = job(
+            checker,
+            Task {
+                model,
+                history,
+                settings,
+            },
+        );
+        let model = model.name();
+        checker.failure().map_or_else(
+            || Ok(result?),
+            |problem| Err(AnyCheckError::Model { model, problem }),
+        )
+    }
+
+    /// Whether the model can parse all operations of a history.
+    pub(crate) fn accepts(self, history: &History) -> bool {
+        self.run(history, &Settings::default(), |checker, task| {
+            Ok(checker.accepts(task))
+        }) == Ok(true)
+    }
+}
+
+impl PartialEq for AnyModel {
+    fn eq(&self, other: &AnyModel) -> bool {
+        std::ptr::eq(self.0, other.0)
+    }
+}
+
+impl Eq for AnyModel {}
+
+// A check keeps its state to itself, except for the first error of a custom model.
+impl std::panic::UnwindSafe for AnyModel {}
+impl std::panic::RefUnwindSafe for AnyModel {}
+
+impl PartialEq<Model> for AnyModel {
+    fn eq(&self, variant: &Model) -> bool {
+        self.variant() == Some(*variant)
+    }
+}
+
+impl std::fmt::Debug for AnyModel {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl<M: Copy + Into<AnyModel>> Analysis<M> {
+    /// Property of a valid history, such as "linearizable" or "regular".
+    pub fn property(&self) -> &'static str {
+        match self.consistency {
+            Consistency::Linearizable => self.model.into().property(),
+            weaker => weaker.property(),
+        }
+    }
+}

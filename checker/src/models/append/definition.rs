@@ -1,0 +1,33 @@
+//! Declares the model `append`.
+
+use super::Append;
+use crate::model::{Definition, Inference, results::updates};
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model};
+
+pub(crate) static APPEND: Definition = Definition {
+    names: &["append"],
+    variant: Some(Model::Append),
+    about: "append, and read of the whole list; one per key; initially empty",
+    noun: "list",
+    capabilities: &[Capability::WeakerConsistency],
+    functions: Some(&["append", "read"]),
+    updates: updates! { "append": Always },
+    loss: &Family::LOST_ELEMENT,
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Append))
+};
+
+declare_kinds! {
+    DIRTY_READ: "append.dirty-read", Family::DIRTY_READ;
+    ABORTED: "append.aborted", Family::FAILED_UPDATE;
+    UNEXPECTED: "append.unexpected", Family::FROM_NOWHERE;
+    DUPLICATED: "append.duplicated", Family::ELEMENT_TWICE;
+    GOING_BACK: "append.going-back", Family::GOING_BACK;
+    DIVERGING: "append.diverging", Family::DIVERGING;
+    STALE_READ: "append.stale-read", Family::STALE_READ;
+    LOST: "append.lost", Family::LOST_ELEMENT;
+    ORDER: "append.order", Family::WRONG_ORDER;
+}

@@ -1,0 +1,249 @@
+//! A string per key with `get`, `put` and `append`, initially empty.
+//!
+//! A get returns the whole string, which reveals its history. If all appended strings are distinct and a text
+//! has only one decomposition, the text identifies the last put and the order of the appends since. The
+//! string can then be checked as a register: an append that some get returned is a compare-and-set, and any
+//! other append is a write that is never read. The register's [`zones`](super::register::zones) algorithm
+//! decides that case, and the general search decides all others.
+//!
+//! `get-and-put` and `get-and-append` also atomically return the text before the update.
+//!
+//! Read next: [`decomposition`] for how texts are decomposed, `explain` for the explanations.
+
+mod decomposition;
+pub(crate) mod definition;
+mod explain;
+
+use crate::objects::object::{Object, ParsedCall};
+use crate::objects::stop;
+use crate::proof::format::{plain, plain_beside};
+use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings, search};
+use history::{History, Operation, Outcome, Value};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub struct AppendString<'h> {
+    history: &'h History,
+    /// The decoded string of each JSON value.
+    texts: FxHashMap<Value, Arc<str>>,
+    /// All texts that gets returned, sorted.
+    seen: Vec<Arc<str>>,
+    /// Whether puts return the previous text.
+    puts_get: bool,
+    /// Whether appends return the previous text.
+    appends_get: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Get,
+    Put(Arc<str>),
+    Append(Arc<str>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Response {
+    Text(Arc<str>),
+    /// The update took effect.
+    Done,
+}
+
+/// The state of the string. Texts that no get can observe are collapsed into one state.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Text {
+    Known(Arc<str>),
+    /// A text that is not a prefix of any text that a get returned.
+    Unseen,
+}
+
+impl AppendString<'_> {
+    fn state_of(&self, text: impl std::ops::Deref<Target = str> + Into<Arc<str>>) -> Text {
+        let index = self.seen.partition_point(|seen| **seen < *text);
+        let is_prefix = text.is_empty() || self.seen.get(index).is_some_and(|seen| seen.starts_with(&*text));
+        if is_prefix {
+            Text::Known(text.into())
+        } else {
+            Text::Unseen
+        }
+    }
+}
+
+impl SequentialSpec for AppendString<'_> {
+    type Input = Op;
+    type Output = Response;
+    type State = Text;
+
+    fn initial(&self) -> Text {
+        Text::Known("".into())
+    }
+
+    fn step(&self, state: &Text, input: &Op, output: Option<&Response>) -> Option<Text> {
+        let fits = match output {
+            Some(Response::Text(returned)) => matches!(state, Text::Known(text) if text == returned),
+            Some(Response::Done) => *input != Op::Get,
+            None => true,
+        };
+        fits.then(|| match (input, state) {
+            (Op::Put(text), _) => self.state_of(text.clone()),
+            (Op::Append(more), Text::Known(text)) => self.state_of([&**text, &**more].concat()),
+            (Op::Get, _) | (Op::Append(_), Text::Unseen) => state.clone(),
+        })
+    }
+
+    fn is_pure(&self, input: &Op, _: Option<&Response>) -> bool {
+        *input == Op::Get
+    }
+
+    fn answer(&self, state: &Text, input: &Op) -> Option<Response> {
+        match (input, state) {
+            (Op::Put(_), _) if !self.puts_get => Some(Response::Done),
+            (Op::Append(_), _) if !self.appends_get => Some(Response::Done),
+            (_, Text::Known(text)) => Some(Response::Text(text.clone())),
+            (_, Text::Unseen) => None,
+        }
+    }
+
+    fn state_bytes(&self, state: &Text) -> usize {
+        let text = match state {
+            Text::Known(text) => text.len() + 16,
+            Text::Unseen => 0,
+        };
+        size_of::<Text>() + text
+    }
+
+    fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
+        self.decide(calls, budget).1
+    }
+
+    /// An append is relevant only if a text of the core contains its string, and a put only if such a text
+    /// starts with it.
+    fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
+        let texts: FxHashSet<&str> = core.iter().filter_map(|call| text_got(call)).collect();
+        let matters = |call: &CallOf<Self>| match &call.input {
+            Op::Get => false,
+            Op::Put(start) => texts.iter().any(|text| text.starts_with(&**start)),
+            Op::Append(more) => texts.iter().any(|text| text.contains(&**more)),
+        };
+        (0..free.len()).filter(|index| matters(free[*index])).collect()
+    }
+
+    fn show_input(&self, input: &Op) -> String {
+        match input {
+            Op::Get => "get".to_owned(),
+            Op::Put(text) => format!("put(\"{}\")", plain(text)),
+            Op::Append(more) => format!("append(\"{}\")", plain(more)),
+        }
+    }
+
+    fn show_state(&self, state: &Text) -> Option<String> {
+        Some(match state {
+            Text::Known(text) => format!("\"{}\"", plain(text)),
+            Text::Unseen => "a text that no get returned".to_owned(),
+        })
+    }
+
+    fn show_output(&self, output: &Response) -> String {
+        match output {
+            Response::Text(text) => format!("\"{}\"", plain(text)),
+            Response::Done => "ok".to_owned(),
+        }
+    }
+
+    fn show_output_beside(&self, output: &Response, other: &Response) -> String {
+        match (output, other) {
+            (Response::Text(text), Response::Text(other)) => {
+                format!("\"{}\"", plain_beside(text, [&**other]))
+            }
+            _ => self.show_output(output),
+        }
+    }
+
+    fn tell(&self, name: &str, core: &[&CallOf<Self>]) -> Explanation {
+        match core.iter().any(|call| is_update_with_text(call)) {
+            true => Explanation::general(name, core.len()),
+            false => explain::explain(self, name, core),
+        }
+    }
+}
+
+fn is_update_with_text(call: &CallOf<AppendString>) -> bool {
+    call.input != Op::Get && text_got(call).is_some()
+}
+
+fn text_got<'a>(call: &'a CallOf<AppendString>) -> Option<&'a str> {
+    match &call.output {
+        Some(Response::Text(text)) => Some(text),
+        Some(Response::Done) | None => None,
+    }
+}
+
+impl<'h> AppendString<'h> {
+    pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
+        let mut texts = FxHashMap::from_iter([(Value::NULL, Arc::from(""))]);
+        for operation in &history.operations {
+            for value in [operation.input, operation.output] {
+                if let std::collections::hash_map::Entry::Vacant(entry) = texts.entry(value)
+                    && let Ok(text) = serde_json::from_str::<String>(&history.values.json(value))
+                {
+                    entry.insert(text.into());
+                }
+            }
+        }
+        let is_get = |operation: &&Operation| {
+            operation.outcome == Outcome::Ok && history.function_name(operation).starts_with("get")
+        };
+        let gets = history.operations.iter().filter(is_get);
+        let mut seen: Vec<Arc<str>> = gets
+            .filter_map(|operation| texts.get(&operation.output).cloned())
+            .collect();
+        seen.sort_unstable();
+        seen.dedup();
+        Ok(AppendString {
+            history,
+            texts,
+            seen,
+            puts_get: history.function("get-and-put").is_some(),
+            appends_get: history.function("get-and-append").is_some(),
+        })
+    }
+}
+
+impl<'h> Object<'h> for AppendString<'h> {
+    fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
+        let text = |value| self.texts.get(&value).cloned();
+        let argument = || text(operation.input).ok_or("the argument of put and append must be a string");
+        let f = self.history.function_name(operation);
+        let input = match f {
+            "put" | "get-and-put" => Op::Put(argument()?),
+            "append" | "get-and-append" => Op::Append(argument()?),
+            _ => Op::Get,
+        };
+        Ok(match (operation.outcome, f.starts_with("get")) {
+            (Outcome::Fail, _) => None,
+            (Outcome::Info, _) => Some((input, None)),
+            (Outcome::Ok, true) => {
+                let returned = text(operation.output).ok_or("the response to a get must be a string")?;
+                Some((input, Some(Response::Text(returned))))
+            }
+            (Outcome::Ok, _) => Some((input, Some(Response::Done))),
+        })
+    }
+
+    fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
+        if calls.iter().any(is_update_with_text) {
+            return search::decide(self, calls, budget);
+        }
+        let found = decomposition::decompose(calls).and_then(|register| register.judge(budget));
+        match stop::result(found) {
+            Ok(Some(result)) => ("zones", result),
+            // The search reaches the same limit, and reports its progress.
+            Ok(None) | Err(_) => search::decide(self, calls, budget),
+        }
+    }
+}
+
+#[cfg(test)]
+mod random;
+#[cfg(test)]
+mod tests;

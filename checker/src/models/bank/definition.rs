@@ -1,0 +1,39 @@
+//! Declares the model `bank`.
+
+use crate::model::anomalies::Anomalies;
+use crate::model::{Definition, Inference, results::updates};
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model, Scope, Severity};
+
+pub(crate) static BANK: Definition = Definition {
+    names: &["bank"],
+    variant: Some(Model::Bank),
+    about: "transfer between accounts, and read of all balances; the total never changes",
+    noun: "bank",
+    property: "consistent",
+    capabilities: &[
+        Capability::Anomalies,
+        Capability::Overdraft,
+        Capability::WholeDatabase,
+    ],
+    functions: Some(&["transfer", "read"]),
+    updates: updates! { "transfer": Conditional },
+    kinds: &[kinds::ALL],
+    inference: Inference::ByFunction(&["transfer"]),
+    ..Definition::new(&Anomalies {
+        find: |task| Ok(super::anomalies(task.history, &task.settings.promises)?.into()),
+        response_problem: super::response_problem,
+    })
+};
+
+const TRANSFER_LOST: Family = Family::new(Severity::DataLost, "lost acknowledged transfers").missing();
+const NEGATIVE: Family = Family::new(Severity::UpdateUndone, "had negative balances");
+const UNLISTED: Family = Family::new(Severity::UpdateUndone, "returned accounts without a balance");
+
+declare_kinds! {
+    WRONG_TOTAL: "bank.wrong-total", Family::IMPOSSIBLE_SUM;
+    NO_BALANCE: "bank.no-balance", UNLISTED;
+    OVERDRAFT: "bank.overdraft", NEGATIVE;
+    DIVERGED: "bank.diverged", Family::DIVERGED, about(Scope::FinalState);
+    LOST_TRANSFER: "bank.lost-transfer", TRANSFER_LOST, about(Scope::FinalState);
+}

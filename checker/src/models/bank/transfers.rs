@@ -1,0 +1,204 @@
+//! Detects acknowledged transfers that are missing from the final balances. The total does not reveal them.
+//!
+//! The final balances follow from one earlier read and the transfers after it. Transfers with an unknown
+//! outcome widen each expected balance to a range.
+
+use super::definition::kinds;
+use super::{Bank, Read};
+use crate::model::anomalies::{Anomaly, json, marked};
+use crate::proof::format::plain;
+use history::text::count;
+use history::timeline::{CATCH_UP_NS, settled_ns};
+use history::{History, Operation, Outcome};
+use std::collections::BTreeMap;
+
+const TRANSFERS_STAY: &str = "An acknowledged transfer is never lost.";
+
+/// The range of possible final balances of an account.
+#[derive(Clone, Copy, Debug)]
+struct Range {
+    least: i128,
+    most: i128,
+}
+
+impl Range {
+    fn add(&mut self, amount: i128, outcome: Outcome) {
+        if outcome == Outcome::Ok || amount < 0 {
+            self.least += amount;
+        }
+        if outcome == Outcome::Ok || amount > 0 {
+            self.most += amount;
+        }
+    }
+
+    fn contains(self, balance: i128) -> bool {
+        (self.least..=self.most).contains(&balance)
+    }
+}
+
+/// Finds a final read that contradicts the first known balances and the later transfers.
+pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
+    let first = bank.first_balances()?;
+    let expected = expected(bank, first)?;
+    let settled_ns = settled_ns(bank.history, bank.transfers.iter().copied(), CATCH_UP_NS)?;
+    // A transfer without a response may still take effect, but its client has given up.
+    let ends = bank.transfers.iter().map(|transfer| match transfer.outcome {
+        Outcome::Ok => transfer.complete,
+        _ => transfer.invoke,
+    });
+    let last_end = ends.max();
+    let is_last =
+        |read: &&Read<'_>| read.operation.start_ns >= settled_ns && last_end < Some(read.operation.invoke);
+    let last_reads = || bank.reads.iter().filter(is_last);
+    let wrong_account = |read: &Read<'_>| {
+        let accounts = read.balances.iter();
+        let mut wrong = accounts.filter_map(|(account, balance)| {
+            let (balance, range) = (i128::from((*balance)?), *expected.get(account)?);
+            (!range.contains(balance)).then(|| (account.clone(), balance, range))
+        });
+        wrong.next()
+    };
+    let (read, (account, balance, range)) =
+        last_reads().find_map(|read| Some((read, wrong_account(read)?)))?;
+    let account = marked(&account);
+    let right = last_reads().find(|read| wrong_account(read).is_none());
+    let node = |read: &Read<'_>| bank.history.node_name(read.operation).map(plain);
+    let sentence = if let Some((wrong, right)) = node(read).zip(right.and_then(node)) {
+        format!(
+            "Nodes diverged permanently: in the end, {wrong} returned {} from account {account}, and {right} did not.",
+            marked(&balance.to_string())
+        )
+    } else if read.balances == first.balances {
+        let later = bank.transfers.iter().filter(|it| first.operation.precedes(it));
+        let acknowledged = later.filter(|it| it.outcome == Outcome::Ok);
+        let lost = match acknowledged.count() {
+            1 => "The only acknowledged transfer was lost".to_owned(),
+            transfers => format!("All {} acknowledged transfers were lost", count(transfers)),
+        };
+        format!("{lost}: in the end, every account had its first balance.")
+    } else {
+        let expected = match range.least == range.most {
+            true => marked(&range.least.to_string()),
+            false => format!(
+                "{} to {}",
+                marked(&range.least.to_string()),
+                marked(&range.most.to_string())
+            ),
+        };
+        format!(
+            "Acknowledged transfers were lost: in the end, account {account} had {} instead of {expected}.",
+            marked(&balance.to_string())
+        )
+    };
+    Some(Anomaly {
+        kind: if right.is_some() {
+            kinds::DIVERGED
+        } else {
+            kinds::LOST_TRANSFER
+        },
+        sentence,
+        rule: TRANSFERS_STAY,
+        operations: vec![first.number, read.number],
+    })
+}
+
+/// The two accounts of a transfer, each with the change of its balance.
+pub(super) fn parse(history: &History, transfer: &Operation) -> Option<[(String, i128); 2]> {
+    let value = json(history, transfer.input);
+    let amount = i128::from(value["amount"].as_i64()?);
+    let account = |field: &str| match &value[field] {
+        serde_json::Value::String(name) => Some(name.clone()),
+        serde_json::Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    };
+    Some([(account("from")?, -amount), (account("to")?, amount)])
+}
+
+/// The possible final balances by account. `None` if a transfer has no argument.
+fn expected(bank: &Bank<'_>, first: &Read<'_>) -> Option<BTreeMap<String, Range>> {
+    let balances = first.balances.iter();
+    let range = |balance: i64| Range {
+        least: balance.into(),
+        most: balance.into(),
+    };
+    let mut expected: BTreeMap<String, Range> = balances
+        .filter_map(|(account, balance)| Some((account.clone(), range((*balance)?))))
+        .collect();
+    let is_later = |transfer: &&&Operation| !transfer.precedes(first.operation);
+    for transfer in bank.transfers.iter().filter(is_later) {
+        for (account, amount) in parse(bank.history, transfer)? {
+            if let Some(range) = expected.get_mut(&account) {
+                range.add(amount, transfer.outcome);
+            }
+        }
+    }
+    Some(expected)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Model, Severity, check};
+
+    /// Transfers 5 from account 1 to account 2 three times, the last time with an unknown outcome, then runs
+    /// `reads` (node and result).
+    fn sentences(reads: &[(&str, &str)], pause_s: u64) -> Vec<String> {
+        let transfer = r#"{"from":1,"to":2,"amount":5}"#;
+        let mut operations = vec![("n1", "read", "null", "ok", r#"{"1":20,"2":0}"#)];
+        operations.extend([("n1", "transfer", transfer, "ok", transfer); 2]);
+        operations.push(("n1", "transfer", transfer, "info", transfer));
+        operations.extend(
+            reads
+                .iter()
+                .map(|(node, read)| (*node, "read", "null", "ok", *read)),
+        );
+        let mut lines = String::new();
+        for (process, (node, f, input, outcome, output)) in operations.iter().enumerate() {
+            let pause_s = if process > 3 { pause_s } else { 0 };
+            for (kind, value, ms) in [("invoke", input, 0), (*outcome, output, 10)] {
+                let time = (pause_s * 1000 + 20 * process as u64 + ms) * 1_000_000;
+                lines += &format!(
+                    r#"{{"time":{time},"process":{process},"type":"{kind}","f":"{f}","value":{value},"node":"{node}"}}"#
+                );
+                lines.push('\n');
+            }
+        }
+        let history = history::read_bytes(lines.as_bytes()).unwrap();
+        let analysis = check(&history, Model::Bank).unwrap();
+        let violations = analysis.violations.into_iter();
+        violations
+            .map(|violation| {
+                assert_eq!(Severity::new(violation.code), Severity::DataLost, "{violation:?}");
+                violation.sentence
+            })
+            .collect()
+    }
+
+    #[test]
+    fn the_last_balances_follow_from_the_transfers() {
+        for right in [r#"{"1":10,"2":10}"#, r#"{"1":5,"2":15}"#] {
+            assert!(sentences(&[("n1", right)], 5).is_empty(), "{right}");
+        }
+        let one_is_lost = r#"{"1":15,"2":5}"#;
+        assert_eq!(
+            sentences(&[("n1", one_is_lost)], 5),
+            ["Acknowledged transfers were lost: in the end, account 1 had 15 instead of 5 to 10."]
+        );
+        assert!(
+            sentences(&[("n1", one_is_lost)], 0).is_empty(),
+            "the read may be stale"
+        );
+        assert_eq!(
+            sentences(&[("n1", r#"{"1":20,"2":0}"#)], 5),
+            ["All 2 acknowledged transfers were lost: in the end, every account had its first balance."]
+        );
+    }
+
+    #[test]
+    fn nodes_that_keep_different_balances_are_named() {
+        let reads = [("n1", r#"{"1":10,"2":10}"#), ("n2", r#"{"1":20,"2":0}"#)];
+        assert_eq!(
+            sentences(&reads, 5),
+            ["Nodes diverged permanently: in the end, n2 returned 20 from account 1, and n1 did not."]
+        );
+    }
+}

@@ -1,0 +1,349 @@
+//! Ordered collections: queue, priority queue and stack. All are initially empty.
+//!
+//! This module holds the shared parts: the format in histories, the choice of algorithm, and projection (a
+//! legal history stays legal if all calls on some elements are removed). The differences are in
+//! [`Discipline`].
+//!
+//! If every element is added once, the responses identify which call removed which element, and an interval
+//! algorithm decides in O(n log n): [`fifo`], [`lifo`], [`ranked`]. [`elements`] has the rules that hold for
+//! all three. If some elements are added more than once, the history is first checked without those elements,
+//! which can only refute it. Then a search decides: [`sequence`] for a queue, the general search for the
+//! others.
+//!
+//! An addition with an unknown outcome is ignored if no call returned its element, because assuming that it
+//! took effect never makes another response possible. A removal with an unknown outcome may have removed any
+//! element or none, so it can explain a missing element.
+//!
+//! Read next: [`elements`], then one of the disciplines, then `explain`.
+
+pub(crate) mod definition;
+mod delivery_order;
+pub(crate) mod elements;
+mod explain;
+pub(crate) mod fifo;
+pub(crate) mod lifo;
+mod missing;
+pub(crate) mod ranked;
+pub(crate) mod sequence;
+mod summary;
+mod total_queue;
+
+use crate::models::collection::summary::{CollectionKind, summarize};
+use crate::objects::names;
+use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::objects::stop::{self, Stop};
+use crate::proof::explain::Explanation;
+use crate::proof::{self, format};
+use crate::search::{self, SearchResult};
+use crate::verdict::elements::ElementSummary;
+use crate::{Budget, CheckError, Kind, SequentialSpec, Settings, Violation};
+use elements::Elements;
+use history::{History, Operation, Outcome, Value};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::fmt::Debug;
+use std::hash::Hash;
+use std::marker::PhantomData;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Op {
+    Add(Value),
+    Remove,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Response {
+    Done,
+    Element(Value),
+    /// The collection was empty.
+    Empty,
+}
+
+pub(crate) type CollectionCall = crate::Call<Op, Response>;
+
+/// The removal order of a collection (FIFO, LIFO or by priority), and its vocabulary for explanations.
+pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
+    type State: Clone + Debug + Default + Eq + Hash + Send + Sync;
+
+    /// Names of the functions that add, and of the functions that remove. The canonical name comes first.
+    const NAMES: [&'static [&'static str]; 2];
+    /// Past participles of adding and removing, for sentences.
+    const PAST: [&'static str; 2];
+    /// The object's name at the start of a sentence.
+    const TITLE: &'static str;
+    /// Name of the algorithm for histories with unique elements.
+    const MONITOR: &'static str;
+    /// Name of the algorithm for all other histories.
+    const SEARCH: &'static str;
+    /// The rule that violations break, as a sentence.
+    const RULE: &'static str;
+
+    /// Whether the newest element is removed first; `None` if the order of additions does not matter.
+    const IS_LAST_FIRST: Option<bool>;
+    const KINDS: explain::Kinds;
+
+    /// The reason why a value cannot be an element, if there is one.
+    fn problem(_element: Value) -> Option<&'static str> {
+        None
+    }
+
+    fn add(state: &mut Self::State, element: Value);
+
+    fn remove(state: &mut Self::State) -> Option<Value>;
+
+    fn next(state: &Self::State) -> Option<Value>;
+
+    fn len(state: &Self::State) -> usize;
+
+    /// Finds a legal order of a history with unique elements.
+    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop>;
+
+    /// The kind and the sentence for a core that removes elements in the wrong order.
+    fn disorder(object: &Collection<'_, Self>, core: &[&CollectionCall]) -> Option<(Kind, String)>;
+
+    fn search(object: &Collection<'_, Self>, calls: &[CollectionCall], budget: &Budget) -> SearchResult {
+        search::search(object, calls, budget)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Collection<'h, D> {
+    history: &'h History,
+    /// Whether each function adds an element, by function number.
+    adds: Vec<bool>,
+    discipline: PhantomData<D>,
+}
+
+impl<D: Discipline> SequentialSpec for Collection<'_, D> {
+    type Input = Op;
+    type Output = Response;
+    type State = D::State;
+
+    fn initial(&self) -> D::State {
+        D::State::default()
+    }
+
+    fn step(&self, state: &D::State, input: &Op, output: Option<&Response>) -> Option<D::State> {
+        // Most steps of a search fail. Checking the response first avoids cloning the state.
+        if let (Op::Remove, Some(response)) = (input, output)
+            && *response != D::next(state).map_or(Response::Empty, Response::Element)
+        {
+            return None;
+        }
+        self.advance(state.clone(), input, output)
+    }
+
+    fn advance(&self, mut state: D::State, input: &Op, output: Option<&Response>) -> Option<D::State> {
+        let answer = match input {
+            Op::Add(element) => {
+                D::add(&mut state, *element);
+                Response::Done
+            }
+            Op::Remove => D::remove(&mut state).map_or(Response::Empty, Response::Element),
+        };
+        output.is_none_or(|response| *response == answer).then_some(state)
+    }
+
+    fn search(&self, calls: &[CollectionCall], budget: &Budget) -> SearchResult {
+        self.decide(calls, budget).1
+    }
+
+    fn is_pure(&self, _: &Op, output: Option<&Response>) -> bool {
+        output == Some(&Response::Empty)
+    }
+
+    fn answer(&self, state: &D::State, input: &Op) -> Option<Response> {
+        Some(match input {
+            Op::Add(_) => Response::Done,
+            Op::Remove => D::next(state).map_or(Response::Empty, Response::Element),
+        })
+    }
+
+    fn state_bytes(&self, state: &D::State) -> usize {
+        size_of::<D::State>() + 16 * D::len(state)
+    }
+
+    /// Drops the calls on elements that do not occur in the core.
+    fn project(&self, core: &[&CollectionCall], others: &[&CollectionCall]) -> Vec<usize> {
+        let core_elements: FxHashSet<Value> = core.iter().filter_map(|call| element(call)).collect();
+        let is_kept =
+            |call: &CollectionCall| element(call).is_none_or(|value| core_elements.contains(&value));
+        (0..others.len())
+            .filter(|index| is_kept(others[*index]))
+            .collect()
+    }
+
+    /// A free addition is relevant only if the core removes its element, and a free removal only if the core
+    /// adds an element. An element that only free calls add and remove has no influence on the core.
+    fn relevant(&self, core: &[&CollectionCall], free: &[&CollectionCall]) -> Vec<usize> {
+        let mut removes: FxHashMap<Value, usize> = FxHashMap::default();
+        let mut adds = 0;
+        for call in core {
+            match (call.input, call.output) {
+                (Op::Add(_), _) => adds += 1,
+                (Op::Remove, Some(Response::Element(value))) => *removes.entry(value).or_default() += 1,
+                (Op::Remove, _) => {}
+            }
+        }
+        let mut is_useful = |call: &CollectionCall| {
+            let left = match call.input {
+                Op::Add(value) => removes.get_mut(&value),
+                Op::Remove => Some(&mut adds),
+            };
+            let Some(left) = left.filter(|left| **left > 0) else {
+                return false;
+            };
+            *left -= 1;
+            true
+        };
+        (0..free.len()).filter(|index| is_useful(free[*index])).collect()
+    }
+
+    fn show_input(&self, input: &Op) -> String {
+        match input {
+            Op::Add(element) => format!("{}({})", D::NAMES[0][0], self.show(*element)),
+            Op::Remove => D::NAMES[1][0].to_owned(),
+        }
+    }
+
+    /// Lists the elements in removal order.
+    fn show_state(&self, state: &D::State) -> Option<String> {
+        const SHOWN_MAX: usize = 8;
+        let mut rest = state.clone();
+        let mut names: Vec<String> = Vec::new();
+        while let Some(element) = D::remove(&mut rest) {
+            if names.len() == SHOWN_MAX {
+                names.push("…".to_owned());
+                break;
+            }
+            names.push(self.show(element));
+        }
+        Some(match names.is_empty() {
+            true => "empty".to_owned(),
+            false => names.join(", "),
+        })
+    }
+
+    fn show_output(&self, output: &Response) -> String {
+        match output {
+            Response::Done => "ok".to_owned(),
+            Response::Element(element) => self.show(*element),
+            Response::Empty => "empty".to_owned(),
+        }
+    }
+
+    fn show_output_beside(&self, output: &Response, other: &Response) -> String {
+        match (output, other) {
+            (Response::Element(element), Response::Element(other)) => {
+                format::value_beside(&self.history.values, *element, [*other])
+            }
+            _ => self.show_output(output),
+        }
+    }
+
+    fn tell(&self, name: &str, core: &[&CollectionCall]) -> Explanation {
+        explain::explain(self, name, core)
+    }
+
+    fn why(&self, core: &[&CollectionCall], first: usize, second: usize) -> Option<String> {
+        explain::explain_order(self, core, first, second)
+    }
+}
+
+impl<'h, D: Discipline> Collection<'h, D> {
+    pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
+        let is_add = |f: &String| D::NAMES[0].contains(&f.as_str());
+        Ok(Collection {
+            history,
+            adds: history.functions.iter().map(is_add).collect(),
+            discipline: PhantomData,
+        })
+    }
+}
+
+impl<'h, D: Discipline> Object<'h> for Collection<'h, D> {
+    const ALGORITHM: &'static str = D::MONITOR;
+
+    fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
+        let input = match self.adds[operation.f as usize] {
+            true if operation.input.is_null() => {
+                return Err("an element must not be null, which stands for `empty`");
+            }
+            true => Op::Add(operation.input),
+            false => Op::Remove,
+        };
+        let element = match input {
+            Op::Add(element) => element,
+            Op::Remove => operation.output,
+        };
+        if let Some(problem) = D::problem(element).filter(|_| !element.is_null()) {
+            return Err(problem);
+        }
+        Ok(match (operation.outcome, input) {
+            (Outcome::Fail, _) => None,
+            (Outcome::Info, _) => Some((input, None)),
+            (Outcome::Ok, Op::Add(_)) => Some((input, Some(Response::Done))),
+            (Outcome::Ok, Op::Remove) if element.is_null() => Some((input, Some(Response::Empty))),
+            (Outcome::Ok, Op::Remove) => Some((input, Some(Response::Element(element)))),
+        })
+    }
+
+    fn decide(&self, calls: &[CollectionCall], budget: &Budget) -> (&'static str, SearchResult) {
+        match stop::result(monitor::<D>(calls, budget)) {
+            Ok(Some(result)) => (D::MONITOR, result),
+            Ok(None) => (D::SEARCH, D::search(self, calls, budget)),
+            Err(limit) => (D::MONITOR, SearchResult::not_begun(limit, calls)),
+        }
+    }
+
+    fn explain(
+        &self,
+        part: &KeyHistory<'_, Self>,
+        suspects: &[u32],
+        budget: &Budget,
+    ) -> Result<Violation, String> {
+        let (subject, erased) = (self.subject(part), part.erased());
+        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
+    }
+
+    fn element_summary(&self) -> Option<ElementSummary> {
+        let kind = CollectionKind {
+            adds: &self.adds,
+            is_fifo: D::IS_LAST_FIRST == Some(false),
+            redelivers: false,
+        };
+        Some(summarize(self.history, kind))
+    }
+
+    fn name(&self, history: &History, key: u32) -> String {
+        names::with_noun(history, key, D::TITLE, D::TITLE.trim_start_matches("The "))
+    }
+}
+
+impl<D: Discipline> Collection<'_, D> {
+    fn show(&self, element: Value) -> String {
+        format::value(&self.history.values, element)
+    }
+}
+
+/// Decides using only the elements that were added once. If there are other elements, it can only refute the
+/// history.
+fn monitor<D: Discipline>(calls: &[CollectionCall], budget: &Budget) -> Result<Vec<u32>, Stop> {
+    let mut account = budget.account();
+    account.set_held_bytes(size_of_val(calls) * 4)?;
+    let mut elements = Elements::new(calls)?;
+    let order = D::decide(&mut elements, budget)?;
+    match elements.has_repeated {
+        true => Err(Stop::Undecided),
+        false => Ok(order),
+    }
+}
+
+fn element(call: &CollectionCall) -> Option<Value> {
+    match (call.input, call.output) {
+        (Op::Add(element), _) | (Op::Remove, Some(Response::Element(element))) => Some(element),
+        (Op::Remove, _) => None,
+    }
+}
+
+#[cfg(test)]
+mod random;

@@ -1,0 +1,103 @@
+//! Declares the models `queue`, `priority-queue`, `stack` and `total-queue`.
+
+use super::{Collection, Discipline, fifo::Fifo, lifo::Lifo, ranked::Ranked, total_queue};
+use crate::model::anomalies::Anomalies;
+use crate::model::{Definition, Inference, results::updates};
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{AnyModel, Capability, Family, Model};
+use history::{DeliveryOrder, Promises, Redelivery};
+
+pub(crate) static QUEUE: Definition = Definition {
+    names: &["queue", "fifo-queue"],
+    variant: Some(Model::Queue),
+    about: "enqueue, and dequeue of the oldest element, null if empty; initially empty",
+    noun: "queue",
+    null_meaning: "empty",
+    capabilities: &[Capability::DeliveryPromises],
+    functions: Some(&["enqueue", "dequeue"]),
+    removal_nouns: Some(("message", "dequeue")),
+    updates: updates! { "enqueue": Always },
+    for_promises: queue_promises,
+    kinds: &[&Fifo::KINDS.all()],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Collection<Fifo>))
+};
+
+pub(crate) static PRIORITY_QUEUE: Definition = Definition {
+    names: &["priority-queue"],
+    variant: Some(Model::PriorityQueue),
+    about: "insert of an integer, and delete-min, null if empty; initially empty",
+    noun: "priority queue",
+    null_meaning: "empty",
+    functions: Some(&["insert", "enqueue", "delete-min", "dequeue"]),
+    removal_nouns: Some(("element", "removal")),
+    updates: updates! { "insert": Always; "enqueue": Always },
+    kinds: &[&Ranked::KINDS.all()],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Collection<Ranked>))
+};
+
+pub(crate) static STACK: Definition = Definition {
+    names: &["stack"],
+    variant: Some(Model::Stack),
+    about: "push, and pop of the newest element, null if empty; initially empty",
+    noun: "stack",
+    null_meaning: "empty",
+    functions: Some(&["push", "pop"]),
+    removal_nouns: Some(("element", "removal")),
+    updates: updates! { "push": Always },
+    kinds: &[&Lifo::KINDS.all()],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Collection<Lifo>))
+};
+
+pub(crate) static TOTAL_QUEUE: Definition = Definition {
+    names: &["total-queue"],
+    variant: Some(Model::TotalQueue),
+    about: "enqueue, and dequeue in any order, at the end until null; no element is lost, as in Jepsen's total-queue",
+    noun: "queue",
+    null_meaning: "empty",
+    property: "without anomalies",
+    capabilities: &[Capability::Anomalies, Capability::DeliveryPromises],
+    functions: Some(&["enqueue", "dequeue"]),
+    removal_nouns: Some(("message", "dequeue")),
+    updates: updates! { "enqueue": Always },
+    for_promises: total_queue_promises,
+    // Tests that drain their queue at the end often promise no order.
+    inference: Inference::ByTest(|history| history.has_drains && AnyModel(&QUEUE).accepts(history)),
+    kinds: &[kinds::ALL],
+    ..Definition::new(&Anomalies {
+        find: total_queue::check,
+        response_problem: |_, _| None,
+    })
+};
+
+/// A queue with weaker promises than FIFO is a total queue with those promises, because no legal order explains
+/// a message that was delivered twice.
+fn queue_promises(promises: &mut Promises) -> Option<AnyModel> {
+    let is_once = *promises.redelivery.get_or_insert(Redelivery::Never) == Redelivery::Never;
+    let default = if is_once {
+        DeliveryOrder::Fifo
+    } else {
+        DeliveryOrder::FifoButRedelivered
+    };
+    let order = *promises.order.get_or_insert(default);
+    let is_fifo = matches!(order, DeliveryOrder::Fifo | DeliveryOrder::FifoButRedelivered);
+    (!is_once || !is_fifo).then_some(AnyModel(&TOTAL_QUEUE))
+}
+
+fn total_queue_promises(promises: &mut Promises) -> Option<AnyModel> {
+    if promises.at_most_once == Some(true) {
+        promises.redelivery.get_or_insert(Redelivery::Never);
+    }
+    None
+}
+
+declare_kinds! {
+    OUT_OF_ORDER: "total-queue.out-of-order", Family::WRONG_ORDER;
+    LOST: "total-queue.lost", Family::LOST_ELEMENT;
+    ABORTED_EFFECT: "total-queue.aborted-effect", Family::FAILED_UPDATE;
+    FROM_NOWHERE: "total-queue.from-nowhere", Family::FROM_NOWHERE;
+    CAME_OUT_TWICE: "total-queue.came-out-twice", Family::ELEMENT_TWICE, titled("a message is delivered twice");
+}

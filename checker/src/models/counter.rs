@@ -1,0 +1,343 @@
+//! A counter per key, with `add`, `inc`, `dec` and `read`, initially 0.
+//!
+//! If all updates add the same amount, the value determines the number of additions. The counter is then a
+//! line of slots ([`crate::search::slots`]), which a single scan decides in O(n log n), however many outcomes
+//! are unknown. Otherwise, bounds are checked first. A response is at least the sum of the additions that
+//! completed before the call and all subtractions that may precede it; the upper bound is symmetric. Bounds
+//! can only refute a history, so the general search decides the remaining cases.
+//!
+//! `inc` and `dec` return the new value or null. So does `add`, unless every `add` in the history returns
+//! null or its own argument: such responses are echoes and say nothing about the value.
+//!
+//! Read next: `evidence` for the calls that prove a value impossible, `explain` for the explanations,
+//! `summary` for the count of missing additions.
+
+pub(crate) mod definition;
+mod evidence;
+mod explain;
+mod summary;
+
+use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::proof::explain::Explanation;
+use crate::proof::shrink::{Core, distinct};
+use crate::search::slots::{Entry, Line, Role, scan};
+use crate::verdict::elements::ElementSummary;
+use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings, Violation, proof, search};
+use history::{History, Operation, Outcome, Value};
+use rustc_hash::FxHashMap;
+use std::time::Instant;
+
+/// The largest core that is always minimised by search. A larger core that follows from sums alone is already
+/// minimal.
+const SHRINK_MAX: usize = 24;
+
+#[derive(Debug)]
+pub struct Counter<'h> {
+    history: &'h History,
+    functions: Vec<Function>,
+    /// Whether every `add` returns null or its own argument.
+    echoes: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Function {
+    Read,
+    Add,
+    Inc,
+    Dec,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Read,
+    Add(i128),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Response {
+    Value(i128),
+    /// The update took effect; its response has no value.
+    Done,
+}
+
+type CounterCall<'h> = CallOf<Counter<'h>>;
+
+impl SequentialSpec for Counter<'_> {
+    type Input = Op;
+    type Output = Response;
+    type State = i128;
+
+    fn initial(&self) -> i128 {
+        0
+    }
+
+    fn step(&self, value: &i128, input: &Op, output: Option<&Response>) -> Option<i128> {
+        let next = match input {
+            Op::Read => *value,
+            Op::Add(amount) => value.saturating_add(*amount),
+        };
+        match output {
+            Some(Response::Value(returned)) => (*returned == next).then_some(next),
+            Some(Response::Done) | None => Some(next),
+        }
+    }
+
+    fn is_pure(&self, input: &Op, _: Option<&Response>) -> bool {
+        matches!(input, Op::Read | Op::Add(0))
+    }
+
+    fn answer(&self, value: &i128, input: &Op) -> Option<Response> {
+        self.step(value, input, None).map(Response::Value)
+    }
+
+    fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
+        self.decide(calls, budget).1
+    }
+
+    fn around(&self, core: &[&CallOf<Self>], free: Vec<CallOf<Self>>) -> Vec<CallOf<Self>> {
+        let returned = core.iter().filter_map(|call| match call.output {
+            Some(Response::Value(value)) => Some(value.unsigned_abs()),
+            _ => None,
+        });
+        let farthest = returned.max().unwrap_or(0);
+        let adds = || core.iter().copied().chain(&free).filter_map(amount);
+        if adds().any(|amount| amount < 0) && adds().any(|amount| amount > 0) {
+            return free;
+        }
+        // If all updates have the same sign, the core needs only enough of them to exceed its largest
+        // absolute response.
+        let mut times: FxHashMap<i128, u128> = FxHashMap::default();
+        let mut kept = free;
+        kept.retain(|call| {
+            let Some(amount) = amount(call) else { return false };
+            let used = times.entry(amount).or_insert(0);
+            *used += 1;
+            *used <= farthest / amount.unsigned_abs().max(1) + 1
+        });
+        kept
+    }
+
+    fn show_input(&self, input: &Op) -> String {
+        match input {
+            Op::Read => "read".to_owned(),
+            Op::Add(amount) => format!("add({amount})"),
+        }
+    }
+
+    fn show_state(&self, sum: &i128) -> Option<String> {
+        Some(sum.to_string())
+    }
+
+    fn show_output(&self, output: &Response) -> String {
+        match output {
+            Response::Value(value) => value.to_string(),
+            Response::Done => "ok".to_owned(),
+        }
+    }
+
+    fn tell(&self, name: &str, core: &[&CallOf<Self>]) -> Explanation {
+        self.classify(name, core)
+    }
+
+    fn why(&self, core: &[&CallOf<Self>], first: usize, second: usize) -> Option<String> {
+        explain::explain_order(core, first, second)
+    }
+}
+
+impl<'h> Counter<'h> {
+    pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
+        let functions: Vec<Function> = history
+            .functions
+            .iter()
+            .map(|f| match f.as_str() {
+                "add" => Function::Add,
+                "inc" => Function::Inc,
+                "dec" => Function::Dec,
+                _ => Function::Read,
+            })
+            .collect();
+        let adds = history.operations.iter().filter(|operation| {
+            operation.outcome == Outcome::Ok && functions[operation.f as usize] == Function::Add
+        });
+        let mut echo =
+            adds.map(|operation| operation.output.is_null() || operation.output == operation.input);
+        Ok(Counter {
+            history,
+            echoes: echo.all(|is_echo| is_echo),
+            functions,
+        })
+    }
+}
+
+impl<'h> Object<'h> for Counter<'h> {
+    const ALGORITHM: &'static str = "counter, one scan";
+
+    fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
+        let f = self.functions[operation.f as usize];
+        let amount = || match operation.input.is_null() {
+            true => Ok(1),
+            false => self
+                .number(operation.input)
+                .ok_or("the argument of an addition must be an integer"),
+        };
+        let input = match f {
+            Function::Read => Op::Read,
+            Function::Add | Function::Inc => Op::Add(amount()?),
+            Function::Dec => Op::Add(-amount()?),
+        };
+        let response = match operation.outcome {
+            Outcome::Fail => return Ok(None),
+            Outcome::Info => None,
+            Outcome::Ok if f != Function::Read && operation.output.is_null() => Some(Response::Done),
+            Outcome::Ok if f == Function::Add && self.echoes => Some(Response::Done),
+            Outcome::Ok => {
+                let value = self.returned(operation.output);
+                Some(Response::Value(value.ok_or(
+                    "the response of a counter must be an integer, or null for 0; record a response without a value as `info`",
+                )?))
+            }
+        };
+        Ok(Some((input, response)))
+    }
+
+    fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
+        if let Some(amount) = common_amount(calls) {
+            let result = match order_of_same_amount(calls, amount) {
+                Ok(order) => SearchResult::Legal { order },
+                Err((call, by)) => SearchResult::Illegal {
+                    suspects: evidence::same_amount(calls, amount, call, by),
+                },
+            };
+            return (Self::ALGORITHM, result);
+        }
+        match evidence::bounds(calls) {
+            Some(suspects) => ("counter, bounds", SearchResult::Illegal { suspects }),
+            None => search::decide(self, calls, budget),
+        }
+    }
+
+    fn element_summary(&self) -> Option<ElementSummary> {
+        self.count()
+    }
+
+    fn explain(
+        &self,
+        part: &KeyHistory<'_, Self>,
+        suspects: &[u32],
+        budget: &Budget,
+    ) -> Result<Violation, String> {
+        let (subject, erased) = (self.subject(part), part.erased());
+        let began = Instant::now();
+        if suspects.len() > SHRINK_MAX && evidence::is_proof(&part.calls, suspects) {
+            let core = Core {
+                members: suspects.to_vec(),
+                answer_counts: vec![true; suspects.len()],
+                steps: distinct(vec![part.calls.len(), suspects.len()]),
+                checks: 0,
+                minimal: true,
+                ended_early: None,
+            };
+            return proof::explain::explain_core(
+                erased.spec(),
+                &subject,
+                erased.calls(),
+                core,
+                began,
+                budget,
+            );
+        }
+        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
+    }
+}
+
+impl Counter<'_> {
+    /// Parses the value that an operation returned. Null counts as 0, because a counter without additions
+    /// need not exist.
+    fn returned(&self, value: Value) -> Option<i128> {
+        match value.is_null() {
+            true => Some(0),
+            false => self.number(value),
+        }
+    }
+
+    /// Parses an integer of up to 64 bits. Sums of four billion of them fit into 128 bits.
+    fn number(&self, value: Value) -> Option<i128> {
+        match value.as_integer() {
+            Some(integer) => Some(i128::from(integer)),
+            None => self
+                .history
+                .values
+                .json(value)
+                .parse::<i64>()
+                .ok()
+                .map(i128::from),
+        }
+    }
+}
+
+/// The amount that a call adds; `None` for a read.
+fn amount(call: &CounterCall<'_>) -> Option<i128> {
+    match call.input {
+        Op::Read => None,
+        Op::Add(amount) => Some(amount),
+    }
+}
+
+/// The amount that every update adds, if it is the same for all and not 0.
+fn common_amount(calls: &[CounterCall<'_>]) -> Option<i128> {
+    let mut amounts = calls.iter().filter_map(amount);
+    let first = amounts.next().unwrap_or(1);
+    (first != 0 && amounts.all(|other| other == first)).then_some(first)
+}
+
+/// A legal order of calls that all add the same amount.
+///
+/// # Errors
+/// Returns the call that cannot be placed, and the call that moved the counter past its value, if any.
+fn order_of_same_amount(calls: &[CounterCall<'_>], amount: i128) -> Result<Vec<u32>, (u32, Option<u32>)> {
+    let (mut entries, mut indices) = (Vec::new(), Vec::new());
+    for (call, index) in calls.iter().zip(0u32..) {
+        let role = match (call.input, call.output) {
+            (Op::Read, None) => continue,
+            (Op::Add(_), None | Some(Response::Done)) => Role::Step(0),
+            (input, Some(Response::Value(value))) => {
+                let steps = value / amount;
+                let least = i128::from(input != Op::Read);
+                if value % amount != 0 || steps < least {
+                    return Err((index, None));
+                }
+                let steps = u32::try_from(steps).unwrap_or(u32::MAX);
+                match input {
+                    Op::Read => Role::See(steps),
+                    Op::Add(_) => Role::StepTo(steps),
+                }
+            }
+            (Op::Read, Some(Response::Done)) => continue,
+        };
+        indices.push(index);
+        entries.push(Entry {
+            role,
+            invoke: call.invoke,
+            complete: call.complete,
+        });
+    }
+    match scan(&entries, Line::Same) {
+        Ok(order) => Ok(order.into_iter().map(|entry| indices[entry as usize]).collect()),
+        Err(broken) => Err((
+            indices[broken.call as usize],
+            broken.by.map(|by| indices[by as usize]),
+        )),
+    }
+}
+
+fn returned(call: &CounterCall<'_>) -> Option<i128> {
+    match call.output {
+        Some(Response::Value(value)) => Some(value),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod random;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,85 @@
+//! Maelstrom's `echo`: every request returns its input.
+
+pub(crate) mod definition;
+
+use crate::model::anomalies::{Anomaly, marked, marked_pair, through};
+use crate::proof::format::plain;
+use definition::kinds;
+use history::{History, Outcome};
+
+const RULE: &str = "An echo always returns its input.";
+
+/// Finds requests that returned a different value or got no response.
+pub fn anomalies(history: &History) -> Vec<Anomaly> {
+    // A node that is partitioned or killed need not respond.
+    let is_without_faults = history
+        .header
+        .as_ref()
+        .is_none_or(|header| header.nemesis.is_empty());
+    let (mut changed, mut unanswered) = (Vec::new(), Vec::new());
+    for (number, operation) in (0u32..).zip(&history.operations) {
+        let json = |value| history.values.json(value);
+        let through = through(history, number);
+        let anomaly = |kind, sentence| Anomaly {
+            kind,
+            sentence,
+            rule: RULE,
+            operations: vec![number],
+        };
+        match operation.outcome {
+            Outcome::Ok if operation.input != operation.output => {
+                let [input, output] = marked_pair(&json(operation.input), &json(operation.output));
+                changed.push(anomaly(
+                    kinds::CHANGED,
+                    format!("The echo of {input}{through} was {output}."),
+                ));
+            }
+            Outcome::Ok => {}
+            Outcome::Fail | Outcome::Info if is_without_faults && operation.end_ns != u64::MAX => {
+                let why = history.errors.get(&number);
+                let why = why.map_or_else(String::new, |why| format!(": {}", plain(why)));
+                unanswered.push(anomaly(
+                    kinds::MISSING,
+                    format!("{}{through} had no echo{why}.", marked(&json(operation.input))),
+                ));
+            }
+            Outcome::Fail | Outcome::Info => {}
+        }
+    }
+    changed.append(&mut unanswered);
+    changed
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Model, Verdict, check};
+
+    fn violation_codes(completion: &str) -> Vec<&'static str> {
+        let invoke = r#"{"process":0,"type":"invoke","f":"echo","value":"hello"}"#;
+        let history = history::read_bytes(format!("{invoke}\n{completion}\n").as_bytes()).unwrap();
+        let analysis = check(&history, Model::Echo).unwrap();
+        assert_eq!(analysis.verdict == Verdict::Valid, analysis.violations.is_empty());
+        analysis
+            .violations
+            .iter()
+            .map(|violation| violation.code)
+            .collect()
+    }
+
+    #[test]
+    fn an_echo_returns_its_input() {
+        assert!(violation_codes(r#"{"process":0,"type":"ok","f":"echo","value":"hello"}"#).is_empty());
+        for wrong in [r#""hello ""#, "null", r#"["hello"]"#] {
+            let completion = format!(r#"{{"process":0,"type":"ok","f":"echo","value":{wrong}}}"#);
+            assert_eq!(violation_codes(&completion), ["echo.changed"], "{wrong}");
+        }
+        assert_eq!(
+            violation_codes(r#"{"process":0,"type":"info","f":"echo","error":"timed out"}"#),
+            ["echo.missing"]
+        );
+        assert!(
+            violation_codes("").is_empty(),
+            "the file may end before the response"
+        );
+    }
+}

@@ -1,0 +1,279 @@
+//! Eventually consistent models: g-set, broadcast, g-counter and pn-counter.
+//!
+//! Reads during updates are ignored. *Final* reads are the reads of the final phase; `final_reads` finds them
+//! in histories without phases. Each final read must be consistent with the updates. A set must contain every
+//! acknowledged element, no duplicates, and no element that was never added or has only failed additions. A
+//! counter must return the sum of the acknowledged additions and some additions with an unknown outcome; only
+//! the bounds of that sum are checked. Then the final reads of different nodes are compared.
+//!
+//! The history of a set is *reduced*: all reads are dropped, except for one impossible final read if there is
+//! one. The result is checked, explained and verified like the history of a linearizable set, which is valid
+//! because a final read follows all acknowledged updates. Counters need no search.
+//!
+//! Read next: `counter` for counters, `divergence` for nodes that never converge, `latency` for the time
+//! until elements are visible everywhere, `explain` for violations of sets.
+
+mod counter;
+pub(crate) mod definition;
+mod divergence;
+mod explain;
+mod final_reads;
+mod latency;
+
+pub use latency::stable_latencies;
+
+use super::counter::{Counter, definition::COUNTER};
+use super::set::{Set, definition::SET};
+use crate::model::{Checker, Orders, Task, core_events};
+use crate::objects::{check::boxed, keys};
+use crate::{AnyAnalysis, CheckError, MalformedResponse, Scope, Violation, Watch};
+use history::timeline::phases;
+use history::{Event, History, Operation, Outcome, Phase, Value};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::borrow::Cow;
+use std::ops::Range;
+
+/// The checker of an eventually consistent object.
+enum Eventual {
+    Set,
+    Counter,
+}
+
+impl Eventual {
+    /// The checker for the reduced history.
+    fn linearizable(&self) -> &'static dyn Checker {
+        match self {
+            Eventual::Set => SET.checker,
+            Eventual::Counter => COUNTER.checker,
+        }
+    }
+}
+
+impl Checker for Eventual {
+    fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+        let Task {
+            history, settings, ..
+        } = task;
+        let mut analysis = match self {
+            Eventual::Set => check_set(task, watch)?,
+            Eventual::Counter => {
+                boxed(history, Counter::new(history, settings)?).validate()?;
+                counter::check(task)
+            }
+        };
+        divergence::add(self, history, &mut analysis);
+        Ok(analysis)
+    }
+
+    fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError> {
+        let history = &with_set_functions(task.history);
+        self.linearizable().malformed_responses(Task { history, ..task })
+    }
+
+    fn legal_orders(&self, task: Task<'_>, keys: Range<u32>) -> Result<Orders, CheckError> {
+        let history = &reduced(self, task.history);
+        self.linearizable().legal_orders(Task { history, ..task }, keys)
+    }
+
+    fn counterexample(&self, task: Task<'_>, violation: &Violation) -> Result<Vec<Event>, CheckError> {
+        if task.model.has_scope(violation, Scope::FinalState) {
+            return Ok(core_events(task.history, violation));
+        }
+        let history = &reduced(self, task.history);
+        self.linearizable()
+            .counterexample(Task { history, ..task }, violation)
+    }
+}
+
+fn check_set(
+    Task {
+        model,
+        history,
+        settings,
+    }: Task<'_>,
+    watch: &Watch,
+) -> Result<AnyAnalysis, CheckError> {
+    // The summary needs all reads, including those that the reduced history drops.
+    let complete = with_set_functions(history);
+    let whole = boxed(&complete, Set::new(&complete, settings)?);
+    if !whole.accepts_all() {
+        whole.validate()?;
+    }
+    let reduced = reduced(&Eventual::Set, history);
+    let check = boxed(&reduced, Set::new(&reduced, settings)?);
+    let mut analysis = keys::check_all(&reduced, model, &*check, settings, watch)?;
+    analysis.census = whole.element_summary();
+    for violation in &mut analysis.violations {
+        explain::explain(history, violation);
+    }
+    Ok(analysis)
+}
+
+/// Returns the history that the linearizable object has to explain.
+fn reduced(object: &Eventual, history: &History) -> History {
+    let first_impossible = match object {
+        Eventual::Set => first_impossible_set,
+        Eventual::Counter => first_impossible_sum,
+    };
+    let mut reduced = with_set_functions(history).into_owned();
+    let finals: FxHashSet<u32> = final_reads(history).into_iter().collect();
+    for numbers in by_key(history).into_values() {
+        let (reads, updates): (Vec<u32>, Vec<u32>) = numbers
+            .into_iter()
+            .partition(|number| is_read(history, &history.operations[*number as usize]));
+        let final_reads: Vec<u32> = reads
+            .iter()
+            .copied()
+            .filter(|read| finals.contains(read))
+            .collect();
+        // One impossible read suffices, and other reads cannot make it possible.
+        let impossible = first_impossible(&mut reduced, &final_reads, &updates);
+        for read in reads.into_iter().filter(|read| Some(*read) != impossible) {
+            remove(&mut reduced, read);
+        }
+        if impossible.is_none() {
+            // Without reads, there is nothing to check.
+            updates.iter().for_each(|update| remove(&mut reduced, *update));
+        }
+    }
+    reduced
+}
+
+/// Renames Maelstrom's `broadcast` to `add`, so that the history fits the set model.
+pub(crate) fn with_set_functions(history: &History) -> Cow<'_, History> {
+    let Some(broadcast) = history.function("broadcast") else {
+        return Cow::Borrowed(history);
+    };
+    let mut renamed = history.clone();
+    match renamed.function("add") {
+        None => "add".clone_into(&mut renamed.functions[broadcast as usize]),
+        Some(add) => {
+            // An unused function may have any name that the model knows.
+            "read".clone_into(&mut renamed.functions[broadcast as usize]);
+            for operation in &mut renamed.operations {
+                if operation.f == broadcast {
+                    operation.f = add;
+                }
+            }
+        }
+    }
+    Cow::Owned(renamed)
+}
+
+/// Returns the numbers of the completed final reads.
+pub fn final_reads(history: &History) -> Vec<u32> {
+    let phases = phases(history);
+    let mut final_phases = phases.iter().filter(|(phase, ..)| *phase == Phase::Final);
+    let reads = (0u32..).zip(&history.operations);
+    let reads = reads.filter(|(_, read)| is_read(history, read) && read.outcome == Outcome::Ok);
+    match final_phases.next() {
+        Some((_, from_ns, _)) => {
+            let finals = reads.filter(|(_, read)| read.start_ns >= *from_ns);
+            finals.map(|(number, _)| number).collect()
+        }
+        None if phases.is_empty() => final_reads::without_phases(history, reads.collect()),
+        // The run has not reached its end.
+        None => Vec::new(),
+    }
+}
+
+fn is_read(history: &History, operation: &Operation) -> bool {
+    history.function_name(operation) == "read"
+}
+
+fn by_key(history: &History) -> FxHashMap<u32, Vec<u32>> {
+    let mut by_key: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
+    for (number, operation) in (0u32..).zip(&history.operations) {
+        by_key.entry(operation.key).or_default().push(number);
+    }
+    by_key
+}
+
+/// Marks an operation as failed, so that it has no effect.
+fn remove(history: &mut History, number: u32) {
+    let operation = &mut history.operations[number as usize];
+    (operation.outcome, operation.output) = (Outcome::Fail, Value::NULL);
+}
+
+fn first_impossible_set(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
+    let added = |outcomes: &[Outcome]| -> FxHashSet<Value> {
+        let updates = updates.iter().map(|update| &history.operations[*update as usize]);
+        let updates = updates.filter(|update| outcomes.contains(&update.outcome));
+        updates.map(|update| update.input).collect()
+    };
+    let (certain, possible) = (added(&[Outcome::Ok]), added(&[Outcome::Ok, Outcome::Info]));
+    reads.iter().copied().find(|read| {
+        let output = history.operations[*read as usize].output;
+        history.values.elements(output).is_none_or(|output| {
+            let elements: FxHashSet<Value> = output.iter().copied().collect();
+            let has_duplicates = elements.len() < output.len();
+            has_duplicates || !certain.is_subset(&elements) || !elements.is_subset(&possible)
+        })
+    })
+}
+
+fn first_impossible_sum(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
+    let bounds = SumBounds::new(history, updates);
+    reads.iter().copied().find(|read| !bounds.allow(history, *read))
+}
+
+/// Bounds of the final value of a counter.
+#[derive(Default)]
+struct SumBounds {
+    acknowledged: usize,
+    sum: i128,
+    unknown: usize,
+    least: i128,
+    most: i128,
+}
+
+impl SumBounds {
+    fn new(history: &History, numbers: &[u32]) -> SumBounds {
+        let mut bounds = SumBounds::default();
+        for number in numbers {
+            let operation = &history.operations[*number as usize];
+            if is_read(history, operation) {
+                continue;
+            }
+            let amount = amount(history, operation);
+            match operation.outcome {
+                Outcome::Ok => {
+                    (bounds.acknowledged, bounds.sum) = (bounds.acknowledged + 1, bounds.sum + amount)
+                }
+                Outcome::Info => {
+                    bounds.unknown += 1;
+                    bounds.least += amount.min(0);
+                    bounds.most += amount.max(0);
+                }
+                Outcome::Fail => {}
+            }
+        }
+        bounds.least += bounds.sum;
+        bounds.most += bounds.sum;
+        bounds
+    }
+
+    fn allow(&self, history: &History, read: u32) -> bool {
+        let output = history.operations[read as usize].output;
+        // A counter without additions need not exist, so null counts as 0.
+        let shown = if output.is_null() {
+            Some(0)
+        } else {
+            output.as_integer()
+        };
+        shown.is_some_and(|shown| (self.least..=self.most).contains(&i128::from(shown)))
+    }
+}
+
+/// The amount that an update adds; negative for `dec`. Without an argument it is 1.
+fn amount(history: &History, update: &Operation) -> i128 {
+    // Larger integers were rejected as inputs before.
+    let amount = update.input.as_integer().map_or(1, i128::from);
+    match history.function_name(update) {
+        "dec" => -amount,
+        _ => amount,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,45 @@
+//! Declares the models `eventual-set` and `eventual-counter`.
+
+use super::Eventual;
+use crate::model::{Definition, Inference};
+use crate::models::set;
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model, Scope, Severity};
+
+pub(crate) static EVENTUAL_SET: Definition = Definition {
+    names: &["eventual-set", "g-set", "broadcast"],
+    variant: Some(Model::EventualSet),
+    about: "add, and read of the whole set; only final reads count; one per key; initially empty",
+    noun: "set",
+    property: "seen in the end",
+    capabilities: &[Capability::Eventual, Capability::StableLatency],
+    functions: Some(&["add", "broadcast", "read"]),
+    loss: &Family::LOST_ELEMENT,
+    kinds: &[kinds::ALL, set::definition::kinds::ALL],
+    inference: Inference::ByFunction(&["broadcast"]),
+    ..Definition::new(&Eventual::Set)
+};
+
+pub(crate) static EVENTUAL_COUNTER: Definition = Definition {
+    names: &["eventual-counter", "g-counter", "pn-counter"],
+    variant: Some(Model::EventualCounter),
+    about: "add, and read; only final reads count; one per key; initially 0",
+    noun: "counter",
+    property: "seen in the end",
+    capabilities: &[Capability::Eventual],
+    functions: Some(&["add", "inc", "dec", "read"]),
+    kinds: &[kinds::ALL],
+    ..Definition::new(&Eventual::Counter)
+};
+
+const VANISHED_ELEMENT: Family =
+    Family::new(Severity::DataLost, "lost elements that had been read").missing();
+const WRONG_SUM: Family = Family::new(Severity::DataLost, "ended with a wrong sum");
+
+declare_kinds! {
+    IMPOSSIBLE_SUM: "eventual-counter.impossible-sum", WRONG_SUM;
+    COUNTER_DIVERGED: "eventual-counter.diverged", Family::DIVERGED, about(Scope::FinalState);
+    SET_DIVERGED: "eventual-set.diverged", Family::DIVERGED, about(Scope::FinalState);
+    VANISHED: "eventual-set.vanished", VANISHED_ELEMENT, about(Scope::FinalState);
+    MISSING: "eventual-set.missing", Family::LOST_ELEMENT;
+}

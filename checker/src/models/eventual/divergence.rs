@@ -1,0 +1,190 @@
+//! Finds nodes that never converge, although each of their final reads is individually possible.
+//!
+//! An update with an unknown outcome may or may not have taken effect. But once a read has returned it, every
+//! node must eventually return it, as in Jepsen's `set-full`. This module therefore compares the final reads
+//! with each other. A read counts only if it started long enough after the last update.
+
+use super::definition::kinds;
+use super::{Eventual, by_key, is_read};
+use crate::model::anomalies::{self, Anomaly, marked};
+use crate::proof::format::plain;
+use crate::verdict::severity;
+use crate::{Analysis, AnyAnalysis, KeyCounts};
+use history::timeline::{CATCH_UP_NS, settled_ns};
+use history::{History, Operation, Outcome, Value};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+/// After this time, an update with an unknown outcome is assumed to have taken effect or been dropped.
+const RESOLVED_NS: u64 = 5 * CATCH_UP_NS;
+
+const ALL_AGREE: &str = "Eventually all nodes show the same updates.";
+
+/// Adds a violation to `analysis` for each otherwise valid object on which nodes diverged.
+pub(super) fn add(object: &Eventual, history: &History, analysis: &mut AnyAnalysis) {
+    let updates = || {
+        history
+            .operations
+            .iter()
+            .filter(|operation| !is_read(history, operation))
+    };
+    let updates = || updates().filter(|update| update.outcome != Outcome::Fail);
+    if let Some(settled_ns) = settled_ns(history, updates(), CATCH_UP_NS) {
+        let last_ns = updates().map(end_ns).max().unwrap_or(0);
+        add_since(
+            object,
+            settled_ns,
+            settled_ns.max(last_ns + RESOLVED_NS),
+            history,
+            analysis,
+        );
+    }
+}
+
+/// Like `add`. Reads from `settled_ns` on are final, and updates with an unknown outcome are settled from
+/// `resolved_ns` on.
+fn add_since(
+    object: &Eventual,
+    settled_ns: u64,
+    resolved_ns: u64,
+    history: &History,
+    analysis: &mut AnyAnalysis,
+) {
+    let mut history = history.clone();
+    let mut found: Vec<(u32, Anomaly)> = Vec::new();
+    let invalid: FxHashSet<u32> = analysis.invalid_keys.iter().copied().collect();
+    for (key, numbers) in by_key(&history) {
+        if invalid.contains(&key) {
+            continue;
+        }
+        let reads = numbers.iter().filter(|number| {
+            let operation = &history.operations[**number as usize];
+            operation.outcome == Outcome::Ok && is_read(&history, operation)
+        });
+        let reads: Vec<u32> = reads.copied().collect();
+        let is_final = |read: &u32| history.operations[*read as usize].start_ns >= settled_ns;
+        let finals: Vec<u32> = reads.iter().copied().filter(is_final).collect();
+        let anomaly = match object {
+            Eventual::Counter => different_sums(&history, &finals, resolved_ns),
+            Eventual::Set => missing_element(&mut history, &numbers, &reads, &finals, resolved_ns),
+        };
+        found.extend(anomaly.map(|anomaly| (key, anomaly)));
+    }
+    found.sort_unstable_by_key(|(key, _)| *key);
+    let invalid = analysis.keys.invalid + found.len();
+    analysis.keys = KeyCounts::new(analysis.keys.total, invalid, analysis.keys.unknown);
+    analysis.verdict = analysis.keys.verdict();
+    for (key, anomaly) in found {
+        analysis.invalid_keys.push(key);
+        severity::count(&mut analysis.findings, *anomaly.kind.family);
+        if analysis.violations.len() < Analysis::VIOLATIONS_MAX {
+            analysis
+                .violations
+                .push(anomalies::violation(&history, anomaly, 0));
+        }
+    }
+}
+
+fn end_ns(update: &Operation) -> u64 {
+    match update.end_ns {
+        u64::MAX => update.start_ns,
+        end_ns => end_ns,
+    }
+}
+
+/// Two final reads of a counter with different results.
+fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option<Anomaly> {
+    let operation = |read: &u32| &history.operations[*read as usize];
+    let mut finals = finals
+        .iter()
+        .filter(|read| operation(read).start_ns >= resolved_ns);
+    let first = finals.next()?;
+    let other = finals.find(|read| operation(read).output != operation(first).output)?;
+    let [one, two] = [first, other].map(|read| {
+        let shown = marked(&history.values.json(operation(read).output));
+        (node(history, operation(read), "one read"), shown)
+    });
+    Some(Anomaly {
+        kind: kinds::COUNTER_DIVERGED,
+        sentence: format!(
+            "Nodes diverged permanently: in the end, {} returned {}, and {} returned {}.",
+            one.0, one.1, two.0, two.1
+        ),
+        rule: ALL_AGREE,
+        operations: vec![*first, *other],
+    })
+}
+
+/// Finds an element that was added with an unknown outcome, that some read returned, and that a final read
+/// misses.
+fn missing_element(
+    history: &mut History,
+    numbers: &[u32],
+    reads: &[u32],
+    finals: &[u32],
+    resolved_ns: u64,
+) -> Option<Anomaly> {
+    let unknown = numbers.iter().filter(|number| {
+        let operation = &history.operations[**number as usize];
+        operation.outcome == Outcome::Info && !is_read(history, operation)
+    });
+    let unknown: FxHashMap<Value, u32> = unknown
+        .map(|number| (history.operations[*number as usize].input, *number))
+        .collect();
+    if unknown.is_empty() || finals.is_empty() {
+        return None;
+    }
+    let mut elements = |read: u32| -> FxHashSet<Value> {
+        let output = history.operations[read as usize].output;
+        let elements = history.values.elements(output).unwrap_or_default();
+        elements
+            .iter()
+            .copied()
+            .filter(|element| unknown.contains_key(element))
+            .collect()
+    };
+    let shown: Vec<(u32, FxHashSet<Value>)> = finals.iter().map(|read| (*read, elements(*read))).collect();
+    let is_missing = |element: &Value| shown.iter().any(|(_, elements)| !elements.contains(element));
+    let candidates: FxHashSet<Value> = unknown.keys().copied().filter(is_missing).collect();
+    if candidates.is_empty() {
+        return None;
+    }
+    // The latest read that returned each candidate.
+    let mut seen: FxHashMap<Value, u32> = FxHashMap::default();
+    for read in reads {
+        let found = elements(*read);
+        seen.extend(found.intersection(&candidates).map(|element| (*element, *read)));
+    }
+    let operation = |read: u32| &history.operations[read as usize];
+    let pairs = shown.iter().flat_map(|(read, elements)| {
+        let missing = seen.iter().filter(|(element, _)| !elements.contains(*element));
+        missing.map(|(element, shown_by)| (*read, *element, *shown_by))
+    });
+    let is_due = |read: u32, shown_by: u32| {
+        operation(shown_by).precedes(operation(read)) || operation(read).start_ns >= resolved_ns
+    };
+    let (read, element, shown_by) = pairs
+        .filter(|(read, _, shown_by)| is_due(*read, *shown_by))
+        .min_by_key(|(read, element, _)| (unknown[element], *read))?;
+    let shown = marked(&history.values.json(element));
+    let is_still_there = finals.contains(&shown_by);
+    let (one, other) = (
+        node(history, operation(shown_by), "a read"),
+        node(history, operation(read), "another one"),
+    );
+    Some(Anomaly {
+        kind: if is_still_there {
+            kinds::SET_DIVERGED
+        } else {
+            kinds::VANISHED
+        },
+        sentence: format!("{shown} was lost: {one} returned it, but in the end, {other} did not."),
+        rule: ALL_AGREE,
+        operations: vec![unknown[&element], shown_by, read],
+    })
+}
+
+fn node(history: &History, operation: &Operation, unknown: &str) -> String {
+    history
+        .node_name(operation)
+        .map_or_else(|| unknown.to_owned(), plain)
+}

@@ -1,0 +1,74 @@
+//! Declares the models `owned-mutex`, `reentrant-mutex` and `fenced-lock`.
+
+use super::{Lock, tokens};
+use crate::model::{Definition, Inference, results::updates};
+use crate::objects::checker::object;
+use crate::objects::{check::boxed, checker::Constructor};
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model, Severity};
+
+pub(crate) static OWNED_MUTEX: Definition = Definition {
+    names: &["owned-mutex", "lock"],
+    variant: Some(Model::OwnedMutex),
+    about: "acquire, and release by the same process or owner; initially free",
+    noun: "lock",
+    null_meaning: "ok",
+    capabilities: &[Capability::Lock],
+    functions: Some(&["acquire", "release"]),
+    updates: updates! { "acquire": Conditional; "release": Conditional },
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Lock<false, false>))
+};
+
+pub(crate) static REENTRANT_MUTEX: Definition = Definition {
+    names: &["reentrant-mutex", "reentrant-lock"],
+    variant: Some(Model::ReentrantMutex),
+    about: "an owned mutex that its owner may acquire again, and releases as often; acquire may return a token",
+    noun: "lock",
+    null_meaning: "ok",
+    capabilities: &[Capability::Lock],
+    functions: Some(&["acquire", "release"]),
+    updates: updates! { "acquire": Conditional; "release": Conditional },
+    checked_results: Some(|history| {
+        let is_explained = tokens::explained_numbers(history);
+        Box::new(move |number| is_explained[number])
+    }),
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(&Constructor(|history, settings| {
+        Ok(if tokens::has_tokens(history) {
+            boxed(history, Lock::<true, true>::new(history, settings)?)
+        } else {
+            boxed(history, Lock::<true, false>::new(history, settings)?)
+        })
+    }))
+};
+
+pub(crate) static FENCED_LOCK: Definition = Definition {
+    names: &["fenced-lock", "fenced-mutex"],
+    variant: Some(Model::FencedLock),
+    about: "an owned mutex; acquire returns a greater token each time",
+    noun: "lock",
+    null_meaning: "ok",
+    capabilities: &[Capability::Lock, Capability::FencingTokens],
+    functions: Some(&["acquire", "release"]),
+    updates: updates! { "release": Conditional },
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Lock<false, true>))
+};
+
+const TOKENLESS: Family = Family::new(Severity::UpdateUndone, "returned no fencing token");
+
+declare_kinds! {
+    REFUSED_WHILE_FREE: "lock.refused-while-free", Family::REFUSED;
+    REFUSED_WHILE_HELD: "lock.refused-while-held", Family::REFUSED;
+    NO_TOKEN: "lock.no-token", TOKENLESS;
+    RELEASED_NOT_HELD: "lock.released-not-held", Family::NOT_HELD;
+    TWO_HOLDERS: "lock.two-holders", Family::TOO_MANY_HOLDERS;
+    TOKEN_CHANGED: "lock.token-changed", Family::WRONG_ORDER;
+    ACQUIRED_TWICE: "lock.acquired-twice", Family::TOO_MANY_HOLDERS;
+    TOKEN_REPEATED: "lock.token-repeated", Family::REPEATED_RESULT;
+    TOKEN_WENT_BACK: "lock.token-went-back", Family::WRONG_ORDER;
+}

@@ -1,0 +1,25 @@
+//! Declares the model `max-register`.
+
+use super::MaxRegister;
+use crate::model::{Definition, results::updates};
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model};
+
+pub(crate) static MAX_REGISTER: Definition = Definition {
+    names: &["max-register"],
+    variant: Some(Model::MaxRegister),
+    about: "write of an integer, and read of the largest one so far; one per key; initially null",
+    noun: "register",
+    capabilities: &[Capability::WeakerConsistency],
+    functions: Some(&["write", "read"]),
+    updates: updates! { "write": Always },
+    kinds: &[kinds::ALL],
+    ..Definition::new(object!(MaxRegister))
+};
+
+declare_kinds! {
+    READ_FROM_NOWHERE: "max-register.read-from-nowhere", Family::FROM_NOWHERE;
+    GOING_BACK: "max-register.going-back", Family::GOING_BACK;
+    STALE_READ: "max-register.stale-read", Family::STALE_READ;
+}

@@ -1,0 +1,414 @@
+//! Several registers that transactions read and write atomically.
+//!
+//! A transaction is a list of reads and writes that take effect in order, at a single point in time. The
+//! initial values of the registers are usually unknown ([`Values::initial`]). The first read of a register
+//! then determines its initial value. Such a read changes the state, so the search cannot apply it eagerly.
+//! However, a value that was read before any write of it was invoked must be the initial value, and once the
+//! initial values are known, reads are pure.
+//!
+//! [`super::register`] checks each register separately first: if one register has no legal order, neither has
+//! the whole history. Then [`graph`] decides if each value is written once. If values repeat, [`beam`] finds
+//! an order for most legal histories, and the general search decides the rest.
+//!
+//! Read next: [`transactions`] for the format in histories, `explain` for the explanations.
+
+pub(crate) mod definition;
+mod explain;
+mod graph;
+mod transactions;
+
+use super::register::{self, op_table};
+use crate::objects::object::{Object, ParsedCall};
+use crate::proof::format::value;
+use crate::search::calls::select;
+use crate::search::{self, beam};
+use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
+use history::{History, Operation, Outcome, Value, Values};
+use rustc_hash::{FxHashMap, FxHashSet};
+use smallvec::SmallVec;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use transactions::Transactions;
+
+const NO_TRANSACTION: &str =
+    "the argument must be a transaction [[\"read\", register, null], [\"write\", register, value], ...]";
+const NO_RESPONSE: &str = "the response must be the transaction, with the values that were read; if its steps are right and \
+                           those of the argument are not, pass --map txn.argument=none";
+
+/// With at most this many calls, the general search is faster than the graph.
+const FEW_CALLS: usize = 12;
+/// With at least this many completed calls, the beam search runs before the general search.
+const BEAM_CALLS_MIN: usize = 100;
+
+/// One read or write of a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Step {
+    Read(u32),
+    Write(u32, Value),
+}
+
+impl Step {
+    fn register(&self) -> u32 {
+        match self {
+            Step::Read(register) | Step::Write(register, _) => *register,
+        }
+    }
+}
+
+pub type Op = Arc<[Step]>;
+pub type Response = SmallVec<[Value; 2]>;
+
+#[derive(Clone, Debug)]
+pub struct MultiRegister<'h> {
+    history: &'h History,
+    transactions: Arc<Transactions>,
+    values: Arc<Values>,
+    /// The initial value of each register, if known.
+    initial: Vec<Option<Value>>,
+}
+
+impl SequentialSpec for MultiRegister<'_> {
+    type Input = Op;
+    type Output = Response;
+    /// The value of each register, if known.
+    type State = SmallVec<[Option<Value>; 4]>;
+
+    fn initial(&self) -> Self::State {
+        self.initial.iter().copied().collect()
+    }
+
+    fn step(&self, state: &Self::State, input: &Op, output: Option<&Response>) -> Option<Self::State> {
+        let mut next = state.clone();
+        let mut returned = output.map(|values| values.iter());
+        for step in input.iter() {
+            match *step {
+                Step::Write(register, value) => next[register as usize] = Some(value),
+                Step::Read(register) => {
+                    if let Some(returned) = &mut returned {
+                        let value = *returned.next()?;
+                        if *next[register as usize].get_or_insert(value) != value {
+                            return None;
+                        }
+                    }
+                }
+            }
+        }
+        Some(next)
+    }
+
+    fn is_pure(&self, input: &Op, output: Option<&Response>) -> bool {
+        // Reading a register with an unknown value changes the state, by making the value known.
+        input.iter().all(|step| match *step {
+            Step::Read(register) => output.is_none() || self.initial[register as usize].is_some(),
+            Step::Write(..) => false,
+        })
+    }
+
+    fn is_read(&self, input: &Op, _: Option<&Response>) -> bool {
+        input.iter().all(|step| matches!(step, Step::Read(_)))
+    }
+
+    fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
+        // The search is faster for the few calls of a counterexample.
+        let by_graph =
+            (calls.len() > FEW_CALLS).then(|| graph::decide(&self.with_known_initials(calls), calls, budget));
+        by_graph
+            .flatten()
+            .or_else(|| self.search_beam(calls, budget))
+            .unwrap_or_else(|| search::search(self, calls, budget))
+    }
+
+    fn state_bytes(&self, state: &Self::State) -> usize {
+        let heap = if state.spilled() {
+            state.capacity() * size_of::<Option<Value>>()
+        } else {
+            0
+        };
+        size_of::<Self::State>() + heap
+    }
+
+    /// A free transaction is relevant only if the core reads one of its writes. Identical transactions are
+    /// needed at most once per call of the core.
+    fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
+        let mut read: FxHashSet<(u32, Value)> = FxHashSet::default();
+        for call in core {
+            read.extend(reads(call));
+        }
+        let mut counts: FxHashMap<&Op, usize> = FxHashMap::default();
+        let mut is_relevant = |call: &'_ &CallOf<Self>, op| {
+            let is_read = |step: &Step| matches!(*step, Step::Write(register, value) if read.contains(&(register, value)));
+            let count = counts.entry(op).or_default();
+            *count += 1;
+            *count <= core.len() && call.input.iter().any(is_read)
+        };
+        let indices = free.iter().enumerate();
+        indices
+            .filter_map(|(index, call)| is_relevant(call, &call.input).then_some(index))
+            .collect()
+    }
+
+    fn show_input(&self, input: &Op) -> String {
+        let show = |step: &Step| match *step {
+            Step::Read(register) => {
+                format!("read {}", self.transactions.register_name(register, &self.values))
+            }
+            Step::Write(register, new) => format!(
+                "{} := {}",
+                self.transactions.register_name(register, &self.values),
+                value(&self.values, new)
+            ),
+        };
+        input.iter().map(show).collect::<Vec<_>>().join(", ")
+    }
+
+    fn show_state(&self, state: &Self::State) -> Option<String> {
+        const SHOWN_MAX: usize = 8;
+        let known = state
+            .iter()
+            .zip(0u32..)
+            .filter_map(|(value, register)| Some((register, (*value)?)));
+        let mut names: Vec<String> = known
+            .take(SHOWN_MAX + 1)
+            .map(|(register, held)| {
+                let name = self.transactions.register_name(register, &self.values);
+                format!("{name} = {}", value(&self.values, held))
+            })
+            .collect();
+        if names.len() > SHOWN_MAX {
+            names[SHOWN_MAX] = "…".to_owned();
+        }
+        Some(match names.is_empty() {
+            true => "unknown".to_owned(),
+            false => names.join(", "),
+        })
+    }
+
+    fn tell(&self, name: &str, core: &[&CallOf<Self>]) -> Explanation {
+        self.classify(name, core)
+    }
+
+    fn show_output(&self, output: &Response) -> String {
+        match output.is_empty() {
+            true => "ok".to_owned(),
+            false => {
+                let returned = output.iter().map(|read| value(&self.values, *read));
+                returned.collect::<Vec<_>>().join(", ")
+            }
+        }
+    }
+}
+
+/// The registers and values that a call read, except for reads of its own writes.
+fn reads(call: &CallOf<MultiRegister>) -> SmallVec<[(u32, Value); 4]> {
+    read_values(&call.input, call.output.as_ref())
+}
+
+fn read_values(input: &Op, output: Option<&Response>) -> SmallVec<[(u32, Value); 4]> {
+    let mut written: SmallVec<[u32; 4]> = SmallVec::new();
+    let mut read = SmallVec::new();
+    let mut returned = output.into_iter().flatten();
+    for step in input.iter() {
+        match *step {
+            Step::Write(register, _) => written.push(register),
+            Step::Read(register) => {
+                let value = returned.next().copied();
+                read.extend(
+                    value
+                        .filter(|_| !written.contains(&register))
+                        .map(|value| (register, value)),
+                );
+            }
+        }
+    }
+    read
+}
+
+impl<'h> MultiRegister<'h> {
+    pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
+        let mut values = history.values.clone();
+        let transactions = Transactions::parse(history, &mut values)?;
+        Ok(MultiRegister {
+            history,
+            initial: vec![history.values.initial(); transactions.registers()],
+            transactions: Arc::new(transactions),
+            values: Arc::new(values),
+        })
+    }
+}
+
+impl<'h> Object<'h> for MultiRegister<'h> {
+    fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
+        let Some(op) = self.transactions.op(operation.input) else {
+            return Err(NO_TRANSACTION);
+        };
+        Ok(match operation.outcome {
+            Outcome::Fail => None,
+            Outcome::Info => Some((op, None)),
+            Outcome::Ok => {
+                let returned = self.transactions.response(&op, operation.output);
+                Some((op, Some(returned.ok_or(NO_RESPONSE)?)))
+            }
+        })
+    }
+
+    fn setup_operation(&self, core: &[&CallOf<Self>]) -> Option<(&'static str, serde_json::Value)> {
+        let json = |value| serde_json::from_str(&self.values.json(value)).unwrap_or_default();
+        let steps = core.iter().flat_map(|call| call.input.iter());
+        let registers: BTreeSet<u32> = steps.map(|step| step.register()).collect();
+        let writes = registers.into_iter().map(|register| {
+            let initial: serde_json::Value = json(self.initial[register as usize]?);
+            let name: serde_json::Value = json(self.transactions.register(register));
+            Some(serde_json::json!(["write", name, initial]))
+        });
+        Some(("txn", writes.collect::<Option<Vec<_>>>()?.into()))
+    }
+
+    fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
+        let known = self.with_known_initials(calls);
+        for register in known.registers_alone(calls).into_iter().flatten() {
+            let table = op_table::OpTable {
+                entries: register.entries,
+                values: register.numbers.len() as u32,
+            };
+            if let Some((_, SearchResult::Illegal { suspects })) =
+                register::judge(&table, budget, &|_, _| None)
+            {
+                let suspects = select(&register.calls, &suspects);
+                return ("registers one by one", SearchResult::Illegal { suspects });
+            }
+        }
+        match graph::decide(&known, calls, budget) {
+            Some(result) => ("dependency graph", result),
+            None => match self.search_beam(calls, budget) {
+                Some(result) => ("beam search", result),
+                None => search::decide(&known, calls, budget),
+            },
+        }
+    }
+}
+
+impl MultiRegister<'_> {
+    /// Searches a long history for a legal order; `None` if the beam search finds none.
+    fn search_beam(&self, calls: &[CallOf<Self>], budget: &Budget) -> Option<SearchResult> {
+        if calls.iter().filter(|call| call.is_required()).count() < BEAM_CALLS_MIN {
+            return None;
+        }
+        let is_blind = |call: &CallOf<Self>| call.input.iter().all(|step| matches!(step, Step::Write(..)));
+        let order = beam::find_order(&self.with_known_initials(calls), calls, is_blind, budget)?;
+        Some(SearchResult::Legal { order })
+    }
+
+    /// The same object with all initial values that follow from the calls.
+    fn with_known_initials(&self, calls: &[CallOf<Self>]) -> Self {
+        Self {
+            initial: self.initial_values(calls),
+            ..self.clone()
+        }
+    }
+
+    /// The initial value of each register, if known. A value that was read before any write of it was invoked
+    /// must be the initial value.
+    fn initial_values(&self, calls: &[CallOf<Self>]) -> Vec<Option<Value>> {
+        let mut written: FxHashMap<(u32, Value), u32> = FxHashMap::default();
+        for call in calls {
+            for step in call.input.iter() {
+                if let Step::Write(register, value) = *step {
+                    let first = written.entry((register, value)).or_insert(call.invoke);
+                    *first = (*first).min(call.invoke);
+                }
+            }
+        }
+        // If several such values contradict each other, the value that was read first wins.
+        let mut found: Vec<Option<(u32, Value)>> = vec![None; self.initial.len()];
+        for call in calls {
+            for (register, value) in reads(call) {
+                if written
+                    .get(&(register, value))
+                    .is_none_or(|first| *first > call.complete)
+                {
+                    let slot = &mut found[register as usize];
+                    let read = (call.complete, value);
+                    *slot = Some(slot.map_or(read, |other| other.min(read)));
+                }
+            }
+        }
+        let found = found.into_iter().map(|first| first.map(|(_, value)| value));
+        let given = self.initial.iter();
+        given.zip(found).map(|(given, found)| given.or(found)).collect()
+    }
+
+    /// The calls projected onto each register; `None` for a register with an unknown initial value.
+    fn registers_alone(&self, calls: &[CallOf<Self>]) -> Vec<Option<RegisterCalls>> {
+        let initials = self.initial.iter();
+        let mut registers: Vec<Option<RegisterCalls>> = initials
+            .map(|initial| Some(RegisterCalls::new((*initial)?)))
+            .collect();
+        for (call, index) in calls.iter().zip(0u32..) {
+            // For each register of the call, the value that it read and the last value that it wrote.
+            let mut changes: SmallVec<[Change; 4]> = SmallVec::new();
+            for (register, value) in reads(call) {
+                if !changes.iter().any(|(other, ..)| *other == register) {
+                    changes.push((register, Some(value), None));
+                }
+            }
+            for step in call.input.iter() {
+                if let Step::Write(register, value) = *step {
+                    match changes.iter_mut().find(|(other, ..)| *other == register) {
+                        Some((.., written)) => *written = Some(value),
+                        None => changes.push((register, None, Some(value))),
+                    }
+                }
+            }
+            for (register, read, written) in changes {
+                if let Some(calls) = &mut registers[register as usize] {
+                    calls.add(call, index, read, written);
+                }
+            }
+        }
+        registers
+    }
+}
+
+/// A register, the value that a call read from it, and the last value that the call wrote to it.
+type Change = (u32, Option<Value>, Option<Value>);
+
+struct RegisterCalls {
+    /// The indices of the register's calls among all calls.
+    calls: Vec<u32>,
+    entries: Vec<op_table::Entry>,
+    numbers: FxHashMap<Value, u32>,
+}
+
+impl RegisterCalls {
+    fn new(initial: Value) -> RegisterCalls {
+        RegisterCalls {
+            calls: Vec::new(),
+            entries: Vec::new(),
+            numbers: FxHashMap::from_iter([(initial, op_table::INITIAL)]),
+        }
+    }
+
+    fn add(&mut self, call: &CallOf<MultiRegister>, index: u32, read: Option<Value>, written: Option<Value>) {
+        let mut number = |value: Value| {
+            let next = self.numbers.len() as u32;
+            *self.numbers.entry(value).or_insert(next)
+        };
+        let action = match (read.map(&mut number), written.map(&mut number)) {
+            (None, None) => return,
+            (Some(old), Some(new)) if old != new => op_table::Action::Cas(old, new),
+            (Some(old), _) => op_table::Action::Read(old),
+            (None, Some(new)) => op_table::Action::Write(new),
+        };
+        self.calls.push(index);
+        self.entries.push(op_table::Entry {
+            action,
+            invoke: call.invoke,
+            complete: call.complete,
+        });
+    }
+}
+
+#[cfg(test)]
+mod random;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,26 @@
+//! Declares the model `multi-register`.
+
+use super::MultiRegister;
+use crate::model::{Definition, Inference};
+use crate::models::transactions::definition::RW_REGISTER;
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{AnyModel, Capability, Family, Model};
+
+pub(crate) static MULTI_REGISTER: Definition = Definition {
+    names: &["multi-register"],
+    variant: Some(Model::MultiRegister),
+    about: "txn [[\"read\", register, null], [\"write\", register, value], ...] on several registers",
+    noun: "store",
+    capabilities: &[Capability::InitialValue, Capability::Transactions],
+    functions: Some(&["txn"]),
+    for_isolation_level: Some(AnyModel(&RW_REGISTER)),
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(MultiRegister))
+};
+
+declare_kinds! {
+    DIRTY_READ: "multi-register.dirty-read", Family::DIRTY_READ;
+    GOING_BACK: "multi-register.going-back", Family::GOING_BACK;
+}

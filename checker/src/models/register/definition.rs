@@ -1,0 +1,58 @@
+//! Declares the model `cas-register`.
+
+use super::{Register, deletions, functions};
+use crate::model::{Definition, Inference, results::updates};
+use crate::objects::check::boxed;
+use crate::objects::checker::{BoxedCheck, ObjectType};
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, CheckError, Family, Model, Settings};
+use history::History;
+use std::borrow::Cow;
+
+pub(crate) static CAS_REGISTER: Definition = Definition {
+    names: &["cas-register", "register", "kv"],
+    variant: Some(Model::CasRegister),
+    about: "read or get, write or put, delete, and cas [old, new]; one per key; initially null",
+    noun: "register",
+    capabilities: &[
+        Capability::WeakerConsistency,
+        Capability::InitialValue,
+        Capability::PlainValues,
+    ],
+    functions: Some(functions::NAMES),
+    updates: updates! {
+        "write": Always, "previous" = "the value before the write";
+        "put": Always, "previous" = "the value before the put";
+        "delete": Always, "previous" = "the deleted value";
+        "cas": Conditional, "previous" = "the value that was found";
+    },
+    validate_foreign: deletions::validate,
+    loss: &Family::LOST_WRITE,
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(&Registers)
+};
+
+struct Registers;
+
+impl ObjectType for Registers {
+    fn new_check<'h>(&self, history: &'h History, settings: &Settings) -> Result<BoxedCheck<'h>, CheckError> {
+        Ok(boxed(history, Register::new(history, settings)?))
+    }
+
+    fn for_export<'h>(&self, history: &'h History) -> Cow<'h, History> {
+        functions::without_swaps(history)
+    }
+}
+
+declare_kinds! {
+    READ_FROM_NOWHERE: "register.read-from-nowhere", Family::FROM_NOWHERE;
+    DIRTY_READ: "register.dirty-read", Family::DIRTY_READ;
+    ABORTED_EFFECT: "register.aborted-effect", Family::FAILED_UPDATE;
+    TWO_WINNERS: "register.two-winners", Family::TWO_WINNERS;
+    REFUSED_WRONGLY: "register.refused-wrongly", Family::REFUSED;
+    GOING_BACK: "register.going-back", Family::GOING_BACK;
+    STALE_READ: "register.stale-read", Family::STALE_READ;
+    DIVERGED: "register.diverged", Family::DIVERGED;
+    LOST_WRITE: "register.lost-write", Family::LOST_WRITE;
+}

@@ -1,0 +1,168 @@
+//! Facts about a register that follow from the whole history. An explanation may claim only these facts.
+
+use super::{Case, RegisterCall};
+use crate::models::register::Op;
+use crate::objects::check::final_phase_start_ns;
+use crate::objects::{recorded, rollback};
+use history::{NEVER, Operation, Outcome, Value};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+impl Case<'_> {
+    /// The last read of each node, or of each client if the node is unknown. Only reads at the end of the run
+    /// that follow all acknowledged updates count. Empty if the run was stopped early.
+    pub(super) fn last_reads(&self, call: &RegisterCall) -> Vec<&Operation> {
+        let Some(end_ns) = final_phase_start_ns(self.register.history) else {
+            return Vec::new();
+        };
+        let updates = self
+            .operations(call)
+            .filter(|operation| operation.outcome == Outcome::Ok && self.value_written(operation).is_some());
+        let last_update = updates.map(|update| update.complete).max();
+        let mut last: FxHashMap<(u16, u64), &Operation> = FxHashMap::default();
+        for read in self.operations(call).filter(|operation| self.is_read(operation)) {
+            if Some(read.invoke) > last_update && read.start_ns >= end_ns {
+                let client = match read.node {
+                    u16::MAX => self.register.history.client(read),
+                    _ => 0,
+                };
+                last.insert((read.node, client), read);
+            }
+        }
+        last.into_values().collect()
+    }
+
+    /// Whether another update may have replaced the value that `write` stored. An update with an unknown
+    /// outcome counts only if some operation observed its value.
+    pub(super) fn may_be_replaced(&self, write: &RegisterCall, written: Value) -> bool {
+        let own = self.operation(write);
+        let operations = || self.operations(write);
+        let found: FxHashSet<Value> = operations().filter_map(|read| self.value_found(read)).collect();
+        operations().any(|other| {
+            let replaces =
+                |value: Value| value != written && (other.outcome == Outcome::Ok || found.contains(&value));
+            other.outcome != Outcome::Fail
+                && !std::ptr::eq(other, own)
+                && !other.precedes(own)
+                && self.value_written(other).is_some_and(replaces)
+        })
+    }
+
+    /// Whether `old`, which `reader` observed, is older than the value of `write`: every possible writer of
+    /// `old` completed before `write` was invoked.
+    pub(super) fn is_older(&self, old: Value, write: &RegisterCall, reader: &RegisterCall) -> bool {
+        let (write, end) = (self.operation(write), self.operation(reader).complete);
+        let mut writers = self.writers(reader, old).filter(|writer| writer.invoke < end);
+        writers.all(|writer| writer.precedes(write))
+    }
+
+    /// Whether `value` was certainly written after all writes of `other`.
+    pub(super) fn is_newer(&self, call: &RegisterCall, value: Value, other: Value) -> bool {
+        let last_end = self.writers(call, other).map(|writer| writer.complete).max();
+        self.writers(call, value)
+            .any(|writer| Some(writer.invoke) > last_end)
+    }
+
+    /// Whether `value`, which `call` observed, was rolled back to `older`: no write of `value` was
+    /// acknowledged, and all other calls observed `older` until the next acknowledged write.
+    pub(super) fn is_rolled_back(&self, call: &RegisterCall, value: Value, older: Value) -> bool {
+        let operations: Vec<&Operation> = self.operations(call).collect();
+        let writes = operations.iter();
+        let writes = writes.filter_map(|write| Some((*write, self.value_written(write)?)));
+        let writes: Vec<(&Operation, Value)> = writes.collect();
+        let tries = writes.iter().filter(|(_, written)| *written == value);
+        let Some(first_try) = tries.map(|(write, _)| write.invoke).min() else {
+            return false;
+        };
+        let found = self.operation(call);
+        // Acknowledged writes of the value itself, or that may have replaced it.
+        let replacing = writes.iter().filter(|(write, written)| {
+            write.outcome == Outcome::Ok && (*written == value || !write.precedes(found))
+        });
+        let replaced = replacing.map(|(write, _)| write.invoke).min().unwrap_or(NEVER);
+        let mut writers_of_older = self.writers(call, older);
+        writers_of_older.all(|writer| writer.complete < first_try)
+            && rollback::is_rolled_back(&operations, |operation| match self.value_found(operation)? {
+                found if found == value => Some(true),
+                found if found == older && operation.complete < replaced => Some(false),
+                _ => None,
+            })
+    }
+
+    /// The first value other than `value` that was observed after `call`.
+    pub(super) fn value_after(&self, call: &RegisterCall, value: Value) -> Option<Value> {
+        let found = self.operation(call);
+        let later = self
+            .operations(call)
+            .filter(|operation| found.precedes(operation));
+        later
+            .filter_map(|operation| self.value_found(operation))
+            .find(|other| *other != value)
+    }
+
+    /// Whether a write of the value was pending between the start of `newer` and the end of `last`.
+    pub(super) fn may_be_written_between(
+        &self,
+        value: Value,
+        newer: &RegisterCall,
+        last: &RegisterCall,
+    ) -> bool {
+        let (start, end) = (self.operation(newer).invoke, self.operation(last).complete);
+        self.writers(last, value)
+            .any(|writer| writer.invoke < end && writer.complete > start)
+    }
+
+    /// A write of the value to another key, if only that key had received the value when `reader` completed.
+    /// The value may have leaked from that key.
+    pub(super) fn write_to_other_key(&self, reader: &RegisterCall, value: Value) -> Option<&Operation> {
+        let at = self.operation(reader);
+        let operations = self.register.history.operations.iter();
+        let mut writes = operations
+            .take_while(|operation| operation.invoke < at.complete)
+            .filter(|operation| operation.key != at.key && operation.outcome != Outcome::Fail)
+            .filter(|operation| self.value_written(operation) == Some(value));
+        let first = writes.next()?;
+        writes.all(|other| other.key == first.key).then_some(first)
+    }
+
+    /// Whether the register held a value during at most one interval: either it has only one possible writer,
+    /// or it is the initial value and was never written.
+    pub(super) fn is_unique(&self, call: &RegisterCall, value: Value) -> bool {
+        let writers = self.writers(call, value).take(2).count();
+        writers + usize::from(value == self.register.initial) <= 1
+    }
+
+    fn writers(&self, call: &RegisterCall, value: Value) -> impl Iterator<Item = &Operation> {
+        self.operations(call).filter(move |operation| {
+            operation.outcome != Outcome::Fail && self.value_written(operation) == Some(value)
+        })
+    }
+
+    /// The value that an operation writes if it takes effect.
+    pub(super) fn value_written(&self, operation: &Operation) -> Option<Value> {
+        match self.register.op(operation)? {
+            Op::Write(new) | Op::Cas(_, new) => Some(new),
+            Op::Read => None,
+        }
+    }
+
+    pub(super) fn value_found(&self, operation: &Operation) -> Option<Value> {
+        match self.register.op(operation)? {
+            _ if operation.outcome != Outcome::Ok => None,
+            Op::Read => Some(operation.output),
+            Op::Cas(old, _) => Some(old),
+            Op::Write(_) => None,
+        }
+    }
+
+    fn is_read(&self, operation: &Operation) -> bool {
+        operation.outcome == Outcome::Ok && self.register.op(operation) == Some(Op::Read)
+    }
+
+    pub(super) fn operations(&self, call: &RegisterCall) -> impl Iterator<Item = &Operation> {
+        recorded::on_same_object(self.register.history, call)
+    }
+
+    pub(super) fn operation(&self, call: &RegisterCall) -> &Operation {
+        recorded::operation(self.register.history, call)
+    }
+}

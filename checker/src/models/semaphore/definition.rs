@@ -1,0 +1,52 @@
+//! Declares the models `mutex` and `semaphore`.
+
+use super::Semaphore;
+use crate::model::{Definition, Inference, results::updates};
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model};
+
+pub(crate) static MUTEX: Definition = Definition {
+    names: &["mutex"],
+    variant: Some(Model::Mutex),
+    about: "acquire and release, by any process; initially free",
+    noun: "lock",
+    null_meaning: "ok",
+    capabilities: &[Capability::Lock],
+    functions: Some(&["acquire", "release"]),
+    updates: updates! { "acquire": Conditional; "release": Conditional },
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Semaphore<true>))
+};
+
+pub(crate) static SEMAPHORE: Definition = Definition {
+    names: &["semaphore"],
+    variant: Some(Model::Semaphore),
+    about: "acquire and release of permits; an operation `permits` sets their number",
+    noun: "semaphore",
+    null_meaning: "ok",
+    functions: Some(&["acquire", "release", "permits"]),
+    updates: updates! { "acquire": Conditional; "release": Conditional; "permits": Always },
+    // The number of permits may be the result instead of the argument.
+    checked_results: Some(|history| {
+        Box::new(|number| {
+            let operation = &history.operations[number];
+            history.function_name(operation) == "permits" && operation.input.is_null()
+        })
+    }),
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Semaphore<false>))
+};
+
+declare_kinds! {
+    MUTEX_RELEASED_WHILE_FREE: "mutex.released-while-free", Family::NOT_HELD;
+    SEMAPHORE_RELEASED_WHILE_FREE: "semaphore.released-while-free", Family::NOT_HELD;
+    MUTEX_REFUSED_WHILE_FREE: "mutex.refused-while-free", Family::REFUSED;
+    SEMAPHORE_REFUSED_WHILE_FREE: "semaphore.refused-while-free", Family::REFUSED;
+    MUTEX_REFUSED_WHILE_HELD: "mutex.refused-while-held", Family::REFUSED;
+    SEMAPHORE_REFUSED_WHILE_HELD: "semaphore.refused-while-held", Family::REFUSED;
+    TWO_HOLDERS: "mutex.two-holders", Family::TOO_MANY_HOLDERS;
+    TOO_MANY_HOLDERS: "semaphore.too-many-holders", Family::TOO_MANY_HOLDERS;
+}

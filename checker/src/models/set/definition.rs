@@ -1,0 +1,31 @@
+//! Declares the model `set`.
+
+use super::Set;
+use crate::model::{Definition, Inference};
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{Capability, Family, Model};
+
+pub(crate) static SET: Definition = Definition {
+    names: &["set"],
+    variant: Some(Model::Set),
+    about: "add, remove, contains, and read of the whole set; one per key; initially empty",
+    noun: "set",
+    capabilities: &[Capability::WeakerConsistency],
+    functions: Some(&["add", "remove", "contains", "read"]),
+    loss: &Family::LOST_ELEMENT,
+    kinds: &[kinds::ALL],
+    inference: Inference::ByOperations,
+    ..Definition::new(object!(Set))
+};
+
+declare_kinds! {
+    DUPLICATED: "set.duplicated", Family::ELEMENT_TWICE;
+    DIRTY_READ: "set.dirty-read", Family::DIRTY_READ;
+    ABORTED: "set.aborted", Family::FAILED_UPDATE;
+    UNEXPECTED: "set.unexpected", Family::FROM_NOWHERE;
+    DIVERGING: "set.diverging", Family::DIVERGING;
+    GOING_BACK: "set.going-back", Family::GOING_BACK;
+    STALE_READ: "set.stale-read", Family::STALE_READ;
+    LOST: "set.lost", Family::LOST_ELEMENT;
+}

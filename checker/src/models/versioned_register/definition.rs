@@ -1,0 +1,47 @@
+//! Declares the model `versioned-register`.
+
+use super::VersionedRegister;
+use super::parse::{has_version, is_versioned};
+use crate::model::{Definition, Inference, results::updates};
+use crate::models::register;
+use crate::objects::checker::object;
+use crate::verdict::kind::declare_kinds;
+use crate::{AnyModel, Capability, Family, Model, Severity};
+
+pub(crate) static VERSIONED_REGISTER: Definition = Definition {
+    names: &["versioned-register"],
+    variant: Some(Model::VersionedRegister),
+    about: "a register whose writes create growing versions; read returns {value, version}, and cas may expect a version",
+    noun: "register",
+    capabilities: &[Capability::InitialValue],
+    functions: Some(&["read", "write", "cas", "delete", "get", "put"]),
+    updates: updates! {
+        "write": Always, "version" = "the new version";
+        "put": Always, "version" = "the new version";
+        "cas": Conditional, "version" = "the new version";
+        "delete": Conditional;
+    },
+    checked_results: Some(|history| {
+        Box::new(|number| has_version(history, history.operations[number].output))
+    }),
+    loss: &Family::LOST_WRITE,
+    // A plain register would take each result of a read for a value that was never written.
+    inference: Inference::Decisive {
+        rank: 2,
+        choose: |history| is_versioned(history).then_some(AnyModel(&VERSIONED_REGISTER)),
+    },
+    kinds: &[kinds::ALL, register::definition::kinds::ALL],
+    ..Definition::new(object!(VersionedRegister))
+};
+
+const UNMET_CONDITION: Family = Family::new(
+    Severity::UpdateUndone,
+    "applied updates whose condition did not hold",
+);
+const WRONG_VERSION: Family = Family::new(Severity::UpdateUndone, "returned wrong versions");
+
+declare_kinds! {
+    VERSION_WENT_BACK: "register.version-went-back", WRONG_VERSION;
+    WRONG_CONDITION: "register.wrong-condition", UNMET_CONDITION;
+    AMBIGUOUS_VERSION: "register.ambiguous-version", WRONG_VERSION;
+}

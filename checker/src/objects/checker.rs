@@ -1,0 +1,124 @@
+//! The [`Checker`] of sequential objects.
+
+use super::check::ObjectCheck;
+use super::{keys, weaker};
+use crate::model::{Checker, Orders, Task, responses};
+use crate::proof::counterexample;
+use crate::search::groups::Groups;
+use crate::{
+    AnyAnalysis, Budget, CheckError, Consistency, Limits, MalformedResponse, Scope, Settings, Violation,
+    Watch,
+};
+use history::{Event, History, Operation};
+use std::borrow::Cow;
+use std::ops::Range;
+
+pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck<'h> + 'h>;
+
+/// Creates the object for a history. The check is type-erased, but its searches are monomorphized.
+pub(crate) trait ObjectType: Sync {
+    fn new_check<'h>(
+        &'h self,
+        history: &'h History,
+        settings: &Settings,
+    ) -> Result<BoxedCheck<'h>, CheckError>;
+
+    /// The history in the form that exported counterexamples need.
+    fn for_export<'h>(&self, history: &'h History) -> Cow<'h, History> {
+        Cow::Borrowed(history)
+    }
+
+    /// See [`Checker::failure`].
+    fn failure(&self) -> Option<String> {
+        None
+    }
+}
+
+/// An object type that needs only the history and the settings.
+pub(crate) struct Constructor(pub for<'h> fn(&'h History, &Settings) -> Result<BoxedCheck<'h>, CheckError>);
+
+impl ObjectType for Constructor {
+    fn new_check<'h>(
+        &'h self,
+        history: &'h History,
+        settings: &Settings,
+    ) -> Result<BoxedCheck<'h>, CheckError> {
+        self.0(history, settings)
+    }
+}
+
+/// The [`Checker`] of an [`Object`](super::object::Object) with a function `new`.
+macro_rules! object {
+    ($object:ty) => {
+        &$crate::objects::checker::Constructor(|history, settings| {
+            Ok($crate::objects::check::boxed(
+                history,
+                <$object>::new(history, settings)?,
+            ))
+        })
+    };
+}
+pub(crate) use object;
+
+impl<T: ObjectType> Checker for T {
+    fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+        let Task {
+            model,
+            history,
+            settings,
+        } = task;
+        let check = self.new_check(history, settings)?;
+        if settings.consistency != Consistency::Linearizable && model.supports(settings.consistency) {
+            return weaker::check(history, model, &*check, settings, watch);
+        }
+        let mut analysis = keys::check_all(history, model, &*check, settings, watch)?;
+        weaker::check_equal_times(history, &*check, settings, watch, &mut analysis)?;
+        Ok(analysis)
+    }
+
+    fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError> {
+        let check = self.new_check(task.history, task.settings)?;
+        Ok(responses::malformed(task.history, &|it| {
+            check.response_problem(it)
+        }))
+    }
+
+    fn accepts(&self, task: Task<'_>) -> bool {
+        let check = self.new_check(task.history, task.settings);
+        check.is_ok_and(|check| check.accepts_all())
+    }
+
+    fn legal_orders(&self, task: Task<'_>, keys: Range<u32>) -> Result<Orders, CheckError> {
+        let check = self.new_check(task.history, task.settings)?;
+        let (budget, by_key) = (Budget::new(&Limits::default()), Groups::by_key(task.history));
+        let mut orders = Vec::new();
+        for key in keys {
+            orders.extend(
+                check
+                    .legal_order(by_key.get(key), &budget)?
+                    .map(|order| (key, order)),
+            );
+        }
+        Ok(orders)
+    }
+
+    fn counterexample(&self, task: Task<'_>, violation: &Violation) -> Result<Vec<Event>, CheckError> {
+        let history = &*self.for_export(task.history);
+        let check = self.new_check(history, task.settings)?;
+        if task.model.has_scope(violation, Scope::History) {
+            return weaker::exported_events(history, &*check, violation);
+        }
+        let context = check.context(violation, Groups::by_key(history).get(violation.key))?;
+        let exported_input = |operation: &Operation| check.exported_input(operation);
+        Ok(counterexample::events(
+            history,
+            violation,
+            &context,
+            &exported_input,
+        ))
+    }
+
+    fn failure(&self) -> Option<String> {
+        ObjectType::failure(self)
+    }
+}

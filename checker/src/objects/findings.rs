@@ -1,0 +1,105 @@
+//! Counts the invalid objects of a history by the family of their violation.
+
+use super::damage::Damage;
+use super::violations::Explained;
+use crate::verdict::severity;
+use crate::{AnyModel, Family, Finding, Severity};
+use rustc_hash::FxHashMap;
+
+/// Counts the invalid objects of a model by kind: the worst kind first, then the most frequent.
+///
+/// The damage that an object's last reads show takes precedence over its counterexample, which is the
+/// smallest one and may concern an earlier stale read. The exception is a visible failed update, which
+/// contradicts the acknowledged updates even if none of them was lost. Objects with neither a counterexample
+/// nor permanent damage are omitted.
+pub(crate) fn findings(model: AnyModel, explained: &Explained) -> Vec<Finding> {
+    let violations = explained.violations.iter();
+    let families: FxHashMap<u32, &Family> = violations.map(|it| (it.key, model.kind(it).family)).collect();
+    let mut findings: Vec<Finding> = Vec::new();
+    for key in &explained.keys {
+        let lasting = explained.lasting.get(key).map(|damage| match damage {
+            Damage::Diverged => &Family::DIVERGED,
+            _ => model.0.loss,
+        });
+        let family = families.get(key).copied();
+        let outranks = |it: &&Family| it.severity == Severity::DataLost || **it == Family::FAILED_UPDATE;
+        if let Some(family) = family.filter(outranks).or(lasting).or(family) {
+            severity::add(&mut findings, *family);
+        }
+    }
+    severity::sort(&mut findings);
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Analysis, Model};
+
+    #[test]
+    fn a_visible_failed_write_is_not_reported_as_a_lost_write() {
+        let events = [
+            ("invoke", "write", "1"),
+            ("ok", "write", "1"),
+            ("invoke", "write", "2"),
+            ("fail", "write", "2"),
+            ("invoke", "read", "null"),
+            ("ok", "read", "2"),
+        ];
+        let line = |(kind, f, value)| {
+            format!(r#"{{"process":0,"type":"{kind}","f":"{f}","key":1,"value":{value}}}"#)
+        };
+        let history = history::read_bytes(events.map(line).join("\n").as_bytes()).unwrap();
+        let analysis = crate::check(&history, Model::CasRegister).unwrap();
+        assert_eq!(
+            analysis.findings[0].description,
+            "showed the effect of failed updates"
+        );
+    }
+
+    #[test]
+    fn every_object_is_classified_by_its_last_reads() {
+        // Writes 1 and 2, reads 1 with no write pending, and then runs the two reads in `last`.
+        let history = |last: [&str; 2], keys: u32| {
+            let mut lines = String::new();
+            let mut event = |key: u32, process: u32, f: &str, value: &str| {
+                for (kind, value) in [
+                    ("invoke", if f == "read" { "null" } else { value }),
+                    ("ok", value),
+                ] {
+                    lines += &format!(
+                        r#"{{"process":{process},"type":"{kind}","f":"{f}","key":{key},"value":{value},"node":"n{process}"}}"#
+                    );
+                    lines.push('\n');
+                }
+            };
+            for key in 0..keys {
+                for (process, f, value) in [
+                    (0, "write", "1"),
+                    (0, "write", "2"),
+                    (0, "read", "1"),
+                    (0, "read", last[0]),
+                    (1, "read", last[1]),
+                ] {
+                    event(key, process, f, value);
+                }
+            }
+            history::read_bytes(lines.as_bytes()).unwrap()
+        };
+        let keys = 3 * Analysis::VIOLATIONS_MAX;
+        for (last, description) in [
+            (["1", "1"], "lost acknowledged writes"),
+            (["1", "2"], "ended with different values on different nodes"),
+        ] {
+            let analysis = crate::check(&history(last, keys as u32), Model::CasRegister).unwrap();
+            let expected = Finding {
+                severity: Severity::DataLost,
+                description,
+                objects: keys,
+            };
+            assert_eq!(analysis.findings, [expected]);
+        }
+        let stale = crate::check(&history(["2", "2"], 2), Model::CasRegister).unwrap();
+        assert_eq!(stale.findings[0].description, "had stale reads");
+    }
+}

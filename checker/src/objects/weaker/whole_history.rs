@@ -1,0 +1,228 @@
+//! The verdict on sequential and ordered sequential consistency.
+//!
+//! Neither model is compositional: every object may have a legal order although the history has none. A
+//! violation of one object is still a violation of the history. The exact search is often too large, so cheaper
+//! attempts come first, each of which can prove only one of the verdicts:
+//!
+//! 1. A linearizable history satisfies both models, if real time implies the order of each process.
+//! 2. A search in which reads may be stale but not late finds the order of most real systems.
+//! 3. Where that search gets stuck, a small part of the history usually shows a violation.
+
+use super::problem::Objects;
+use super::{Decision, Task, counterexample, has_overlapping_process, verify};
+use crate::consistency::process_order::{Entry, Failure, RealTime};
+use crate::objects::check::KeyVerdict;
+use crate::{Budget, CheckError, Consistency, KeyCounts};
+
+const TIMELY: RealTime = RealTime::BeforeUpdates { slack: 0 };
+/// For sequential consistency, the numbers of events by which updates may be late in further attempts.
+const SLACKS: [u32; 3] = [8, 64, 512];
+/// Numbers of calls around a blocked call in the parts that may show a violation.
+const RADII: [usize; 6] = [1, 2, 4, 12, 40, 150];
+/// Maximum number of objects that are searched for a violation by themselves.
+const SUSPECTS_MAX: usize = 20;
+/// Step limit for one of these parts.
+const PART_STEPS: u64 = 1_000_000;
+
+enum Outcome {
+    Order(Vec<Entry>),
+    /// The kept calls of a part without a legal order.
+    Violation(Vec<Entry>),
+    Undecided,
+}
+
+pub(super) fn decide(task: &Task<'_, '_>) -> Result<Decision, CheckError> {
+    // The history counts as one object.
+    let decision = |algorithm, invalid, unknown| Decision {
+        algorithm,
+        keys: KeyCounts::new(task.keys().len().min(1), invalid, unknown),
+        ..Decision::default()
+    };
+    let suspects = keys_not_known_as_linearizable(task)?;
+    if suspects.is_empty() && !has_overlapping_process(task.history) {
+        return Ok(decision("linearizability of each object", 0, 0));
+    }
+    let objects = task.objects();
+    let check = Check {
+        task,
+        all: objects.entries(),
+        objects: &objects,
+        real_time: match task.settings.consistency {
+            Consistency::OrderedSequential => RealTime::AmongUpdates,
+            _ => RealTime::Ignored,
+        },
+    };
+    const ALGORITHM: &str = "search in process order";
+    Ok(match check.outcome(&suspects) {
+        Outcome::Undecided => decision(ALGORITHM, 0, 1),
+        Outcome::Order(order) => {
+            let verified = verify::order(&objects, &order, check.real_time);
+            verified.map_err(|(key, problem)| task.disagreement(key, problem.to_owned()))?;
+            decision(ALGORITHM, 0, 0)
+        }
+        Outcome::Violation(kept) => {
+            let violation = counterexample::violation(task, &objects, kept, check.real_time)?;
+            Decision {
+                invalid_keys: vec![violation.key],
+                violations: vec![violation],
+                ..decision(ALGORITHM, 1, 0)
+            }
+        }
+    })
+}
+
+fn keys_not_known_as_linearizable(task: &Task<'_, '_>) -> Result<Vec<u32>, CheckError> {
+    let mut keys = Vec::new();
+    for key in task.keys() {
+        let operations = task.by_key.get(key);
+        let check = |budget: &Budget| {
+            task.check
+                .check_key(key, operations, task.settings.algorithm, budget)
+        };
+        let attempt = || task.attempt(operations.len(), check);
+        let (_, verdict) = task
+            .watch
+            .during(|| task.history.key_name(key), operations.len(), attempt)?;
+        keys.extend((!matches!(verdict, KeyVerdict::Valid)).then_some(key));
+    }
+    Ok(keys)
+}
+
+struct Check<'a, 'h> {
+    task: &'a Task<'a, 'h>,
+    objects: &'a Objects<'a>,
+    all: Vec<Entry>,
+    real_time: RealTime,
+}
+
+impl Check<'_, '_> {
+    fn outcome(&self, suspects: &[u32]) -> Outcome {
+        let mut hard_objects = Vec::new();
+        for key in suspects {
+            if hard_objects.len() == SUSPECTS_MAX || self.task.budget.is_late() {
+                break;
+            }
+            let entries = self.objects.needed_entries_of(*key);
+            if let Err(failure) = self.attempt(&entries, TIMELY) {
+                if let Some(kept) = self.violation_near(&entries, &failure) {
+                    return Outcome::Violation(kept);
+                }
+                hard_objects.push(entries);
+            }
+        }
+        let needed = self
+            .task
+            .keys()
+            .flat_map(|key| self.objects.needed_entries_of(key));
+        let mut needed: Vec<Entry> = needed.collect();
+        needed.sort_unstable_by_key(|entry| entry.call.number);
+        let slacks = SLACKS.into_iter().filter(|_| self.real_time == RealTime::Ignored);
+        for slack in [0].into_iter().chain(slacks) {
+            match self.attempt(&needed, RealTime::BeforeUpdates { slack }) {
+                Ok(order) => return Outcome::Order(order),
+                Err(failure) => {
+                    if let Some(kept) = self.violation_near(&needed, &failure) {
+                        return Outcome::Violation(kept);
+                    }
+                }
+            }
+            // Without relaxed updates, the search follows the needed values, and finds updates that are very late.
+            if slack == 0
+                && let Ok(order) = self.attempt(&needed, self.real_time)
+            {
+                return Outcome::Order(order);
+            }
+        }
+        for entries in hard_objects {
+            let is_violated = |budget: &Budget| self.is_violated(&entries, budget);
+            if self.task.attempt(entries.len(), is_violated) {
+                return Outcome::Violation(entries);
+            }
+        }
+        self.exact_outcome(needed)
+    }
+
+    /// Searches without further constraints, up to the limits of the check.
+    fn exact_outcome(&self, needed: Vec<Entry>) -> Outcome {
+        let search = |entries: &[Entry]| self.objects.search(entries, self.real_time, &self.task.budget);
+        let result = match search(&self.objects.part(&needed)) {
+            // The order relies on the freedom of a relaxed update.
+            Ok(order) if order.iter().any(|entry| entry.process.is_none()) => {
+                search(&self.all).map_err(|failure| (failure.limit, self.all.clone()))
+            }
+            result => result.map_err(|failure| (failure.limit, needed)),
+        };
+        match result {
+            Ok(order) => Outcome::Order(order),
+            Err((None, kept)) => Outcome::Violation(kept),
+            Err((Some(_), _)) => Outcome::Undecided,
+        }
+    }
+
+    fn attempt(&self, entries: &[Entry], real_time: RealTime) -> Result<Vec<Entry>, Failure> {
+        let search = |budget: &Budget| self.objects.search(entries, real_time, budget);
+        self.task.attempt(entries.len(), search)
+    }
+
+    fn is_violated(&self, kept: &[Entry], budget: &Budget) -> bool {
+        let result = self
+            .objects
+            .search(&self.objects.part(kept), self.real_time, budget);
+        result.is_err_and(|failure| failure.limit.is_none())
+    }
+
+    /// Looks for a violation in growing parts of `entries` around the calls that blocked a search.
+    fn violation_near(&self, entries: &[Entry], failure: &Failure) -> Option<Vec<Entry>> {
+        let urgent = failure.blocked.first()?;
+        for radius in RADII {
+            let near = |center: &Entry, radius: usize, is_candidate: &dyn Fn(&Entry) -> bool| -> Vec<Entry> {
+                let (before, after) =
+                    entries.split_at(entries.partition_point(|entry| entry.call.number < center.call.number));
+                let before = before
+                    .iter()
+                    .rev()
+                    .filter(|entry| is_candidate(entry))
+                    .take(radius);
+                let after = after.iter().filter(|entry| is_candidate(entry)).take(radius + 1);
+                before.chain(after).copied().collect()
+            };
+            let in_process = |center: &Entry| near(center, radius, &|entry| entry.process == center.process);
+            let on_key = |entry: &Entry| entry.key == urgent.key;
+            let own = near(urgent, radius, &|entry| {
+                on_key(entry) && entry.process == urgent.process
+            });
+            let parts = [
+                own.clone(),
+                [own, near(urgent, 2 * radius, &on_key)].concat(),
+                [in_process(urgent), near(urgent, 2 * radius, &|_| true)].concat(),
+                failure.blocked.iter().flat_map(in_process).collect(),
+            ];
+            for part in parts {
+                if self.task.budget.is_late() {
+                    return None;
+                }
+                let kept = self.with_sources(part);
+                if self.is_violated(&kept, &self.task.budget.at_most_steps(PART_STEPS)) {
+                    return Some(kept);
+                }
+            }
+        }
+        None
+    }
+
+    /// Sorts calls, and adds the updates that they may have observed, unless these are many.
+    fn with_sources(&self, mut kept: Vec<Entry>) -> Vec<Entry> {
+        let sort = |kept: &mut Vec<Entry>| {
+            kept.sort_unstable_by_key(|entry| entry.call.number);
+            kept.dedup_by_key(|entry| entry.call.number);
+        };
+        sort(&mut kept);
+        let sources = self.objects.relevant_updates(&kept);
+        if sources.len() <= 2 * kept.len() {
+            let entry = |number: u32| self.all[self.all.partition_point(|entry| entry.call.number < number)];
+            kept.extend(sources.iter().map(|call| entry(call.number)));
+            sort(&mut kept);
+        }
+        kept
+    }
+}
