@@ -1,12 +1,10 @@
 //! Measures checks of decrees, from file to verdict, compared with only reading the same file.
 //!
 //! The history has a million operations; `CHECKER_BENCH_OPERATIONS=10000000` sets another number.
-//! Up to a million, Criterion measures the same steps again.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use checker::{Model, Verdict, check};
-use criterion::{Criterion, Throughput};
 use history::{Event, EventType, Header, Writer, read_file};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -170,22 +168,8 @@ fn main() {
         peak_memory_mib()
     );
     timed("serde_json alone", operations, || deserialize(&path));
-    if operations <= 1_000_000 {
-        let mut criterion = Criterion::default()
-            .sample_size(10)
-            .measurement_time(Duration::from_secs(8))
-            .configure_from_args();
-        let mut group = criterion.benchmark_group("decree");
-        group.throughput(Throughput::Elements(operations));
-        group.bench_function("read only", |bencher| bencher.iter(|| read_file(&path).unwrap()));
-        group.bench_function("file to verdict", |bencher| {
-            bencher.iter(|| file_to_verdict(&path))
-        });
-        let history = read_file(&path).unwrap();
-        group.bench_function("check alone", |bencher| {
-            bencher.iter(|| check(&history, Model::Decree).unwrap())
-        });
-        group.finish();
-        criterion.final_summary();
-    }
+    let history = read_file(&path).unwrap();
+    timed("check alone", operations, || {
+        check(&history, Model::Decree).unwrap().violations.len()
+    });
 }

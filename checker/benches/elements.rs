@@ -8,12 +8,11 @@
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use checker::{Model, Verdict, check};
-use criterion::{Criterion, Throughput};
 use history::{History, read_bytes};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::fmt::Write;
-use std::time::Duration;
+use test_support::measure;
 
 const OPERATIONS: u64 = 100_000;
 const CLIENTS: u64 = 10;
@@ -98,11 +97,6 @@ fn history(workload: &Workload, is_stale: bool) -> History {
 }
 
 fn main() {
-    let mut criterion = Criterion::default()
-        .sample_size(10)
-        .warm_up_time(Duration::from_millis(500))
-        .measurement_time(Duration::from_secs(2))
-        .configure_from_args();
     let workload = |model, update, is_numbered, has_reads| Workload {
         model,
         update,
@@ -122,28 +116,21 @@ fn main() {
             workload.model.name(),
             if workload.has_reads { ", with reads" } else { "" }
         );
-        let mut group = criterion.benchmark_group(name);
-        group.throughput(Throughput::Elements(OPERATIONS));
         let legal = history(&workload, false);
-        group.bench_function("pass", |bencher| {
-            bencher.iter(|| {
-                legal
-                    .operations
-                    .iter()
-                    .filter(|operation| operation.complete > operation.invoke)
-                    .count()
-            });
+        measure(&format!("{name}: pass"), || {
+            let operations = legal.operations.iter();
+            operations
+                .filter(|operation| operation.complete > operation.invoke)
+                .count()
         });
-        group.bench_function("legal", |bencher| {
-            bencher.iter(|| assert_eq!(check(&legal, workload.model).unwrap().verdict, Verdict::Valid));
+        measure(&format!("{name}: legal"), || {
+            assert_eq!(check(&legal, workload.model).unwrap().verdict, Verdict::Valid);
         });
         if workload.has_reads && workload.model != Model::Counter {
             let stale = history(&workload, true);
-            group.bench_function("stale", |bencher| {
-                bencher.iter(|| assert_eq!(check(&stale, workload.model).unwrap().verdict, Verdict::Invalid));
+            measure(&format!("{name}: stale"), || {
+                assert_eq!(check(&stale, workload.model).unwrap().verdict, Verdict::Invalid);
             });
         }
-        group.finish();
     }
-    criterion.final_summary();
 }

@@ -5,9 +5,9 @@
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use checker::{Model, Verdict, check};
-use criterion::{Criterion, criterion_group, criterion_main};
 use std::fmt::Write;
 use std::hint::black_box;
+use test_support::measure;
 
 const EVENTS: u64 = 1_000_000;
 const SUBSCRIBERS: u64 = 10;
@@ -48,24 +48,14 @@ fn history() -> String {
     lines
 }
 
-fn watches(criterion: &mut Criterion) {
+fn main() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("history.jsonl");
     std::fs::write(&file, history()).unwrap();
-    let mut group = criterion.benchmark_group("a million events");
-    group.sample_size(10);
-    group.bench_function("read", |bencher| {
-        bencher.iter(|| history::read_file(black_box(&file)).unwrap());
-    });
+    measure("read", || history::read_file(black_box(&file)).unwrap());
     let history = history::read_file(&file).unwrap();
-    group.bench_function("check", |bencher| {
-        bencher.iter(|| {
-            let analysis = check(black_box(&history), Model::Watch).unwrap();
-            assert_eq!(analysis.verdict, Verdict::Valid);
-        });
+    measure("check", || {
+        let analysis = check(black_box(&history), Model::Watch).unwrap();
+        assert_eq!(analysis.verdict, Verdict::Valid);
     });
-    group.finish();
 }
-
-criterion_group!(benches, watches);
-criterion_main!(benches);

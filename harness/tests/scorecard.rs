@@ -67,11 +67,8 @@ fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
         .output()
         .unwrap();
     let schema: Value = serde_json::from_slice(&schema.stdout).unwrap();
-    let validator = jsonschema::validator_for(&schema).unwrap();
-    let problems: Vec<String> = validator
-        .iter_errors(&found)
-        .map(|error| error.to_string())
-        .collect();
+    let validator = test_support::Validator::new(&schema);
+    let problems: Vec<String> = validator.iter_errors(&found).collect();
     assert!(problems.is_empty(), "{problems:?}");
 
     assert_eq!(

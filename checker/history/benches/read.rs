@@ -1,12 +1,10 @@
 //! Measures the speed of reading history files, compared with finding newlines and with serde_json.
 //!
-//! The benchmark reads a million events of a register. `HISTORY_BENCH_EVENTS=10000000` sets another number;
-//! above a million, the benchmark only prints the CPU time of the fastest of three passes. All data is in
-//! memory.
+//! The benchmark reads a million events of a register. `HISTORY_BENCH_EVENTS=10000000` sets another number.
+//! It prints the CPU time of the fastest of three passes. All data is in memory.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
-use criterion::{Criterion, Throughput};
 use history::{EventType, read_bytes};
 use std::fmt::Write;
 use std::hint::black_box;
@@ -191,7 +189,6 @@ fn main() {
         .ok()
         .and_then(|text| text.parse().ok())
         .unwrap_or(1_000_000);
-    let mut criterion = Criterion::default().sample_size(10).configure_from_args();
     for (name, layout) in LAYOUTS {
         let text = history(layout, events);
         println!("\n{name}: {events} events, {:.0} MB", text.len() as f64 / 1e6);
@@ -202,15 +199,5 @@ fn main() {
         if text.starts_with("{\"") {
             print_fastest(events, text.len(), "serde_json alone", || deserialize(&text));
         }
-        if events > 1_000_000 {
-            continue;
-        }
-        let mut group = criterion.benchmark_group(name);
-        group.throughput(Throughput::Elements(events));
-        group.bench_function("read", |bencher| {
-            bencher.iter(|| read_bytes(text.as_bytes()).unwrap())
-        });
-        group.finish();
     }
-    criterion.final_summary();
 }

@@ -5,7 +5,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a failed benchmark panics")]
 
-use criterion::{BatchSize, BenchmarkId, Criterion, Throughput};
 use paxos::acceptor::Acceptor;
 use paxos::ballot::{Ballot, NodeId};
 use paxos::bug::PlantedBug;
@@ -23,6 +22,7 @@ use std::hint::black_box;
 use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
+use test_support::measure;
 
 fn configs(count: u64) -> Vec<Config> {
     let acceptors: Vec<NodeId> = (1..=count).map(|node| NodeId::new(&format!("n{node}"))).collect();
@@ -62,8 +62,7 @@ fn decide(configs: &[Config], value: &Value) -> Vec<Instance> {
     instances
 }
 
-fn bench_core(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("decree");
+fn bench_core() {
     for count in [3, 5] {
         let (configs, value) = (configs(count), Value::from_number(17));
         let has_learned = |instance: &Instance| instance.chosen() == Some(&value);
@@ -71,11 +70,10 @@ fn bench_core(criterion: &mut Criterion) {
             decide(&configs, &value).iter().all(has_learned),
             "every node has learned"
         );
-        group.bench_with_input(BenchmarkId::new("nodes", count), &configs, |bencher, configs| {
-            bencher.iter(|| decide(black_box(configs), &value));
+        measure(&format!("decree: {count} nodes"), || {
+            decide(black_box(&configs), &value)
         });
     }
-    group.finish();
 }
 
 fn proposal() -> Proposal {
@@ -103,37 +101,29 @@ fn encode_record(state: &DurableState, bytes: &mut Vec<u8>) {
     Record::Decree { name, state }.encode(bytes);
 }
 
-fn bench_encoding(criterion: &mut Criterion) {
+fn bench_encoding() {
     let state = accepted();
     let mut bytes = Vec::new();
     encode_record(&state, &mut bytes);
-    let mut group = criterion.benchmark_group("record");
-    group.throughput(Throughput::Bytes(bytes.len() as u64));
-    group.bench_function("encode", |bencher| {
-        let mut buffer = Vec::new();
-        bencher.iter(|| {
-            buffer.clear();
-            encode_record(black_box(&state), &mut buffer);
-        });
+    let mut buffer = Vec::new();
+    measure("record: encode", || {
+        buffer.clear();
+        encode_record(black_box(&state), &mut buffer);
     });
-    group.bench_function("decode", |bencher| {
-        let on_record = |record: Record<'_>| drop(black_box(record));
-        let file = [&batch::header(0, &bytes)[..], &bytes].concat();
-        bencher.iter(|| batch::read(black_box(&file), Path::new("log"), false, on_record).unwrap());
+    let on_record = |record: Record<'_>| drop(black_box(record));
+    let file = [&batch::header(0, &bytes)[..], &bytes].concat();
+    measure("record: decode", || {
+        batch::read(black_box(&file), Path::new("log"), false, on_record).unwrap()
     });
-    group.finish();
 
     let message = Message::Accept { proposal: proposal() };
     let decree = "17-1234".into();
     let frame = Frame::Paxos { decree, message };
     let line = frame.encode();
-    let mut group = criterion.benchmark_group("frame");
-    group.throughput(Throughput::Bytes(line.len() as u64));
-    group.bench_function("encode", |bencher| bencher.iter(|| black_box(&frame).encode()));
-    group.bench_function("decode", |bencher| {
-        bencher.iter(|| serde_json::from_slice::<Frame>(black_box(&line)).unwrap());
+    measure("frame: encode", || black_box(&frame).encode());
+    measure("frame: decode", || {
+        serde_json::from_slice::<Frame>(black_box(&line)).unwrap()
     });
-    group.finish();
 }
 
 struct NoObserver;
@@ -145,40 +135,27 @@ impl LogObserver for NoObserver {
     }
 }
 
-fn bench_group_commit(criterion: &mut Criterion) {
+fn bench_group_commit() {
     let mut record = Vec::new();
     encode_record(&accepted(), &mut record);
     // The default directory for temporary files may be in memory.
     let directory = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
     let log = Log::begin(directory.path(), 1, 1, PlantedBug::default(), NoObserver).unwrap();
-    let mut group = criterion.benchmark_group("log");
-    for waiting in [1_u32, 8, 64] {
-        group.throughput(Throughput::Elements(waiting.into()));
-        group.bench_function(BenchmarkId::new("waiting", waiting), |bencher| {
-            let records = || vec![record.clone(); waiting as usize];
-            let make_durable = |records: Vec<Vec<u8>>| {
-                let (sender, results) = mpsc::channel();
-                for record in records {
-                    let sender = sender.clone();
-                    log.append(record, move |result| sender.send(result).unwrap());
-                }
-                drop(sender);
-                results.iter().for_each(|result| result.unwrap());
-            };
-            bencher.iter_batched(records, make_durable, BatchSize::PerIteration);
+    for waiting in [1, 8, 64] {
+        measure(&format!("log: {waiting} waiting"), || {
+            let (sender, results) = mpsc::channel();
+            for _ in 0..waiting {
+                let sender = sender.clone();
+                log.append(record.clone(), move |result| sender.send(result).unwrap());
+            }
+            drop(sender);
+            results.iter().for_each(|result| result.unwrap());
         });
     }
-    group.finish();
 }
 
 fn main() {
-    let mut criterion = Criterion::default()
-        .warm_up_time(Duration::from_millis(500))
-        .measurement_time(Duration::from_secs(2))
-        .sample_size(20)
-        .configure_from_args();
-    bench_core(&mut criterion);
-    bench_encoding(&mut criterion);
-    bench_group_commit(&mut criterion);
-    criterion.final_summary();
+    bench_core();
+    bench_encoding();
+    bench_group_commit();
 }

@@ -5,10 +5,16 @@
 
 mod http;
 mod isolation;
+mod measure;
 mod requirements;
+#[cfg(feature = "schema")]
+mod schema;
 mod snapshots;
 
 pub use http::http_client;
 pub use isolation::isolate;
+pub use measure::measure;
 pub use requirements::*;
+#[cfg(feature = "schema")]
+pub use schema::Validator;
 pub use snapshots::snapshot_cases;

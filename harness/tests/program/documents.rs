@@ -2,10 +2,10 @@
 //! their schemas.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, ROOT, err, out};
-use jsonschema::Validator;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
+use test_support::Validator;
 
 fn problems(validator: &Validator, document: &Value) -> Vec<String> {
     let errors = validator.iter_errors(document);

@@ -156,9 +156,9 @@ impl Place {
     }
 
     /// A validator for the JSON Schema of a format.
-    pub fn schema(&self, format: &str) -> jsonschema::Validator {
+    pub fn schema(&self, format: &str) -> test_support::Validator {
         let schema = self.run(&["schema", format]).stdout;
-        jsonschema::validator_for(&serde_json::from_slice(&schema).unwrap()).unwrap()
+        test_support::Validator::new(&serde_json::from_slice(&schema).unwrap())
     }
 
     /// Reads a file of the latest run.

@@ -54,11 +54,8 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
         assert!(log.contains("listening on "), "{log}");
     }
     let schema: Value = serde_json::from_slice(&place.run(&["schema", "results"]).stdout).unwrap();
-    let validator = jsonschema::validator_for(&schema).unwrap();
-    let problems: Vec<String> = validator
-        .iter_errors(&results)
-        .map(|error| error.to_string())
-        .collect();
+    let validator = test_support::Validator::new(&schema);
+    let problems: Vec<String> = validator.iter_errors(&results).collect();
     assert!(problems.is_empty(), "{problems:?}");
     // The history file alone has the same verdict.
     let moved = place.directory.path().join("moved.jsonl");

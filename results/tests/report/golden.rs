@@ -10,11 +10,8 @@ use serde_json::{Value, json};
 const FIRST: &str = include_str!("golden/results-first.json");
 
 fn problems(document: &Value) -> Vec<String> {
-    let validator = jsonschema::validator_for(&schema()).unwrap();
-    validator
-        .iter_errors(document)
-        .map(|error| error.to_string())
-        .collect()
+    let validator = test_support::Validator::new(&schema());
+    validator.iter_errors(document).collect()
 }
 
 #[test]

@@ -8,8 +8,8 @@ use serde_json::json;
 use std::sync::LazyLock;
 
 /// The schema of `results.json`, compiled once because compiling takes longer than validating.
-pub static SCHEMA: LazyLock<jsonschema::Validator> =
-    LazyLock::new(|| jsonschema::validator_for(&schema()).unwrap());
+pub static SCHEMA: LazyLock<test_support::Validator> =
+    LazyLock::new(|| test_support::Validator::new(&schema()));
 
 /// A history file, line by line, as a run would have written it.
 pub struct Script {

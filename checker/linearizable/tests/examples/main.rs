@@ -1,6 +1,6 @@
 //! Examples to copy. Read next: `queue` for a race, `map` for an object with keys, `own_model` for a custom
-//! object, `service` for async code, `programs` for test programs from proptest, and `schedules` for thread
-//! schedules from shuttle.
+//! object, `service` for async code, and `programs` for test programs from proptest. The package in
+//! `../../schedules` has thread schedules from shuttle.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -8,5 +8,4 @@ mod map;
 mod own_model;
 mod programs;
 mod queue;
-mod schedules;
 mod service;
