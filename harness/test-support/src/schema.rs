@@ -15,9 +15,11 @@ impl Validator {
     pub fn new(schema: &Value) -> Validator {
         const NAME: &str = "urn:harness:schema";
         let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
-        let root = compiler
+        compiler
             .add_resource(NAME, schema.clone())
-            .and_then(|()| compiler.compile(NAME, &mut schemas))
+            .expect("the name is a URL");
+        let root = compiler
+            .compile(NAME, &mut schemas)
             .unwrap_or_else(|error| panic!("{error:#}"));
         Validator { schemas, root }
     }
