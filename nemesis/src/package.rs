@@ -1,4 +1,4 @@
-//! The `--nemesis` list: fault kinds, each with the forms (variants) that it may take.
+//! The `--nemesis` list: fault kinds, each with the forms that it may take.
 //!
 //! Examples: `partition,kill`, `partition:halves+bridge`, `kill:one`, `packet:delay+hold`, `all`, `none`.
 //!
@@ -36,7 +36,7 @@ pub enum Package {
     Other(&'static str, Vec<Form>),
 }
 
-/// A variant of a fault kind, such as `slow` in `--nemesis disk:slow`.
+/// A form of a fault kind, such as `slow` in `--nemesis disk:slow`.
 #[derive(Clone, Copy, Debug)]
 pub struct Form {
     /// The name.

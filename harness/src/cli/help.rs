@@ -1,4 +1,4 @@
-//! The layout of the help: groups of commands, and the selection of options for `harness test -h`.
+//! The layout of the help: groups of commands, and the selection of options for `-h`.
 //!
 //! The full text of each option is its doc comment, which `--help` prints.
 
@@ -7,14 +7,31 @@ use clap::{Arg, Command, CommandFactory};
 use std::fmt::Write;
 
 /// The visible commands by heading, in the order of `harness --help`.
-const COMMAND_GROUPS: [(&str, &[&str]); 6] = [
-    ("Test a system", &["test", "campaign", "check"]),
-    ("Set up a system", &["init", "doctor", "pull", "heal"]),
-    ("Investigate a violation", &["replay", "shrink", "export"]),
-    ("Manage stored runs", &["list", "show", "report", "serve", "gc"]),
-    ("Documentation", &["docs", "schema", "man", "completions"]),
+const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
+    (
+        "Everyday commands",
+        &[
+            "test", "init", "doctor", "check", "replay", "shrink", "list", "docs",
+        ],
+    ),
+    ("Stored runs", &["show", "report", "export", "serve", "gc"]),
+    (
+        "Long tests, images and remote hosts",
+        &["campaign", "pull", "heal"],
+    ),
+    ("Editors and shells", &["schema", "man", "completions"]),
     ("Tools for maintainers of the harness", &["scorecard", "bench"]),
 ];
+
+/// The commands whose `-h` shows only the common arguments.
+const SHORT_HELPS: [(&str, &[(&str, &str)]); 3] = [
+    ("test", &COMMON_TEST_OPTIONS),
+    ("check", &COMMON_CHECK_OPTIONS),
+    ("export", &COMMON_EXPORT_OPTIONS),
+];
+
+/// Flags that do the same as another flag, by id. They work, but only the other flag has a place in the help.
+const SYNONYMS: [&str; 2] = ["node", "nodes_file"];
 
 /// The arguments that `harness test -h` shows, by id, each with a text that fits on one line.
 const COMMON_TEST_OPTIONS: [(&str, &str); 16] = [
@@ -36,6 +53,25 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 16] = [
     ("open", "Open the report in a browser after a violation"),
 ];
 
+const COMMON_CHECK_OPTIONS: [(&str, &str); 9] = [
+    ("what", "Stored run, history file, or directory of a Jepsen run"),
+    ("key", "Check a single object"),
+    ("model", "Model to check; see `harness list models`"),
+    ("initial", "Initial value of every register [default: null]"),
+    ("isolation", "Isolation level of transactions, such as si"),
+    ("consistency", "Weaker model to check, such as sequential"),
+    ("checker_timeout", "Time limit of the checker"),
+    ("map", "Translate a name in the file, as in op=f"),
+    ("store", "Directory of the stored runs"),
+];
+
+const COMMON_EXPORT_OPTIONS: [(&str, &str); 4] = [
+    ("format", "Output format"),
+    ("what", "Stored run or history file"),
+    ("output", "Output file [default: stdout]"),
+    ("store", "Directory of the stored runs"),
+];
+
 /// The definition of the command line, with the layout of its help.
 pub fn command() -> Command {
     let command = Cli::command();
@@ -44,9 +80,12 @@ pub fn command() -> Command {
         grouped_commands(&command),
         heading(&command, "Options")
     );
-    command
-        .help_template(template)
-        .mut_subcommand("test", |test| test.mut_args(with_short_help))
+    let shorten = |command: Command, (name, common)| {
+        command.mut_subcommand(name, |it| it.mut_args(|arg| with_short_help(arg, common)))
+    };
+    SHORT_HELPS
+        .into_iter()
+        .fold(command.help_template(template), shorten)
 }
 
 fn heading(command: &Command, text: &str) -> String {
@@ -70,11 +109,12 @@ fn grouped_commands(command: &Command) -> String {
     text
 }
 
-fn with_short_help(arg: Arg) -> Arg {
-    let common = COMMON_TEST_OPTIONS.iter().find(|(id, _)| arg.get_id() == id);
+fn with_short_help(arg: Arg, common: &[(&str, &'static str)]) -> Arg {
+    let common = common.iter().find(|(id, _)| arg.get_id() == id);
+    let is_synonym = SYNONYMS.contains(&arg.get_id().as_str());
     match (common, arg.get_help().cloned()) {
-        (Some((_, short)), Some(long)) => arg.long_help(long).help(short),
-        _ => arg.hide_short_help(true),
+        (Some(&(_, short)), Some(long)) => arg.long_help(long).help(short),
+        _ => arg.hide_short_help(true).hide_long_help(is_synonym),
     }
 }
 
@@ -95,22 +135,26 @@ mod tests {
         visible.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(grouped, visible);
-        assert!(help(&["harness", "-h"]).contains("Test a system:\n  test         Run a system"));
+        assert!(help(&["harness", "-h"]).contains("Everyday commands:\n  test         Run a system"));
     }
 
     #[test]
-    fn the_short_help_of_test_fits_on_one_screen_and_the_long_help_has_every_option() {
-        let short = help(&["harness", "test", "-h"]);
-        assert!(short.lines().count() <= 44, "{short}");
-        for (_, text) in COMMON_TEST_OPTIONS {
-            assert!(short.contains(text), "{text} is missing in\n{short}");
+    fn the_short_helps_fit_on_one_screen_and_the_long_helps_name_every_option() {
+        let command = Cli::command();
+        for (name, common) in SHORT_HELPS {
+            let short = help(&["harness", name, "-h"]);
+            assert!(short.lines().count() <= 44, "{short}");
+            for (_, text) in common {
+                assert!(short.contains(text), "{text} is missing in\n{short}");
+            }
+            let long = help(&["harness", name, "--help"]);
+            let options = command.find_subcommand(name).unwrap().get_arguments();
+            for flag in options.filter(|it| !it.is_hide_set()).filter_map(Arg::get_long) {
+                assert!(long.contains(&format!("--{flag}")), "{flag}");
+            }
         }
         let long = help(&["harness", "test", "--help"]);
-        let command = Cli::command();
-        let options = command.find_subcommand("test").unwrap().get_arguments();
-        for flag in options.filter(|it| !it.is_hide_set()).filter_map(Arg::get_long) {
-            assert!(long.contains(&format!("--{flag}")), "{flag}");
-        }
+        assert!(!long.contains("--nodes-file <FILE>"), "{long}");
         let (_, maelstrom) = long.split_once("\nMaelstrom nodes:\n").unwrap();
         assert!(maelstrom.contains("--topology <NAME>"), "{maelstrom}");
     }

@@ -35,7 +35,8 @@ pub struct RunArgs {
     #[arg(short, long, value_name = "NAME", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
     pub node: Vec<String>,
 
-    /// Comma-separated node names [default: from the descriptor, or n1 to n5]
+    /// Comma-separated node names. Jepsen's --node and --nodes-file work too [default: from the descriptor, or
+    /// n1 to n5]
     #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
     pub nodes: Vec<String>,
 
@@ -180,7 +181,7 @@ pub struct RunArgs {
     pub client_timeout: Duration,
 
     /// Faults to inject: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
-    /// client-kill, upgrade, all or none. Select variants as in partition:halves+bridge,kill:one, or simple,
+    /// client-kill, upgrade, all or none. Select forms as in partition:halves+bridge,kill:one, or simple,
     /// long faults as in partition:steady (see `harness list nemeses`). Lock workloads also get client faults
     /// by default
     #[arg(long, value_name = "LIST", default_value = "partition,kill,pause,packet", value_parser = parse_nemesis, help_heading = "Faults")]

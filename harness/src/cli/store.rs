@@ -109,7 +109,7 @@ pub enum Listing {
     Systems,
     /// Workloads with their operations
     Workloads,
-    /// Kinds of fault and their variants
+    /// Kinds of fault and their forms
     Nemeses,
     /// Checks and evidence rules
     Checks,

@@ -26,7 +26,7 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
         return Ok(refuse("--clients-do needs --start or --compose"));
     }
     let is_complete = options.lang.is_some() || options.ci.is_some() || options.compose.is_some();
-    let options = match (is_complete, terminal::is_interactive()) {
+    let mut options = match (is_complete, terminal::is_interactive()) {
         (true, _) => options.clone(),
         (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr())?,
         (false, false) => {
@@ -39,6 +39,10 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
     };
     if let Err(error) = ci::check(&options) {
         return Ok(refuse(error));
+    }
+    if ci::needs_address(&options) && !options.print && terminal::is_interactive() {
+        let address = questions::ask_repository(&mut stdin().lock(), &mut stderr())?;
+        options.install = address.as_deref().map(ci::install_from);
     }
     print(&create(&options)?);
     match options.lang {

@@ -46,8 +46,15 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     );
     assert!(!field(&documents[0], &["on", "schedule"]).is_null());
     // This directory is not a clone of the harness, so the user has to name its repository.
-    says("run", "cargo install --locked --git URL harness");
-    assert!(out(&output).contains("Replace URL"), "{}", out(&output));
+    says(
+        "run",
+        "cargo install --locked --git '${{ vars.INSTALL_HARNESS_FROM }}' harness",
+    );
+    assert!(
+        out(&output).contains("Set the variable INSTALL_HARNESS_FROM"),
+        "{}",
+        out(&output)
+    );
     // Existing files are not overwritten.
     fs::write(&path, "mine").unwrap();
     let again = place.run(&["init", "--ci", "github", &directory]);

@@ -14,8 +14,8 @@ use std::path::Path;
 
 /// The command that installs the harness from within its own repository.
 const INSTALL_FROM_CLONE: &str = "cargo install --locked --path harness";
-/// The command that installs the harness in other repositories. The user replaces `URL`.
-const INSTALL_FROM_URL: &str = "cargo install --locked --git URL harness";
+/// The variable of the CI server that has the address of the harness's repository, if the user has given none.
+const ADDRESS_VARIABLE: &str = "INSTALL_HARNESS_FROM";
 
 /// The option that writes JUnit results, which GitLab shows.
 const JUNIT: &str = "--junit harness-junit.xml";
@@ -41,7 +41,7 @@ pub fn job(server: CiServer, options: &InitOptions) -> Result<String> {
     };
     let [run, nightly] = commands.map(|command| scalar(&format!("harness {command}")));
     Ok(template
-        .replace("{install}", &scalar(install(options)))
+        .replace("{install}", &scalar(&install(server, options)))
         .replace("{run}", &run)
         .replace("{nightly}", &nightly))
 }
@@ -51,12 +51,25 @@ fn scalar(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-fn install(options: &InitOptions) -> &str {
+fn install(server: CiServer, options: &InitOptions) -> String {
     match &options.install {
-        Some(command) => command,
-        None if is_clone(&options.directory) => INSTALL_FROM_CLONE,
-        None => INSTALL_FROM_URL,
+        Some(command) => command.clone(),
+        None if is_clone(&options.directory) => INSTALL_FROM_CLONE.to_owned(),
+        None if server == CiServer::Github => install_from(&format!("'${{{{ vars.{ADDRESS_VARIABLE} }}}}'")),
+        None => install_from(&format!("\"${ADDRESS_VARIABLE}\"")),
     }
+}
+
+/// The command that installs the harness from a Git repository. `address` is quoted for a shell.
+pub fn install_from(address: &str) -> String {
+    format!("cargo install --locked --git {address} harness")
+}
+
+/// Whether the job has to fetch the harness from a repository that the options do not name.
+pub fn needs_address(options: &InitOptions) -> bool {
+    matches!(options.ci, Some(CiServer::Github | CiServer::Gitlab))
+        && options.install.is_none()
+        && !is_clone(&options.directory)
 }
 
 /// Whether a directory is a clone of the harness repository.
@@ -64,14 +77,17 @@ fn is_clone(directory: &Path) -> bool {
     directory.join("harness/Cargo.toml").is_file()
 }
 
-/// The part of the summary that tells the user to replace a placeholder, if the job has one.
-pub fn placeholder_hint(server: CiServer, options: &InitOptions) -> Option<&'static str> {
+/// The part of the summary that says what the job still needs, if anything.
+pub fn placeholder_hint(server: CiServer, options: &InitOptions) -> Option<String> {
     if server == CiServer::Kubernetes {
-        return kubernetes::missing_image(options);
+        return kubernetes::missing_image(options).map(str::to_owned);
     }
-    (install(options) == INSTALL_FROM_URL).then_some(
-        "Replace URL by the address of the repository from which you installed the harness, or use --install.",
-    )
+    needs_address(options).then(|| {
+        format!(
+            "Set the variable {ADDRESS_VARIABLE} in your project's CI settings to the address\n\
+             of the harness's Git repository, or use --install."
+        )
+    })
 }
 
 /// Arguments of `harness` for the nightly job: a campaign with the options of `run`, or `run` itself if a
@@ -132,7 +148,7 @@ pub fn write(server: CiServer, options: &InitOptions) -> Result<String> {
         CiServer::Kubernetes => kubernetes::summary(&nightly, &path, options),
         CiServer::Github | CiServer::Gitlab => format!(
             "It installs the harness with: {}\nruns for each change:        harness {}\nand every night:             harness {nightly}\n",
-            install(options),
+            install(server, options),
             options.run
         ),
     };

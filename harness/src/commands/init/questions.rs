@@ -75,6 +75,18 @@ pub fn ask_missing(
     Ok(options)
 }
 
+/// Returns the address of the harness's repository, quoted for a shell, or `None` if the user sets it later.
+pub fn ask_repository(answers: &mut impl BufRead, screen: &mut impl Write) -> Result<Option<String>> {
+    const LATER: &str = "set it later";
+    let question =
+        "Address of the harness's Git repository? `git remote get-url origin` prints it\n  in your clone";
+    ask(question, LATER, answers, screen, |answer| match answer {
+        LATER => Ok(None),
+        url if url.contains("://") => Ok(Some(shlex::try_quote(url)?.into_owned())),
+        _ => bail!("expected a URL, such as https://HOST/PATH or ssh://git@HOST/PATH"),
+    })
+}
+
 /// The answer that selects the example server instead of a command.
 const EXAMPLE: &str = "the example server";
 
@@ -119,6 +131,16 @@ mod tests {
         let mut screen = Vec::new();
         let options = ask_missing(&options, &mut answers.as_bytes(), &mut screen);
         (options, String::from_utf8(screen).unwrap())
+    }
+
+    #[test]
+    fn the_repository_is_a_url_or_is_set_later() {
+        let ask = |answers: &str| ask_repository(&mut answers.as_bytes(), &mut Vec::new()).unwrap();
+        assert_eq!(ask("\n"), None);
+        assert_eq!(
+            ask("git@example.org:a/b\nhttps://example.org/a b\n").as_deref(),
+            Some("'https://example.org/a b'")
+        );
     }
 
     #[test]
