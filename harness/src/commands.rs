@@ -37,7 +37,7 @@ pub fn run(cli: Cli) -> ExitCode {
     cli.global.apply_color();
     if !cli.global.quiet {
         for note in &cli.global.notes {
-            eprintln!("note: {}", results::text::visible(note, 300));
+            crate::ui::print_note(&results::text::visible(note, 300));
         }
     }
     let is_quiet = cli.global.quiet;
@@ -113,8 +113,12 @@ fn print_results(results: &Results, directory: Option<&str>, format: Format) -> 
     match format {
         Format::Json => print(&json(results)),
         Format::Human => {
-            let color = has_color();
-            print(&results::final_block(results, directory, BlockOptions { color }));
+            let (color, width) = (has_color(), crate::ui::text_width(std::io::stdout()));
+            print(&results::final_block(
+                results,
+                directory,
+                BlockOptions { color, width },
+            ));
         }
         // `Events::finish` has printed the last event.
         Format::Ndjson => {}

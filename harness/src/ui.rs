@@ -9,6 +9,42 @@ pub mod log;
 pub mod progress;
 pub mod table;
 
+/// Number of columns if the output is not a terminal, or the terminal does not report its width.
+const DEFAULT_WIDTH: usize = 80;
+const WIDTH_MIN: usize = 20;
+
+/// The width of the terminal behind a stream.
+fn terminal_width(stream: impl std::os::fd::AsFd) -> usize {
+    let size = terminal_size::terminal_size_of(stream);
+    size.map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0).max(WIDTH_MIN))
+}
+
+/// The width at which text for a stream is broken into lines: `COLUMNS`, or else the terminal's width.
+pub fn text_width(stream: impl std::os::fd::AsFd) -> usize {
+    let columns = std::env::var("COLUMNS")
+        .ok()
+        .and_then(|columns| columns.parse().ok());
+    let columns = columns.filter(|columns| *columns >= WIDTH_MIN);
+    columns.unwrap_or_else(|| terminal_width(stream))
+}
+
+/// Breaks text for stderr between words. It is redacted first, because a break could hide a secret from its pattern.
+pub fn wrapped(text: &str, indent: usize) -> String {
+    let (text, width) = (
+        crate::process::redaction::apply(text),
+        text_width(std::io::stderr()),
+    );
+    let lines = text
+        .lines()
+        .flat_map(|line| results::text::wrap(line, indent, width));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Prints a note about the run on stderr.
+pub fn print_note(note: &str) {
+    eprintln!("{}", wrapped(&format!("note: {note}"), "note: ".len()));
+}
+
 /// The values of `--progress`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProgressKind {

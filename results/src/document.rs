@@ -197,13 +197,25 @@ impl Results {
     /// that took effect despite an unknown outcome, the fault scenario, changes to the node command, crash
     /// points, and gaps in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
+        self.sentences(true)
+    }
+
+    /// The [`circumstances`](Results::circumstances) that qualify or limit the verdict, without statistics.
+    pub(crate) fn conditions(&self) -> Vec<String> {
+        self.sentences(false)
+    }
+
+    fn sentences(&self, has_statistics: bool) -> Vec<String> {
         let run = self.run.as_ref();
         let scenario = run.and_then(|run| run.scenario.as_ref()).map(Scenario::sentence);
         let changed_command = run.and_then(RunInfo::changed_command);
         // A failover is expected only with several nodes and at least one fault.
         let may_fail_over = run.is_none_or(|run| run.nodes.len() > 1)
             && self.faults.iter().any(|fault| fault.started_s.is_some());
-        let primary = self.primary.as_ref();
+        let primary = self
+            .primary
+            .as_ref()
+            .filter(|it| has_statistics || it.changes == 0);
         let primary = primary.and_then(|primary| primary.sentence(may_fail_over, run));
         let versions = self
             .versions
@@ -212,7 +224,7 @@ impl Results {
                 (Some(violation), Some(run)) => versions.at(&run.nodes, violation.window_s[1]),
                 _ => versions.sentence(),
             });
-        let updates = self.unknown_updates.as_ref();
+        let updates = self.unknown_updates.as_ref().filter(|_| has_statistics);
         let late_effects = updates.and_then(UnknownUpdatesRow::sentence);
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];

@@ -2,9 +2,11 @@
 
 pub(crate) mod operation;
 mod transaction;
+mod wrap;
 
 pub use history::text::*;
 pub use transaction::transaction;
+pub use wrap::{columns, wrap, wrap_command};
 
 use checker::{AnyModel, Capability};
 use history::History;

@@ -148,15 +148,20 @@ pub fn command(words: &[String]) -> String {
     words.iter().map(quoted).collect::<Vec<_>>().join(" ")
 }
 
-/// Formats a time on the clock of the run: `31.406 s`.
+/// Formats a time on the clock of the run: `31.406 s`, or `130 ns` within the first millisecond.
 pub fn moment(time_ns: u64) -> String {
-    format!("{:.3} s", time_ns as f64 / 1e9)
+    match time_ns {
+        1..1_000_000 => stretch(time_ns),
+        _ => format!("{:.3} s", time_ns as f64 / 1e9),
+    }
 }
 
-/// Formats a duration: `0.21 ms`, `386 ms`, `2.09 s`.
+/// Formats a duration: `40 ns`, `1.2 µs`, `0.21 ms`, `386 ms`, `2.09 s`.
 pub fn stretch(duration_ns: u64) -> String {
     match duration_ns {
-        0..1_000_000 => format!("{:.2} ms", duration_ns as f64 / 1e6),
+        1..1_000 => format!("{duration_ns} ns"),
+        1_000..10_000 => format!("{:.1} µs", duration_ns as f64 / 1e3),
+        0 | 10_000..1_000_000 => format!("{:.2} ms", duration_ns as f64 / 1e6),
         1_000_000..1_000_000_000 => format!("{:.0} ms", duration_ns as f64 / 1e6),
         _ => format!("{:.2} s", duration_ns as f64 / 1e9),
     }
@@ -198,6 +203,12 @@ pub fn names<T: AsRef<str>>(names: &[T]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_short_time_has_a_unit_that_shows_it() {
+        assert_eq!([40, 1_200, 90_000].map(stretch), ["40 ns", "1.2 µs", "0.09 ms"]);
+        assert_eq!([0, 130, 2_000_000].map(moment), ["0.000 s", "130 ns", "0.002 s"]);
+    }
 
     #[test]
     fn numbers_have_thousands_separators() {

@@ -116,7 +116,7 @@ pub struct CampaignOptions {
 const AFTER_HELP: &str = "\
 The runs go through all combinations of systems, workloads and faults, each with a new seed. The
 summary lists each kind of violation once, with its rate and the run that has the smallest
-counterexample. Only those runs are kept, and a few that are undecided. Without --time and --runs,
+counterexample. Only those runs are kept, and a few that are UNKNOWN. Without --time and --runs,
 Ctrl-C ends the campaign. Runs with random faults default to --rate 100, so that several clusters
 can run at the same time.
 

@@ -236,10 +236,11 @@ fn row(number: &str, replay: &Replay, results: Option<&Results>, code: &str, too
         Outcome::Invalid => "   (another kind of violation)",
         _ => "",
     };
+    let prefix = format!(" {number:>7}  {:8} ", replay.verdict.word());
+    let (indent, width) = (prefix.len(), crate::ui::text_width(std::io::stdout()));
+    let lines = results::text::wrap(&format!("{prefix}{sentence}{other}"), indent, width).join("\n");
     format!(
-        " {number:>7}  {:8} {sentence}{other}\n {:7}  {:8} {took_s:.1} s   {}\n",
-        replay.verdict.word(),
-        "",
+        "{lines}\n{:indent$}{took_s:.1} s   {}\n",
         "",
         visible(&replay.run, 60)
     )

@@ -36,7 +36,7 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
             let code = refuse(error_text(&error));
             // The error may name limits of a network backend that the user did not choose.
             if network.fallback.is_some() && (error.is::<Unsupported>() || error.is::<cluster::Error>()) {
-                eprintln!("{network}");
+                eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
             }
             return Ok(code);
         }
@@ -103,10 +103,10 @@ fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
         Ok(fitted) => fitted,
         Err(error) => return report_error(options, &error.into(), &Events::begin(options.format)),
     };
-    plan.notes.iter().for_each(|note| eprintln!("note: {note}"));
+    plan.notes.iter().for_each(|note| crate::ui::print_note(note));
     let backend = network.backend.info();
     if backend.limits.is_some() && (options.progress != ProgressKind::None || network.fallback.is_some()) {
-        eprintln!("{network}");
+        eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
     }
     // Inside the sandbox, it is no longer possible to listen on the host's network.
     let needs_forwards = plan.config.leave_db_running && backend.needs_sandbox;

@@ -117,7 +117,7 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let mut attempt = session
         .verify_with_retries(session.home, key_before, timeout)
         .await?;
-    attempt.step.when = "of data from before the kill";
+    attempt.step.when = "(old data must survive the kill)";
     match operations::check_outcome(testbed, session, report, &attempt, false).await {
         StepResult::Passed => {
             let when = "of the update sent while it was down";

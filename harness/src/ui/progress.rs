@@ -15,7 +15,7 @@ pub use screen::check_line;
 use crate::process::mutex::lock;
 use crate::process::{redaction, terminal};
 use crate::recorder::Recorder;
-use crate::ui::ProgressKind;
+use crate::ui::{DEFAULT_WIDTH, ProgressKind, terminal_width, wrapped};
 use checker::Watch;
 use cluster::Cluster;
 use history::Note;
@@ -31,8 +31,6 @@ use view::{Outage, Rate, View};
 /// Interval between two redraws of the live lines.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
-/// Width of a terminal that does not report one.
-const DEFAULT_WIDTH: usize = 80;
 const LIVE_LINES_MAX: usize = 5;
 /// Maximum length of a message, in characters.
 const MESSAGE_CHARS_MAX: usize = 200;
@@ -42,13 +40,13 @@ pub struct DisplayOptions {
     pub kind: ProgressKind,
     /// In a series, the number of this run and the results so far.
     pub series: Option<String>,
-    /// Whether plain-line output includes a line for each fault.
+    /// Whether to print a line for each fault.
     pub is_verbose: bool,
 }
 
 pub struct Progress {
     console: Console,
-    /// Whether plain-line output includes a line for each fault.
+    /// Whether to print a line for each fault.
     is_verbose: bool,
     /// In a series, the number of this run and the results so far.
     series: Option<String>,
@@ -84,7 +82,7 @@ impl Progress {
         if style != Style::None {
             let seed = format!("seed {seed}");
             let title_width = DEFAULT_WIDTH.saturating_sub(seed.len() + 4);
-            eprintln!("  {title:title_width$}  {seed}\n");
+            eprintln!("{}\n", wrapped(&format!("  {title:title_width$}  {seed}"), 2));
         }
         if let (Style::Lines, Some(series)) = (style, &options.series) {
             eprintln!("{series}");
@@ -141,7 +139,7 @@ impl Progress {
         };
         let Console { style, lines } = self.console();
         self.updates = match style {
-            Style::Bar => Some(tokio::spawn(draw_live_lines(view, notes, lines))),
+            Style::Bar => Some(tokio::spawn(draw_live_lines(view, notes, lines, self.is_verbose))),
             Style::Lines => Some(tokio::spawn(print_lines(view, notes, self.is_verbose))),
             Style::None => None,
         };
@@ -197,8 +195,8 @@ impl Console {
     pub fn println_always(&self, text: &str) {
         match self.style {
             // The terminal may have closed.
-            Style::Bar => drop(self.lines.println(format!("   {text}"))),
-            Style::Lines | Style::None => eprintln!("{text}"),
+            Style::Bar => drop(self.lines.println(wrapped(&format!("   {text}"), 3))),
+            Style::Lines | Style::None => eprintln!("{}", wrapped(text, 2)),
         }
     }
 
@@ -222,6 +220,7 @@ async fn draw_live_lines(
     mut view: View,
     mut notes: mpsc::UnboundedReceiver<(u64, Note)>,
     lines: MultiProgress,
+    is_verbose: bool,
 ) {
     let style = ProgressStyle::with_template("{msg}").expect("the template is valid");
     let mut bars: Vec<ProgressBar> = Vec::new();
@@ -230,14 +229,14 @@ async fn draw_live_lines(
         tokio::select! {
             _ = redraw.tick() => {}
             Some((time_ns, note)) = notes.recv() => {
-                if let Some(text) = format_note(time_ns, &note) {
+                if let Some(text) = format_note(time_ns, &note, is_verbose) {
                     // The terminal may have closed.
                     let _ = lines.println(text);
                 }
                 continue;
             }
         }
-        let mut texts = screen::live_lines(&view.snapshot(), terminal_width());
+        let mut texts = screen::live_lines(&view.snapshot(), terminal_width(std::io::stderr()));
         texts.truncate(LIVE_LINES_MAX);
         while bars.len() < texts.len() {
             bars.push(lines.add(ProgressBar::new_spinner().with_style(style.clone())));
@@ -250,11 +249,6 @@ async fn draw_live_lines(
             bar.tick();
         }
     }
-}
-
-fn terminal_width() -> usize {
-    let size = terminal_size::terminal_size_of(std::io::stderr());
-    size.map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0).max(20))
 }
 
 async fn print_lines(mut view: View, mut notes: mpsc::UnboundedReceiver<(u64, Note)>, is_verbose: bool) {
@@ -271,7 +265,7 @@ async fn print_lines(mut view: View, mut notes: mpsc::UnboundedReceiver<(u64, No
                 line.iter().for_each(|line| eprintln!("{line}"));
             }
             Some((time_ns, note)) = notes.recv() => {
-                let line = format_note(time_ns, &note).filter(|_| is_verbose);
+                let line = format_note(time_ns, &note, is_verbose);
                 line.iter().for_each(|line| eprintln!("{line}"));
             }
         }

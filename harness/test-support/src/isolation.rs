@@ -5,16 +5,14 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 /// Prefixes of the environment variables that change the behaviour or the output of the harness.
-const VARIABLE_PREFIXES: [&str; 6] = [
-    "HARNESS_", "GITHUB_", "CLICOLOR", "NO_COLOR", "COLUMNS", "RUST_LOG",
-];
+const VARIABLE_PREFIXES: [&str; 5] = ["HARNESS_", "GITHUB_", "CLICOLOR", "NO_COLOR", "RUST_LOG"];
 
 /// `nohup` ignores SIGHUP, and shells ignore SIGINT and SIGQUIT in background jobs. Child processes inherit that.
 const SIGNALS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM];
 
 /// Makes a command start with default signal handling, and without inherited options of the harness.
 ///
-/// Call it before setting variables on the command.
+/// The terminal is so wide that no sentence of the output is broken. Call it before setting variables on the command.
 pub fn isolate(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
@@ -22,6 +20,7 @@ pub fn isolate(command: &mut Command) -> &mut Command {
             command.env_remove(&name);
         }
     }
+    command.env("COLUMNS", "10000");
     // SAFETY: Between fork and exec, the closure calls only `signal` and `pthread_sigmask`, which are
     // async-signal-safe, and it installs no handler function.
     unsafe {

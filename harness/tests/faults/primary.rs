@@ -51,7 +51,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
             .map(|fault| fault["beginning"].as_str().unwrap().to_owned())
             .collect()
     };
-    let cut = "cut n3 ┊ n1 n2 n4 n5 (primary)";
+    let cut = "cut between n3 and n1 n2 n4 n5 (primary)";
     assert_eq!(
         beginnings(&run),
         ["pause n3", "pause n3", "pause n3", cut, "kill n3"],
@@ -78,7 +78,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     let stored = run.directory.join("schedule.json").display().to_string();
     let again = elsewhere.run(&[&[other.as_str(), "--schedule", &stored], &LOAD[..]].concat());
     again.assert_no_violation();
-    let cut = "cut n1 ┊ n2 n3 n4 n5 (primary)";
+    let cut = "cut between n1 and n2 n3 n4 n5 (primary)";
     assert_eq!(
         beginnings(&again),
         ["pause n1", "pause n1", "pause n1", cut, "kill n1"],
@@ -135,7 +135,7 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
         "{}",
         run.text
     );
-    assert!(run.text.contains("The primary changed "), "{}", run.text);
+    assert!(run.read("report.html").contains("The primary changed "));
 
     let clients = run.results["run"]["clients"].as_u64().unwrap();
     let mut nodes = vec![BTreeSet::new(); clients as usize];

@@ -124,7 +124,7 @@ fn paxos_passes_all_checks() {
         // Not always "fail": the request may reach a process that is just being killed.
         "✓ decree propose 1 while n1 is down: ",
         "✓ n1 is ready again after ",
-        "✓ decree read of data from before the kill: 1",
+        "✓ decree read (old data must survive the kill): 1",
         "✓ n1 exits ",
         "✓ decree propose 1 while n1 is paused: info (timed out)",
         "✓ n1 serves again after the pause, in ",
@@ -148,7 +148,7 @@ fn unknown_responses_after_a_restart_are_retried() {
     for line in [
         "✓ n1 serves again after SIGKILL, in ",
         "✓ n1 serves again after SIGTERM, in ",
-        "read of data from before the kill: 1",
+        "read (old data must survive the kill): 1",
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
@@ -211,7 +211,7 @@ fn etcd_and_redis_pass_all_checks() {
         "✓ counter read: 2",
         "✓ lock acquire \"second\" while another holds it: fail",
         "– register/serializable is a variant; check it with --workload",
-        "✓ register read of data from before the kill: 1",
+        "✓ register read (old data must survive the kill): 1",
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
@@ -234,7 +234,7 @@ fn a_queue_in_memory_loses_its_elements_when_its_node_is_killed() {
     for line in [
         "✓ queue dequeue while it is empty: null",
         "✓ queue dequeue: 1\n✓ queue dequeue: 2\n✓ queue dequeue when it is empty again: null",
-        "✕ queue dequeue of data from before the kill: expected 1, was null",
+        "✕ queue dequeue (old data must survive the kill): expected 1, was null",
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }

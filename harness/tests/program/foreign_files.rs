@@ -139,7 +139,7 @@ const CASES: &[Case] = &[
 {"process":5,"type":"ok","f":"read","value":8,"time":1.766177001144E12}"#,
         options: "--model register",
         code: VALID,
-        output: "2 ops in 1.0 s",
+        output: "ops      2 in 1.0 s",
     },
     Case {
         about: "whole seconds beside fractions, in the logs of two clients one after the other",
@@ -187,7 +187,7 @@ const CASES: &[Case] = &[
 {:process 0 :type :ok :f :read :value 1 :time 6000000}",
         options: "--model register",
         code: VALID,
-        output: "quorum      unknown, because the history does not name the nodes",
+        output: "faults   1 partition",
     },
     Case {
         about: "transfers between accounts, without a model",

@@ -75,6 +75,7 @@ mod stepped;
 mod store;
 mod stored;
 mod streamed;
+mod summary;
 mod tarantool;
 mod terminal;
 mod text_clients;

@@ -126,10 +126,7 @@ fn jobs_under_a_broken_lock_lose_additions_unless_they_are_fenced() {
             "{output_text}"
         );
         assert_functions_succeeded(&place.results(), &["add", "read"]);
-        assert!(
-            out(&output).contains(&format!(" workload {workload} on objects")),
-            "{output_text}"
-        );
+        assert!(place.results()["run"]["workload"] == workload, "{output_text}");
     }
 }
 

@@ -60,8 +60,6 @@ fn evidence_is_not_required_of_recorded_histories_by_default() {
     };
     let (code, text) = checked(&[]);
     assert_eq!(code, Some(0), "{text}");
-    let remark = "Ignored by --evidence off: 0 % of operations overlapped another on the same object.";
-    assert!(text.contains(remark), "{text}");
     let (code, text) = checked(&["--evidence", "strict"]);
     assert_eq!(code, Some(2), "{text}");
     assert!(

@@ -69,6 +69,7 @@ fn a_default_run_finds_a_bug_tells_its_story_and_leaves_a_regression_test() {
     let place = Place::new();
     let test = subject(&place, "c/paxos.toml");
     let text = place.expect(1, &format!("{test} --set bug=accept-below-promise --seed 1"));
+    assert!(crate::summary::in_80_columns(&place, 0, "show latest").contains("step by step"));
     assert!(
         text.contains("step by step") && text.contains("decided twice"),
         "{text}"

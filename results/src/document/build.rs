@@ -58,7 +58,7 @@ impl Results {
         let elements = analysis.census.as_ref();
         let mut remarks = Vec::from_iter(time_limit::remark(analysis));
         if verdict == Outcome::Valid {
-            remarks.extend(strictness.remark(&rules));
+            remarks.extend(ignored_rules_remark(history, strictness, &rules));
         }
         remarks.extend(elements.map(|summary| summary.sentence()));
         if verdict != Outcome::Invalid {
@@ -203,6 +203,23 @@ fn extra_answers_remark(history: &History) -> Option<String> {
                   Outcomes count as unknown on such connections, and on connections that closed before an extra \
                   response could be detected.";
     history.notes.iter().any(is_extra).then(|| remark.to_owned())
+}
+
+/// The failed rules that did not count. A history from another tool needs no `--evidence off` for that, and may
+/// well be sequential.
+fn ignored_rules_remark(
+    history: &History,
+    strictness: Strictness,
+    rules: &[evidence::Rule],
+) -> Option<String> {
+    if history.header.is_some() || strictness != Strictness::Off {
+        return strictness.remark(rules);
+    }
+    let failed = rules
+        .iter()
+        .filter(|rule| !rule.ok && rule.rule != "operations-overlap");
+    let failed: Vec<&str> = failed.map(|rule| rule.value.as_str()).collect();
+    (!failed.is_empty()).then(|| format!("The evidence is weak: {}.", failed.join("; ")))
 }
 
 fn invalid_output_remarks(history: &History) -> impl Iterator<Item = String> {

@@ -7,10 +7,10 @@ use history::{History, Operation, Outcome};
 use std::collections::BTreeMap;
 
 impl Operations {
-    /// `120 ok · 3 failed · 1 unknown`
+    /// `120 ok, 3 failed, 1 unknown`
     pub(crate) fn outcomes(&self) -> String {
         let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);
-        format!("{ok} ok · {fail} failed · {info} unknown")
+        format!("{ok} ok, {fail} failed, {info} unknown")
     }
 }
 

@@ -71,7 +71,9 @@ impl Results {
 
     /// The story of the stepped round as lines of plain text. Empty if the run has none.
     pub fn story_lines(&self) -> Vec<String> {
-        self.story().map(|story| story.text(false)).unwrap_or_default()
+        self.story()
+            .map(|story| story.text(false, usize::MAX))
+            .unwrap_or_default()
     }
 
     /// `Decree 7, step by step`

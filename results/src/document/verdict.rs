@@ -239,10 +239,11 @@ fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, Strin
     }
 }
 
-/// The suffix for a verdict's sentence if the run had no faults.
+/// The suffix for a verdict's sentence if the run had no faults. A history from another tool does not say that.
 fn without_faults(history: &History) -> &'static str {
     let header = history.header.as_ref();
-    match header.is_none_or(|header| header.nemesis.is_empty()) && history.setup.first_stepped_key.is_none() {
+    match header.is_some_and(|header| header.nemesis.is_empty()) && history.setup.first_stepped_key.is_none()
+    {
         true => ", without faults",
         false => "",
     }

@@ -1,6 +1,6 @@
 //! Violations in the document: an object's counterexample, its proof, and how it was found.
 //!
-//! Read next: `context` for the faults and results around a violation, `logs` for node log excerpts, `weaker`
+//! Read next: `context` for the faults and results around a violation, `weaker`
 //! for the consistency models that still hold.
 
 use super::build::bounded;
@@ -166,6 +166,29 @@ impl ViolationRow {
             _ => "",
         };
         Some(format!("It may not be the smallest counterexample.{reason}"))
+    }
+
+    /// Formats a period in a unit that shows the operations' times: `31.362 – 31.406 s`, `100 – 130 ns`. Empty if
+    /// the history has no times.
+    pub fn interval(&self, start_ns: u64, end_ns: Option<u64>) -> String {
+        if !self.has_times() {
+            return String::new();
+        }
+        let times_ns = self.shown().iter().map(|it| it.end_ns.unwrap_or(it.start_ns));
+        let (digits, last_ns) = (self.digits(), times_ns.max().unwrap_or(0));
+        let (unit, exponent) = match last_ns {
+            0..1_000 => ("ns", 9),
+            1_000..1_000_000 => ("µs", 6),
+            1_000_000..1_000_000_000 if digits > 3 => ("ms", 3),
+            _ => ("s", 0),
+        };
+        let digits = digits.saturating_sub(exponent);
+        let format = |time_ns: u64| format!("{:.digits$}", time_ns as f64 / 10f64.powi(9 - exponent as i32));
+        format!(
+            "{} – {} {unit}",
+            format(start_ns),
+            end_ns.map_or("…".to_owned(), format)
+        )
     }
 
     /// The number of decimals that times in seconds need to show which operation completed before another

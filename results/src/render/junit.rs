@@ -37,7 +37,7 @@ pub fn junit_xml_of(runs: &[(&Results, Option<&str>)]) -> Result<String, JunitEr
 }
 
 fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite {
-    let block = final_block(results, directory, BlockOptions { color: false });
+    let block = final_block(results, directory, BlockOptions::PLAIN);
     let mut suite = TestSuite::new(names.suite());
     add_properties(&mut suite, results, directory);
     let new_case = |check: &str, status: TestCaseStatus| {

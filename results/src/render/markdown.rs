@@ -6,15 +6,14 @@
 //!
 //! Read next: [`mod@crate::render::annotation`] for the message beside a commit.
 
-use crate::document::{
-    ChangeRow, CoreRow, Outcome, Results, STREAM_TITLES, StreamRow, ViolationRow, shown_changes, verdicts,
-};
-use crate::render::terminal::{call, claim, crash_details, is_headline, numbers, when};
+use super::layout::{Block, OperationLine};
+use super::summary;
+use crate::document::{Outcome, Results, STREAM_TITLES, StreamRow, verdicts};
 use crate::text::{command, count, counted, line, visible};
 
 /// Maximum length of a summary, in characters. GitHub limits comments to 65,536.
 pub const CHARS_MAX: usize = 60_000;
-/// Maximum number of rows in a table or list.
+/// Maximum number of rows in the table of runs.
 const ROWS_MAX: usize = 40;
 /// The note that replaces truncated sections.
 const CUT: &str = "The rest is in the report.";
@@ -63,27 +62,13 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
-    // The details of an error continue the heading, so its crashes follow them.
-    let is_error = results.verdict == Outcome::Error;
-    if !is_error {
-        sections.extend(crashes(results, usize::MAX));
-    }
-    match (results.verdict, results.violations.first()) {
-        (Outcome::Invalid, Some(violation)) => counterexample(results, violation, &mut sections),
-        (Outcome::Unknown, _) => sections.push(missing(results)),
-        _ => {
-            let detail = results.reason.detail.iter().take(ROWS_MAX);
-            sections.extend(detail.map(|sentence| prose(&line(sentence))));
-        }
-    }
-    if is_error {
-        sections.extend(crashes(results, usize::MAX));
-    }
-    let remarks = results.remarks.iter().take(ROWS_MAX);
-    sections.extend(remarks.map(|remark| prose(&line(remark))));
-    let not_applicable = evidence::not_applicable(&results.coverage.evidence);
-    let numbers = numbers(results).into_iter().chain(not_applicable);
-    sections.push(list(numbers.map(|numbers| prose(&line(&numbers)))));
+    sections.extend(blocks(summary::explanation(results)));
+    let figures = summary::figures(results).into_iter();
+    sections.push(list(figures.map(|(label, text)| match label {
+        "" => prose(&text),
+        label => format!("{label}: {}", prose(&text)),
+    })));
+    sections.extend(blocks([summary::notes(results)]));
     sections.extend(results.replays.as_ref().map(|replays| prose(&replays.sentence())));
     if let Some(run) = &results.run {
         let command = format!("harness {}", visible(&command(&run.argv), 2000));
@@ -96,102 +81,49 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     bounded(&sections, CUT)
 }
 
-/// The first crashed nodes, each with the last lines of its log.
-pub(crate) fn crashes(results: &Results, crashes_max: usize) -> Vec<String> {
-    let mut sections = Vec::new();
-    for (sentence, log) in crash_details(results).into_iter().take(crashes_max) {
-        sections.extend(sentence.map(|sentence| prose(&sentence)));
-        if !log.is_empty() {
-            sections.push(code_block("", &log.join("\n")));
+/// Writes blocks as sections, some of which may be empty.
+pub(super) fn blocks<'a>(blocks: impl IntoIterator<Item = Block<'a>>) -> Vec<String> {
+    blocks.into_iter().flat_map(block).collect()
+}
+
+fn block(block: Block<'_>) -> Vec<String> {
+    match block {
+        Block::Text(sentences) => sentences.iter().map(|sentence| prose(sentence)).collect(),
+        Block::Log(sentence, lines) => {
+            let log = (!lines.is_empty()).then(|| code_block("", &lines.join("\n")));
+            sentence.map(|it| prose(&it)).into_iter().chain(log).collect()
         }
-    }
-    sections
-}
-
-/// The story of a stepped round that ends in a violation.
-pub(crate) fn steps(results: &Results) -> Vec<String> {
-    let Some(story) = results.story().filter(|story| story.trace.is_violation) else {
-        return Vec::new();
-    };
-    let title = format!("{} ({}):", results.story_title(&story), story.size());
-    let mut sections = vec![title, code_block("text", &story.text(false).join("\n"))];
-    sections.extend(story.notes().iter().map(|note| prose(note)));
-    sections
-}
-
-/// The first reasons why the results contradict each other, as a numbered list.
-pub(crate) fn reasons(violation: &ViolationRow, reasons_max: usize) -> String {
-    let reasons = (1..).zip(violation.edges.iter().take(reasons_max));
-    let reasons = reasons.map(|(number, edge)| format!("{number}. {}", prose(&line(&edge.sentence))));
-    reasons.collect::<Vec<_>>().join("\n")
-}
-
-/// The counterexample: its operations, the reasons, and the faults during it.
-fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Vec<String>) {
-    if violation.sentence != results.reason.sentence {
-        sections.push(prose(&line(&violation.sentence)));
-    }
-    let row = |member: &CoreRow| {
-        let node = member.node.as_ref().map_or("", String::as_str);
-        format!(
-            "| {} | {} | {} | {} | {} |",
-            visible(&member.label, 10),
-            member.client,
-            cell(&visible(node, 40)),
-            when(member, violation),
-            cell(&call(member, violation))
-        )
-    };
-    let rows = violation.shown_with_failed_sources().into_iter().map(row);
-    sections.push(table("| | client | node | when | operation |", rows));
-    sections.extend(violation.hidden());
-    sections.extend(violation.stream.as_ref().map(stream_table));
-    sections.push(reasons(violation, ROWS_MAX));
-    if violation.edges.len() > ROWS_MAX {
-        let more = count(violation.edges.len() - ROWS_MAX);
-        sections.push(format!("{more} more reasons are in the report."));
-    }
-    sections.push(prose(&line(&claim(results, violation))));
-    sections.extend(violation.caveat().map(|caveat| prose(&caveat)));
-    sections.extend(violation.expectation().map(|rule| prose(&line(rule))));
-    sections.extend(steps(results));
-    let Some(first) = violation.core.first() else {
-        return;
-    };
-    let first = visible(&first.label, 10);
-    let (changes, others) = shown_changes(results, violation);
-    let (earlier, later): (Vec<ChangeRow>, Vec<ChangeRow>) =
-        changes.into_iter().partition(ChangeRow::is_earlier);
-    for (title, changes) in [
-        (format!("Active when {first} began:"), earlier),
-        (format!("After {first} began:"), later),
-    ] {
-        if !changes.is_empty() {
-            let changes = changes.iter();
-            let changes =
-                changes.map(|change| format!("{} {}", change.after(), prose(&visible(&change.what, 200))));
-            sections.push(format!("{title}\n\n{}", list(changes)));
+        Block::List(_, items) if items.is_empty() => Vec::new(),
+        Block::List(title, items) => {
+            let item =
+                |(label, text): &(String, String)| format!("{label} {}", prose(text)).trim().to_owned();
+            vec![prose(&title), list(items.iter().map(item))]
         }
+        Block::Reasons(reasons) => {
+            let reasons = (1..)
+                .zip(reasons)
+                .map(|(number, reason)| format!("{number}. {}", prose(&reason)));
+            vec![reasons.collect::<Vec<_>>().join("\n")]
+        }
+        Block::Operations(operations) => {
+            let row = |OperationLine {
+                           label,
+                           client,
+                           node,
+                           when,
+                           call,
+                       }| {
+                let node = cell(&node.unwrap_or_default());
+                format!("| {label} | {client} | {node} | {when} | {} |", cell(&call))
+            };
+            vec![table(
+                "| | client | node | when | operation |",
+                operations.into_iter().map(row),
+            )]
+        }
+        Block::Stream(stream) => vec![stream_table(stream)],
+        Block::Story(story) => vec![code_block("text", &story.text(false, usize::MAX).join("\n"))],
     }
-    if others > 0 {
-        sections.push(format!("{} more changes are in the report.", count(others)));
-    }
-}
-
-/// Reasons for an unknown verdict: undecided objects with suggestions, and failed evidence rules.
-fn missing(results: &Results) -> String {
-    let mut items = Vec::new();
-    if let Some(unknown) = &results.unknown {
-        items.push(unknown.sentence());
-        items.extend(unknown.objects.iter().map(|object| object.sentence()));
-        items.extend(unknown.ways.iter().cloned());
-    }
-    let failed = results.coverage.evidence.iter().filter(|rule| !rule.ok);
-    let failed = failed.filter(|rule| !is_headline(results, rule));
-    items.extend(failed.take(ROWS_MAX).map(|rule| line(&rule.value)));
-    items.extend(results.reason.detail.last().map(|sentence| line(sentence)));
-    items.extend(results.remedy());
-    list(items.iter().map(|item| prose(item)))
 }
 
 /// Writes a table with a header such as `| a | b |`.
@@ -230,7 +162,7 @@ pub fn bounded(sections: &[String], cut: &str) -> String {
 ///
 /// Escaping would not be enough, because renderers look for mentions and links after removing escapes.
 pub fn prose(text: &str) -> String {
-    let is_harmless = |c: char| c.is_alphanumeric() || " .,;:()%'+-−→–┊…·±\"=/?".contains(c);
+    let is_harmless = |c: char| c.is_alphanumeric() || " .,;:()%'+-−→–…·±\"=/?".contains(c);
     let is_link = text.contains("://") || text.to_lowercase().contains("www.");
     match text.chars().all(is_harmless) && !is_link && !text.starts_with([' ', '+', '-', '=', ':']) {
         true => text.to_owned(),
@@ -278,7 +210,7 @@ pub(crate) fn prose_cell(text: &str) -> String {
 }
 
 /// The changes that a subscription covers, and when their events arrived. The problem is in bold.
-pub(crate) fn stream_table(stream: &StreamRow) -> String {
+fn stream_table(stream: &StreamRow) -> String {
     let titles = STREAM_TITLES.join(" | ");
     let mut table = vec![format!("| {titles} |"), "| --: | --- | --- | --- |".to_owned()];
     table.extend(stream.changes.iter().map(|row| {

@@ -6,7 +6,7 @@
 use super::late::Lateness;
 use super::values::{Span, Style, columns};
 use super::{Broadcast, Story, actor};
-use history::text::{count, counted, visible};
+use crate::text::{count, counted, visible, wrap};
 use steps::{Action, Crash};
 
 const LABEL_COLUMNS_MAX: usize = 100;
@@ -15,6 +15,8 @@ const LOG_COLUMNS_MAX: usize = 80;
 const REMINDER_COLUMNS_MAX: usize = 32;
 /// Two columns are used if all lines, except for log lines, then fit into this width.
 const TWO_COLUMNS_MAX: usize = 92;
+/// Effects get at least this much room beside the events in a narrow terminal.
+const EFFECT_COLUMNS_MIN: usize = 30;
 /// Maximum number of log lines and of broadcasts that are listed for a step.
 const LOG_LINES_MAX: usize = 2;
 const BROADCASTS_MAX: usize = 8;
@@ -32,6 +34,11 @@ struct Entry {
 impl Story<'_> {
     /// The numbered steps.
     pub fn lines(&self) -> Vec<Line> {
+        self.rows(usize::MAX).into_iter().map(|(line, _)| line).collect()
+    }
+
+    /// The lines for a width, each with the indentation that its continuation needs.
+    fn rows(&self, width: usize) -> Vec<(Line, usize)> {
         let total = self.trace.steps.len();
         let skipped = STEPS_MAX / 2..total.saturating_sub(STEPS_MAX / 2);
         let steps = (0..total).filter(|step| !skipped.contains(step));
@@ -41,7 +48,9 @@ impl Story<'_> {
             lines.map(|line| columns(line)).max().unwrap_or(0)
         };
         let (digits, left) = (total.to_string().len(), widest(|entry| &entry.event) + 2);
-        let has_two_columns = digits + 2 + left + widest(|entry| &entry.effects) <= TWO_COLUMNS_MAX;
+        let (start, right) = (digits + 2 + left, widest(|entry| &entry.effects));
+        let has_two_columns =
+            start + right <= TWO_COLUMNS_MAX && start + right.min(EFFECT_COLUMNS_MIN) <= width;
         let mut lines = Vec::new();
         for (
             step,
@@ -53,7 +62,7 @@ impl Story<'_> {
         {
             if step == skipped.end && !skipped.is_empty() {
                 let gap = format!("… {} in the report", counted(skipped.len(), "more step"));
-                lines.push(vec![Span::new(gap, Style::Quiet)]);
+                lines.push((vec![Span::new(gap, Style::Quiet)], 0));
             }
             effects.extend(self.log_lines(step));
             let (first_row, indent) = if has_two_columns {
@@ -75,14 +84,15 @@ impl Story<'_> {
                 } else {
                     String::new()
                 };
-                lines.push([vec![Span::plain(format!("{number:>digits$}  "))], line].concat());
+                let line = [vec![Span::plain(format!("{number:>digits$}  "))], line].concat();
+                lines.push((line, digits + 2 + indent + 2));
             }
         }
         lines
     }
 
-    /// The numbered steps as text. `color` adds the escape sequences of a terminal.
-    pub fn text(&self, color: bool) -> Vec<String> {
+    /// The numbered steps as text in `width` columns. `color` adds the escape sequences of a terminal.
+    pub fn text(&self, color: bool, width: usize) -> Vec<String> {
         let paint = |span: &Span| {
             let sgr = match span.style {
                 _ if !color => return span.text.clone(),
@@ -94,8 +104,9 @@ impl Story<'_> {
             };
             format!("\x1b[{sgr}m{}\x1b[0m", span.text)
         };
-        let lines = self.lines().into_iter();
-        lines.map(|line| line.iter().map(paint).collect()).collect()
+        let wrapped =
+            |(line, indent): (Line, usize)| wrap(&line.iter().map(paint).collect::<String>(), indent, width);
+        self.rows(width).into_iter().flat_map(wrapped).collect()
     }
 
     /// The event of a step in one sentence, for screen readers.

@@ -1,6 +1,7 @@
 //! Short labels for the operations and faults of a history, as in drawings, log excerpts and traces.
 
 use super::{transaction, visible};
+use history::functions::{self, Returns};
 use history::{Fault, History, Operation, Outcome, Value};
 
 /// An operation as a call with its result: `propose(42) → 42`, `cas([1,2]) failed`, `write(3) → ?`. A
@@ -22,9 +23,17 @@ pub fn request(history: &History, operation: &Operation) -> String {
     }
 }
 
-/// The result of a call: `→ 42`, `failed`, `→ ?`.
+/// Whether a null result of the function is only an acknowledgement, as for a write.
+pub fn returns_nothing(function: &str) -> bool {
+    functions::find(function).is_some_and(|it| matches!(it.returns, Returns::Nothing | Returns::Argument))
+}
+
+/// The result of a call: `→ 42`, `ok`, `failed`, `→ ?`.
 pub fn result(history: &History, operation: &Operation) -> String {
     match operation.outcome {
+        Outcome::Ok if operation.output.is_null() && returns_nothing(history.function_name(operation)) => {
+            "ok".to_owned()
+        }
         Outcome::Ok if operation.output.is_null() => format!("→ {}", crate::text::nothing(history)),
         Outcome::Ok => format!("→ {}", value_text(history, operation.output)),
         Outcome::Fail => "failed".to_owned(),

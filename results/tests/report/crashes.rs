@@ -99,7 +99,7 @@ fn crashes_neither_interrupt_nor_repeat_an_error() {
     let mut results = Results::error(None, &script.history(), sentence, detail.into());
     results.crashes[0].log = vec!["no licence".to_owned()];
     results.crashes[1].log = vec!["no space".to_owned()];
-    let block = results::final_block(&results, None, results::BlockOptions { color: false });
+    let block = results::final_block(&results, None, results::BlockOptions::PLAIN);
     let expected = " after 132 ms.\n\n   its last lines:\n     | no licence\n\n   \
                     n3 crashed 0.3 s after the start: exit status 2.\n   | no space\n─";
     assert!(block.contains(expected), "{block}");

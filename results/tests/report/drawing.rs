@@ -126,7 +126,7 @@ fn partition_sides_are_labelled_and_the_legend_has_no_unused_entries() {
     let lanes = |class: &str| rects(drawing, class).len();
     // The legend adds one rectangle of each class.
     assert_eq!((lanes("cut-minority"), lanes("cut-majority")), (2 + 1, 3 + 1));
-    assert!(drawing.contains("halves: partition n1 n2 ┊ n3 n4 n5; n1 is cut off from n3 n4 n5"));
+    assert!(drawing.contains("halves: partition between n1 n2 and n3 n4 n5; n1 is cut off from n3 n4 n5"));
     assert!(drawing.contains(">✂ n3 n4 n5</text>"), "there is room for it");
     for word in ["✂ cut off, minority side", "✂ cut off, majority side"] {
         assert!(drawing.contains(word), "{word}");
@@ -202,7 +202,7 @@ fn a_restart_storm_of_a_majority_counts_as_an_intermittent_quorum() {
     assert_eq!((quorum.count, quorum.total_s, quorum.on_and_off_s), (0, 0.0, 0.5));
     let summary = results::markdown(&results, None);
     assert!(
-        summary.contains("0.0 s without quorum · 0.5 s intermittent"),
+        summary.contains("quorum: repeatedly lost and regained for 500 ms"),
         "{summary}"
     );
     let drawing = drawing_of(&page, "whole-run");
@@ -233,8 +233,8 @@ fn report_with_partition(felt: bool) -> String {
 #[test]
 fn an_unconfirmed_fault_is_an_outline_with_a_question_mark() {
     for (felt, cuts, outlines, words) in [
-        (true, 2, 0, "✂ halves: n1 n2 ┊ n3 n4 n5</text>"),
-        (false, 0, 2, "✂ halves: n1 n2 ┊ n3 n4 n5 ?</text>"),
+        (true, 2, 0, "✂ halves: n1 n2 from n3 n4 n5</text>"),
+        (false, 0, 2, "✂ halves: n1 n2 from n3 n4 n5 ?</text>"),
     ] {
         let page = report_with_partition(felt);
         let drawing = drawing_of(&page, "timeline");

@@ -230,7 +230,7 @@ fn an_inapplicable_rule_is_never_shown_as_passed() {
     assert!(page.contains(&format!(
         "<td class=\"sign-none\">–</td><td>progress</td><td>not applicable: {why}"
     )));
-    assert!(results::markdown(&results, None).contains("- Not applicable: progress"));
+    assert!(results::markdown(&results, None).contains("Not applicable: progress"));
     let junit = results::junit_xml(&results, None).unwrap();
     assert!(
         junit.contains("skipped=\"1\"") && junit.contains(&format!("<skipped message=\"{why}\"/>")),
@@ -240,14 +240,8 @@ fn an_inapplicable_rule_is_never_shown_as_passed() {
     script.op(3, "propose", &json!(42), &json!(42), 210, 220);
     let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Invalid);
-    let sound = results
-        .checks
-        .iter()
-        .filter(|check| check.verdict == "valid")
-        .count();
     assert!(
-        block.contains(&format!("✓ {sound} others   "))
-            && block.contains("          – not applicable: progress\n"),
+        block.contains("          – not applicable: progress\n"),
         "{block}"
     );
     // If the rule applies to a run, it is listed with its result.

@@ -23,7 +23,7 @@ fn the_first_version_of_the_format_is_still_valid_and_still_read() {
     // That version did not record whether a rule was applicable.
     assert!(results.coverage.evidence.iter().all(|rule| rule.asked));
     let sentence = "Decree 9 was decided twice: first as 150, then as 143.";
-    let block = final_block(&results, None, BlockOptions { color: false });
+    let block = final_block(&results, None, BlockOptions::PLAIN);
     for text in [
         block,
         markdown(&results, None),

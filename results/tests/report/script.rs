@@ -154,7 +154,7 @@ pub fn render_with(history: &History, model: Model, options: &checker::Options) 
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
     let violations = results.violations.iter_mut();
     violations.for_each(|violation| violation.shrink.took_s = 0.0);
-    let block = final_block(&results, Some("store/paxos/1"), BlockOptions { color: false });
+    let block = final_block(&results, Some("store/paxos/1"), BlockOptions::PLAIN);
     let page = report_html(&results, history, Some(&analysis), &coverage, None).unwrap();
     let problems: Vec<String> = SCHEMA
         .iter_errors(&serde_json::to_value(&results).unwrap())
@@ -182,4 +182,18 @@ pub fn ordinary() -> usize {
     let mut script = Script::new(&["kill"]);
     worked(&mut script);
     render(&script.history()).2.len()
+}
+
+/// The summary as a terminal with 80 columns shows it.
+pub fn in_80_columns(results: &Results) -> String {
+    let options = BlockOptions {
+        color: false,
+        width: 80,
+    };
+    let block = final_block(results, Some("store/paxos/1"), options);
+    assert!(
+        block.lines().all(|line| results::text::columns(line) <= 80),
+        "{block}"
+    );
+    block
 }

@@ -28,7 +28,7 @@ fn a_failing_run_has_the_same_headline_in_every_format() {
         results.reason.sentence,
         "Decree 147 was decided twice: first as 17, then as 42."
     );
-    insta::assert_snapshot!(block);
+    insta::assert_snapshot!(crate::script::in_80_columns(&results));
     assert!(block.contains(&format!(" INVALID  {}\n", results.reason.sentence)));
     assert_eq!(junit_message(&results), results.reason.sentence);
     let annotated = results::annotation(&results).unwrap();
@@ -56,7 +56,7 @@ fn a_failing_run_has_the_same_headline_in_every_format() {
         "<i class=\"swatch kill\"></i>n3 killed (SIGKILL)",
         "<span class=\"letter-chip value-0\">A</span> completed",
         "An active fault is not necessarily the cause.",
-        "no order of A and B is legal. Both are needed: relaxing either one allows a legal order.",
+        "No order of A and B is legal, whatever the other operations did. Each is needed",
         "A completed 386 ms",
         "client 3",
         "NOT LINEARIZABLE",
@@ -123,18 +123,21 @@ fn a_fault_that_spans_the_violation_is_listed_in_every_format() {
         between,
         [(4, "begin", -500.0), (5, "begin", -200.0), (5, "end", 15.0)]
     );
-    let lines = "   Active at A:     −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)
-                    −200 ms kill n3
-   After A began:    +15 ms start n3
+    let lines = "   Faults active when A began:
+   −500 ms cut between n1 n2 and n3 n4 n5 (halves)
+   −200 ms kill n3
+
+   After A began:
+   +15 ms start n3
 ";
     assert!(block.contains(lines), "{block}");
     let summary = results::markdown(&results, None);
-    let section = "Active when A began:\n\n- −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)\n- −200 ms kill n3\n\n\
+    let section = "Faults active when A began:\n\n- −500 ms cut between n1 n2 and n3 n4 n5 (halves)\n- −200 ms kill n3\n\n\
                    After A began:\n\n- +15 ms start n3\n";
     assert!(summary.contains(section), "{summary}");
     for words in [
         "throughout",
-        "partition n1 n2 ┊ n3 n4 n5",
+        "partition between n1 n2 and n3 n4 n5",
         "−200 ms",
         "n3 restarted",
     ] {
@@ -148,7 +151,7 @@ fn a_run_with_enough_evidence_is_valid_and_lists_it() {
     worked(&mut script).kill(1, "n3", 100, 200);
     let (results, block, page) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
-    insta::assert_snapshot!(block);
+    insta::assert_snapshot!(crate::script::in_80_columns(&results));
     assert!(page.contains("<h2>Evidence</h2>"));
 }
 
@@ -187,6 +190,7 @@ fn frequent_errors_and_late_effects_are_reported() {
     assert!(block.contains(lines), "{block}");
     let sentence = "At least 1 of 2 updates with an unknown outcome took effect.";
     assert!(block.contains(sentence) && page.contains(sentence), "{block}");
+    assert!(page.contains(">timed out</td><td>unknown</td><td>2</td>"));
 }
 
 #[test]
@@ -203,7 +207,7 @@ fn only_unusual_circumstances_are_reported() {
         run.node_args = args.iter().map(ToString::to_string).collect();
         run.program = program.map(str::to_owned);
         results.run = Some(run);
-        let block = results::final_block(&results, None, results::BlockOptions { color: false });
+        let block = results::final_block(&results, None, results::BlockOptions::PLAIN);
         let coverage = evidence::coverage::Coverage::new(&history);
         let page = results::report_html(&results, &history, None, &coverage, None).unwrap();
         let said = results.circumstances();
@@ -256,7 +260,7 @@ fn a_scenario_is_reported_with_its_description() {
     let history = failing().history();
     let coverage = evidence::coverage::Coverage::new(&history);
     let page = results::report_html(&results, &history, None, &coverage, None).unwrap();
-    let block = results::final_block(&results, None, results::BlockOptions { color: false });
+    let block = results::final_block(&results, None, results::BlockOptions::PLAIN);
     for document in [page, block, results::markdown(&results, None)] {
         assert!(document.contains(sentence), "{document}");
     }
@@ -280,9 +284,9 @@ fn an_unknown_run_reports_that_it_was_stopped_early() {
     run.options.insert("time_limit_s".to_owned(), 60.0.into());
     results.run = Some(run);
     assert_eq!(results.verdict, Outcome::Unknown);
-    let block = results::final_block(&results, None, results::BlockOptions { color: false });
+    let block = results::final_block(&results, None, results::BlockOptions::PLAIN);
     assert!(
-        block.contains("\n Ran 0.1 s of 60 s: stopped by Ctrl-C.\n"),
+        block.contains("\n   Ran 0.1 s of 60 s: stopped by Ctrl-C.\n"),
         "{block}"
     );
 }

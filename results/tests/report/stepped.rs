@@ -5,7 +5,7 @@ mod round;
 mod summary;
 
 use crate::hostile::HOSTILE;
-use crate::script::{SCHEMA, Script};
+use crate::script::{SCHEMA, Script, in_80_columns};
 use evidence::coverage::Coverage;
 use results::export::{Repetition, Run, issue};
 use results::store::{STEPS_FILE, TRACE_FILE};
@@ -47,7 +47,7 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
         redaction: &redaction,
     };
     Documents {
-        block: final_block(&results, Some("store/paxos/1"), BlockOptions { color: false }),
+        block: final_block(&results, Some("store/paxos/1"), BlockOptions::PLAIN),
         page: report_html(&results, &history, Some(&analysis), &coverage, Some(run.path())).unwrap(),
         issue: issue(&data, &results, &Repetition::default()).unwrap(),
         results,
@@ -56,17 +56,20 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
 
 /// The part of the terminal summary from the title of the story to the counts of operations.
 fn story(block: &str) -> &str {
-    &block[block.find("   Decree 147, step by step").unwrap()..block.find("\n 2 ops").unwrap()]
+    &block[block.find("   Decree 147, step by step").unwrap()..block.find("\n system ").unwrap()]
 }
 
 #[test]
 fn the_terminal_tells_the_story_and_how_to_replay_it() {
-    insta::assert_snapshot!(documents(&Round::decided_twice(Wire::Text)).block);
+    insta::assert_snapshot!(in_80_columns(
+        &documents(&Round::decided_twice(Wire::Text)).results
+    ));
 }
 
 #[test]
 fn every_kind_of_step_and_of_message_has_its_words() {
-    let blocks = [Wire::Json, Wire::Binary].map(|wire| documents(&Round::with_faults(wire)).block);
+    let blocks =
+        [Wire::Json, Wire::Binary].map(|wire| in_80_columns(&documents(&Round::with_faults(wire)).results));
     insta::assert_snapshot!(blocks.each_ref().map(|block| story(block)).join("\n"));
 }
 
@@ -76,7 +79,14 @@ fn the_values_have_the_colours_of_the_headline() {
     // In the trace, 42 is now returned before 17.
     (trace.calls[0].ended, trace.calls[1].ended) = (trace.calls[1].ended, trace.calls[0].ended);
     let Documents { results, page, .. } = documents(&trace);
-    let block = final_block(&results, None, BlockOptions { color: true });
+    let block = final_block(
+        &results,
+        None,
+        BlockOptions {
+            color: true,
+            ..BlockOptions::PLAIN
+        },
+    );
     assert!(
         block.contains("\x1b[1;94m17\x1b[0m") && block.contains("\x1b[1;33m42\x1b[0m"),
         "{block}"
@@ -307,7 +317,16 @@ fn no_wrong_index_causes_a_panic() {
                 continue;
             };
             results.steps = Some(trace);
-            if final_block(&results, None, BlockOptions { color: true }).contains("step by step") {
+            if final_block(
+                &results,
+                None,
+                BlockOptions {
+                    color: true,
+                    ..BlockOptions::PLAIN
+                },
+            )
+            .contains("step by step")
+            {
                 assert!(report_html(&results, &history, None, &coverage, None).is_ok());
                 shown += 1;
             } else {

@@ -23,11 +23,11 @@ fn a_violation_of_transactions_names_the_level_and_shows_every_step() {
     for line in [
         "   A  client 0 → n1   1.000 – 1.010 s   append 1 5, r 2 []\n",
         "   No order of A and B satisfies strict-serializable, whatever the others did.\n",
-        " checks   ✕ isolated: not strict-serializable ",
+        " checks   ✕ isolated: not strict-serializable",
     ] {
         assert!(block.contains(line), "{line}: {block}");
     }
-    assert!(page.contains("no order of A and B satisfies strict-serializable."));
+    assert!(page.contains("No order of A and B satisfies strict-serializable, "));
     assert!(page.contains("<h3>Operations in full</h3>") && page.contains("append 1 5<br>r 2 []<br>"));
     assert!(!page.contains("Outputs of"));
 }

@@ -216,7 +216,7 @@ impl fmt::Display for PacketEffect {
             } => write!(f, "stutter (stalled {stalled_ms} ms, flowing {flowing_ms} ms)"),
             PacketEffect::Hold => f.write_str("hold"),
             PacketEffect::Late { .. } => f.write_str("hold messages"),
-            PacketEffect::Reset { percent } => write!(f, "reset by {percent} %"),
+            PacketEffect::Reset { percent } => write!(f, "TCP reset at {percent} % of packets"),
             PacketEffect::Drop => f.write_str("drop"),
         }
     }

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 #[doc(hidden)]
 pub use crate::renamed::text::*;
 
-/// Describes a fault: `kill n3`, `partition n1 n2 ┊ n3 n4 n5`, `delay 50 ± 20 ms n1 → n2 n3`,
+/// Describes a fault: `kill n3`, `partition between n1 n2 and n3 n4 n5`, `delay 50 ± 20 ms n1 → n2 n3`,
 /// `switch n1 to 2.12`.
 pub fn fault(fault: &Fault) -> String {
     if let Fault::Upgrade { to, .. } = fault {
@@ -22,7 +22,7 @@ pub fn fault(fault: &Fault) -> String {
     format!("{} {}{note}", action(fault), target(fault))
 }
 
-/// Describes the start of a fault: `kill n3`, `cut n1 ┊ n2 n3 (halves)`, `pause n2`.
+/// Describes the start of a fault: `kill n3`, `cut between n1 and n2 n3 (halves)`, `pause n2`.
 pub fn beginning(fault: &Fault) -> String {
     if let Fault::Upgrade { .. } = fault {
         return self::fault(fault);
@@ -45,7 +45,7 @@ pub fn beginning(fault: &Fault) -> String {
     }
 }
 
-/// Describes the end of a fault: `start n3`, `heal n1 ┊ n2 n3 (halves)`, `resume n2`.
+/// Describes the end of a fault: `start n3`, `heal between n1 and n2 n3 (halves)`, `resume n2`.
 pub fn ending(fault: &Fault) -> String {
     if let Fault::Upgrade { to, .. } = fault {
         return format!("start {} with {}", target(fault), version(to));
@@ -194,7 +194,7 @@ fn version(name: &str) -> String {
     super::visible(name, 40)
 }
 
-/// Nodes or links of a fault, with the shape of a partition: `n1 ┊ n2 n3 (halves)`.
+/// Nodes or links of a fault, with the shape of a partition: `between n1 and n2 n3 (halves)`.
 fn target_with_shape(fault: &Fault) -> String {
     match fault {
         Fault::Partition { shape, .. } => {
@@ -214,7 +214,7 @@ fn partition_note(fault: &Fault) -> Option<String> {
     }
 }
 
-/// Nodes or links of a fault: `n1 n2`, `n1 n2 ┊ n3 n4 n5`, `n1 → n2 n3`.
+/// Nodes or links of a fault: `n1 n2`, `between n1 n2 and n3 n4 n5`, `n1 → n2 n3`.
 fn target(fault: &Fault) -> String {
     match fault {
         Fault::Partition {
@@ -296,11 +296,14 @@ mod tests {
             flap,
         };
         let (cut_ms, whole_ms) = (5, 7);
-        assert_eq!(fault(&partition(None)), "partition n1 ┊ n2 n3");
-        assert_eq!(beginning(&partition(None)), "cut n1 ┊ n2 n3 (halves)");
-        assert_eq!(ending(&partition(None)), "heal n1 ┊ n2 n3 (halves)");
+        assert_eq!(fault(&partition(None)), "partition between n1 and n2 n3");
+        assert_eq!(beginning(&partition(None)), "cut between n1 and n2 n3 (halves)");
+        assert_eq!(ending(&partition(None)), "heal between n1 and n2 n3 (halves)");
         let flap = Some(Flap { cut_ms, whole_ms });
-        assert_eq!(fault(&partition(flap)), "partition n1 ┊ n2 n3, flapping");
+        assert_eq!(
+            fault(&partition(flap)),
+            "partition between n1 and n2 n3, flapping"
+        );
     }
 
     #[test]

@@ -120,12 +120,12 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
     }
     let network = network::decide(configs[0].network)?;
     if network.fallback.is_some() {
-        eprintln!("{network}");
+        eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
     }
     let mut combinations = Vec::new();
     for config in configs {
         let plan = Plan::new(config.clone(), network.backend)?.fitted_without_connections()?;
-        plan.notes.iter().for_each(|note| eprintln!("note: {note}"));
+        plan.notes.iter().for_each(|note| crate::ui::print_note(note));
         let combination = combination(&config, &plan);
         if !combinations.contains(&combination) {
             combinations.push(combination);

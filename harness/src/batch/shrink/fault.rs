@@ -243,8 +243,8 @@ mod tests {
         assert_eq!(
             versions(halves),
             [
-                "partition n1 ┊ n2 n3 n4 n5 0-60",
-                "partition n2 ┊ n1 n3 n4 n5 0-60"
+                "partition between n1 and n2 n3 n4 n5 0-60",
+                "partition between n2 and n1 n3 n4 n5 0-60"
             ]
         );
         let case = case(halves);

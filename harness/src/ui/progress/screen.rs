@@ -60,32 +60,25 @@ pub fn live_lines(snapshot: &Snapshot, width: usize) -> Vec<String> {
 }
 
 /// The state of a run as one plain line:
-/// `[0:32] ops 900 (ok 897, failed 2, unknown 1) 352/s · nodes 5/5 · fault none · quorum ok`.
+/// `[0:32] 900 ops (352/s), 2 failed, 1 unknown; 2/5 nodes up, no quorum`.
 pub fn plain_line(snapshot: &Snapshot) -> String {
     let operations = snapshot.operations.unwrap_or_default();
     let is_up = |(_, state): &&(String, NodeState)| *state == NodeState::Up;
     let up = snapshot.nodes.iter().filter(is_up).count();
     let quorum = match &snapshot.quorum {
-        Some(quorum) if quorum.is_empty() => "none",
+        Some(quorum) if quorum.is_empty() => ", no quorum",
         // After its fault has ended, a node may still be starting.
-        _ if up * 2 <= snapshot.nodes.len() => "none",
-        _ => "ok",
+        _ if up * 2 <= snapshot.nodes.len() => ", no quorum",
+        _ => "",
     };
-    let faults: Vec<&str> = snapshot.faults.iter().map(|(fault, _)| fault.as_str()).collect();
     format!(
-        "[{}] ops {} (ok {}, failed {}, unknown {}) {:.0}/s · nodes {up}/{} · fault {} · quorum {quorum}",
+        "[{}] {} ops ({:.0}/s), {} failed, {} unknown; {up}/{} nodes up{quorum}",
         minutes(snapshot.elapsed),
         count(operations.total.invoked),
-        count(operations.total.ok),
+        operations.per_second,
         count(operations.total.fail),
         count(operations.total.info),
-        operations.per_second,
         snapshot.nodes.len(),
-        if faults.is_empty() {
-            "none".to_owned()
-        } else {
-            faults.join(", ")
-        },
     )
 }
 
@@ -269,7 +262,7 @@ mod tests {
             without_quorum: Duration::from_millis(3600),
             faults: vec![
                 (
-                    "partition n1 n2 ┊ n3 n4 n5".to_owned(),
+                    "partition between n1 n2 and n3 n4 n5".to_owned(),
                     Duration::from_millis(600),
                 ),
                 ("kill n3".to_owned(), Duration::from_millis(1250)),
@@ -284,7 +277,7 @@ mod tests {
             "  run      ━━━━━━━━━━━━━━━━━━━━━━━━━╸──────────────────────  0:32 / 1:00",
             "  ops      12,071     352/s   ok 11,790   failed 214   unknown 67",
             "  nodes    n1 ●  n2 ‖ paused  n3 ✕ down  n4 ◐ starting  n5 ●   no quorum",
-            "  fault    partition n1 n2 ┊ n3 n4 n5 0.6 s   kill n3 1.2 s",
+            "  fault    partition between n1 n2 and n3 n4 n5 0.6 s   kill n3 1.2 s",
         ];
         assert_eq!(live_lines(&running(), 80), golden);
     }
@@ -298,7 +291,7 @@ mod tests {
             "  run      ━━━━━━━━╸──────  0:32 / 1:00",
             "  ops      12,071     352/s   ok 11,790",
             "  nodes    n1 ●  n2 ‖ paused  n3 ✕ down",
-            "  fault    partition n1 n2 ┊ n3 n4 n5 0",
+            "  fault    partition between n1 n2 and",
         ];
         let narrow = live_lines(&running(), 40);
         assert_eq!(
@@ -377,14 +370,14 @@ mod tests {
     fn without_a_terminal_the_state_is_one_line() {
         assert_eq!(
             plain_line(&running()),
-            "[0:32] ops 12,071 (ok 11,790, failed 214, unknown 67) 352/s · nodes 2/5 · fault partition n1 n2 ┊ n3 n4 n5, kill n3 · quorum none"
+            "[0:32] 12,071 ops (352/s), 214 failed, 67 unknown; 2/5 nodes up, no quorum"
         );
         // The fault has ended, but the node is still starting.
         let one_node = |state| Snapshot {
             nodes: vec![("n1".to_owned(), state)],
             ..Snapshot::default()
         };
-        assert!(plain_line(&one_node(NodeState::Starting)).ends_with("nodes 0/1 · fault none · quorum none"));
-        assert!(plain_line(&one_node(NodeState::Up)).ends_with("nodes 1/1 · fault none · quorum ok"));
+        assert!(plain_line(&one_node(NodeState::Starting)).ends_with("0/1 nodes up, no quorum"));
+        assert!(plain_line(&one_node(NodeState::Up)).ends_with("1/1 nodes up"));
     }
 }

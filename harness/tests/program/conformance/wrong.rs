@@ -379,7 +379,7 @@ fn a_server_that_loses_data_ignores_sigterm_or_exits_is_reported() {
             "forgets",
             &[
                 "✓ n1 is ready again after ",
-                "✕ cas-register read of data from before the kill: expected 1, was null",
+                "✕ cas-register read (old data must survive the kill): expected 1, was null",
                 "hint      acknowledged data is gone after the kill",
             ],
         ),

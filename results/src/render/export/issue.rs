@@ -11,9 +11,8 @@ use super::Run;
 use crate::document::{Outcome, Results, ViolationRow};
 use crate::excerpts;
 use crate::redaction::Redaction;
-use crate::render::markdown::{
-    bounded, cell, code_block, crashes, prose, reasons, steps, stream_table, table,
-};
+use crate::render::counterexample::Counterexample;
+use crate::render::markdown::{blocks, bounded, cell, code_block, prose, table};
 use crate::text::{capitalized, line, listed, visible};
 use regex::Regex;
 use std::collections::BTreeMap;
@@ -22,7 +21,6 @@ use steps::Crash;
 
 /// Replaces the sections that exceed the size limit of an issue tracker.
 const CUT: &str = "The rest was too long for this report.";
-const REASONS_MAX: usize = 12;
 /// Maximum number of quoted logs, of lines per log, and of characters per line.
 const LOGS_MAX: usize = 3;
 const LINES_MAX: usize = 15;
@@ -89,22 +87,18 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     sections.extend(summary(results, violation));
     sections.push(configuration(results, repetition, &redaction));
     sections.extend(timeline::sections(results, repetition));
-    if let Some(violation) = violation {
-        if let Some(stream) = &violation.stream {
-            sections.push(prose(&format!("{}:", capitalized(&line(&stream.about)))));
-            sections.push(stream_table(stream));
-        }
-        sections.push(reasons(violation, REASONS_MAX));
+    if let Some(counterexample) = Counterexample::first(results) {
+        sections.extend(blocks(counterexample.proof()));
         if results.has_violating_steps() {
             sections.push("## Steps".to_owned());
-            sections.extend(steps(results));
+            sections.extend(blocks(counterexample.steps()));
         }
         // The steps have the log lines of their round.
         if results.stepped_violation().is_none() {
-            sections.extend(node_logs(run, violation));
+            sections.extend(node_logs(run, counterexample.violation));
         }
     }
-    let crashes = crashes(results, LOGS_MAX);
+    let crashes = blocks(crate::render::summary::crashes(results));
     if !crashes.is_empty() {
         sections.push("## Crashes".to_owned());
         sections.extend(crashes);

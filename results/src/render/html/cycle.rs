@@ -28,7 +28,7 @@ pub fn draw(violation: &Violation, row: &ViolationRow) -> String {
         svg.rect(&format!("loop-box {class}"), [left, 44.0, box_width, 30.0], "");
         svg.rect(&format!("loop-chip {class}"), [left + 6.0, 50.0, 18.0, 18.0], "");
         svg.text("letter", "middle", [left + 15.0, 63.3], &member.label);
-        let call = visible(&crate::render::terminal::call(member, row), 26);
+        let call = visible(&crate::render::counterexample::call(member, row), 26);
         svg.text_within(
             "loop-text",
             [left + 30.0, 63.0],

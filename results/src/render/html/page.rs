@@ -235,7 +235,7 @@ fn eyebrow(data: &Run<'_>, results: &Results) -> String {
         Outcome::Invalid if results.reason.code == CRASH => "CRASHED".to_owned(),
         // The history is legal, but the run missed another requirement, such as --availability.
         Outcome::Invalid => "REQUIREMENT NOT MET".to_owned(),
-        Outcome::Unknown => "UNDECIDED".to_owned(),
+        Outcome::Unknown => "UNKNOWN".to_owned(),
         Outcome::Error => "NO VERDICT".to_owned(),
     }
 }

@@ -33,7 +33,7 @@ fn documents(history: &history::History, schedule: Value) -> (Results, String, S
         Writer::Gone,
     );
     assert!(SCHEMA.is_valid(&serde_json::to_value(&results).unwrap()));
-    let block = final_block(&results, None, BlockOptions { color: false });
+    let block = final_block(&results, None, BlockOptions::PLAIN);
     let page = report_html(&results, history, Some(&analysis), &coverage, None).unwrap();
     (results, block, page)
 }
@@ -59,8 +59,14 @@ fn a_violation_in_a_stepped_round_is_not_described_as_a_run_without_faults_that_
             ("tear down", 9.0)
         ]
     );
-    let figures = " 2 ops in 2.0 s   2 ok · 0 failed · 0 unknown\n Stopped at the first violation, in stepped round 1.\n checks";
-    assert!(block.contains(figures), "{block}");
+    assert!(
+        block.contains(" ops      2 in 2.0 s: 2 ok, 0 failed, 0 unknown\n checks"),
+        "{block}"
+    );
+    assert!(
+        block.contains("Stopped at the first violation, in stepped round 1."),
+        "{block}"
+    );
     assert!(page.contains("+ 6.0 s shrinking") && page.contains(">stepped rounds</text>"));
     assert!(!page.contains("was active.") && !page.contains("--fail-fast"));
 }
@@ -74,12 +80,11 @@ fn the_time_limit_covers_the_stepped_rounds_and_the_main_phase() {
     };
     let whole = block(60_000);
     assert!(
-        whole.contains("2 ops in 59.0 s") && !whole.contains("Ran "),
+        whole.contains(" 2 in 59.0 s") && !whole.contains("Ran "),
         "{whole}"
     );
     assert!(
-        whole.contains("1 stepped round took the first 39.0 s.")
-            && whole.contains("   steps       in 1 of 1"),
+        whole.contains("1 stepped round took the first 39.0 s.") && whole.contains(" steps    in 1 of 1"),
         "{whole}"
     );
     assert!(block(50_000).contains("Ran 49.0 s of 60 s."));

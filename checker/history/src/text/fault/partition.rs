@@ -2,20 +2,23 @@
 
 use super::directions;
 use crate::fault::Link;
-use crate::text::names;
+use crate::text::{listed, names};
 use std::collections::BTreeSet;
 
-/// The nodes or links of a partition: `n1 n2 ┊ n3 n4 n5`, `n1 ⇥ n2 n3`, `on 7 links of n1 n2 n3 n4`.
+/// The nodes or links of a partition: `between n1 n2 and n3 n4 n5`, `from n1 to n2 n3`, `on 7 links of n1 n2 n3 n4`.
 pub fn target(shape: &str, sides: &[Vec<String>], cut: &[Link]) -> String {
-    let separator = if shape == "one-way" { " ⇥ " } else { " ┊ " };
     let joined = |sides: &[Vec<String>]| {
         let mut sides: Vec<String> = sides.iter().map(|side| names(side)).collect();
         if shape == "clients"
             && let Some(first) = sides.first_mut()
         {
-            first.push_str(" and clients");
+            first.push_str(" with clients");
         }
-        sides.join(separator)
+        match (shape, sides.as_slice()) {
+            ("one-way", [from, to]) => format!("from {from} to {to}"),
+            (_, [only]) => only.clone(),
+            _ => format!("between {}", listed(&sides, "and")),
+        }
     };
     match Form::new(shape, sides, cut) {
         Form::Groups => joined(sides),
@@ -124,9 +127,9 @@ mod tests {
         let bridge = partition("bridge", &sides, &cut);
         assert_eq!(
             beginning(&bridge),
-            "cut n1 n2 ┊ n4 n5 (bridge: only n3 sees all nodes)"
+            "cut between n1 n2 and n4 n5 (bridge: only n3 sees all nodes)"
         );
-        assert_eq!(ending(&bridge), "heal n1 n2 ┊ n4 n5 (bridge)");
+        assert_eq!(ending(&bridge), "heal between n1 n2 and n4 n5 (bridge)");
     }
 
     #[test]
@@ -141,7 +144,7 @@ mod tests {
         let cut = [("n1", "n2"), ("n1", "n3"), ("n2", "n3")];
         assert_eq!(
             fault(&partition("shards", &sides, &cut)),
-            "partition n1 ┊ n2 ┊ n3"
+            "partition between n1, n2 and n3"
         );
         let some = partition("random-links", &sides, &cut[..2]);
         assert_eq!(ending(&some), "heal n1 ⇄ n2 n3 (random-links)");

@@ -1,9 +1,10 @@
 //! The section "What happened" of a bug report: faults and operations in one table, ordered by time.
 
 use super::Repetition;
-use crate::document::{CoreRow, FaultRow, Results, ViolationRow};
+use crate::document::{FaultRow, Results, ViolationRow};
+use crate::render::counterexample::Counterexample;
+use crate::render::layout::OperationLine;
 use crate::render::markdown::{cell, prose, prose_cell, table};
-use crate::render::terminal::{call, when};
 use crate::text::{capitalized, counted, listed, seconds, visible};
 
 /// Maximum number of listed faults.
@@ -61,7 +62,10 @@ pub(super) fn sections(results: &Results, repetition: &Repetition) -> Vec<String
         for member in violation.shown_with_sources() {
             rows.push((
                 seconds(member.start_ns),
-                operation(member, violation, has_program),
+                operation(
+                    Counterexample { results, violation }.operation(member),
+                    has_program,
+                ),
             ));
         }
     }
@@ -88,19 +92,16 @@ pub(super) fn sections(results: &Results, repetition: &Repetition) -> Vec<String
 /// The row of an operation: `| 1.304 – 1.310 s | A | client 3 at n2: write(7) → 7 |`
 ///
 /// A client program is assigned a node, but may send its requests to any node.
-fn operation(member: &CoreRow, violation: &ViolationRow, has_program: bool) -> String {
-    let node = member.node.as_ref().map(|node| prose_cell(&visible(node, 40)));
-    let node = match (node, has_program) {
+fn operation(line: OperationLine, has_program: bool) -> String {
+    let node = match (line.node.as_deref().map(prose_cell), has_program) {
         (Some(node), true) => format!(" (assigned to {node})"),
         (Some(node), false) => format!(" at {node}"),
         (None, _) => String::new(),
     };
+    let (when, label, client) = (line.when, line.label, line.client);
     format!(
-        "| {} | {} | client {}{node}: {} |",
-        when(member, violation),
-        visible(&member.label, 10),
-        member.client,
-        cell(&call(member, violation))
+        "| {when} | {label} | client {client}{node}: {} |",
+        cell(&line.call)
     )
 }
 

@@ -112,7 +112,7 @@ fn faults(coverage: &Coverage) -> Vec<FaultKindView> {
     let exercised = coverage.kinds.iter().filter(|kind| kind.installed > 0);
     let exercised = exercised.map(|kind| FaultKindView {
         name: kind.kind.clone(),
-        value: format!("{} × · {:.1} s", count(kind.installed), seconds(kind.active_ns)),
+        value: format!("{}, for {:.1} s", times(kind.installed), seconds(kind.active_ns)),
         share: Some((kind.active_ns as f64 / main_ns as f64 * 100.0).min(100.0)),
     });
     let missing = coverage.not_exercised.iter().map(|kind| FaultKindView {

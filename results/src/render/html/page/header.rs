@@ -159,7 +159,10 @@ fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
     }
     let on_and_off_ns = data.coverage.quorum_on_and_off_ns();
     if on_and_off_ns > 0 {
-        note += &format!("; {:.1} s intermittent", seconds(on_and_off_ns));
+        note += &format!(
+            "; repeatedly lost and regained for {:.1} s",
+            seconds(on_and_off_ns)
+        );
     }
     Tile::new("No quorum for", format!("{duration_s:.1} s"), note)
 }

@@ -12,11 +12,12 @@ use crate::document::{
 use crate::excerpts::{self, Logs};
 use crate::highlight::palette::Palette;
 use crate::highlight::span::{self, StyledSpan, styled};
+use crate::render::counterexample::Counterexample;
 use crate::render::html::timeline::{self, Context, Timeline};
 use crate::render::html::visible_ops::VisibleOps;
 use crate::render::html::{cycle, operations};
 use crate::run::Run;
-use crate::text::{self, count, counted, listed, seconds, visible};
+use crate::text::{self, count, counted, visible};
 use checker::Violation;
 use history::{History, Operation, Outcome};
 
@@ -141,10 +142,7 @@ pub fn violation_view(
         longest_prefix: longest_prefix(row, &palette),
         steps: steps(row, &palette),
         sentence: sentence(row, &palette),
-        claim: match row.caveat() {
-            None => claim(results, row),
-            Some(caveat) => format!("{} {caveat}", claim(results, row)),
-        },
+        claim: claim(results, row),
         possible_states: row
             .possible_states
             .as_ref()
@@ -166,13 +164,12 @@ pub fn violation_view(
 
 fn subtitle(history: &History, ops: &VisibleOps<'_>, key_name: &str) -> String {
     let (from, to) = time_range(history, &ops.violation);
-    let digits = ops.row.digits();
     let hidden = match ops.hidden {
         0 => String::new(),
         _ => format!("the last {} operations · ", ops.violation.core.len()),
     };
-    let times = match history.has_times() {
-        true => format!("{:.digits$} – {:.digits$} s · ", seconds(from), seconds(to)),
+    let times = match ops.row.has_times() {
+        true => format!("{} · ", ops.row.interval(from, Some(to))),
         false => String::new(),
     };
     let has_other_keys = ops.row.core.iter().any(|member| member.key.is_some());
@@ -295,40 +292,16 @@ fn possible_states(possible: &PossibleStatesRow) -> String {
     )
 }
 
-/// States what the counterexample proves.
-fn claim(results: &Results, row: &ViolationRow) -> String {
-    if let Some(possible) = &row.possible_states {
-        return visible(&possible.sentence, 400);
+/// States what the counterexample proves, and whether all its operations are needed.
+fn claim(results: &Results, violation: &ViolationRow) -> String {
+    let mut sentences = Counterexample { results, violation }.conclusion();
+    let is_about_order = violation.possible_states.is_none()
+        && !violation.is_about_events()
+        && !violation.is_about_isolation();
+    if is_about_order && violation.shrink.minimal && violation.core.len() > 1 {
+        sentences.push("Each is needed: relaxing any one allows a legal order.".to_owned());
     }
-    if row.is_about_events() {
-        return crate::render::terminal::REVISIONS_CLAIM.to_owned();
-    }
-    let labels = row.labels();
-    let of_core = match labels.as_slice() {
-        [_] => String::new(),
-        labels if labels.len() > row.shown().len() => {
-            format!(" of these {}", counted(labels.len(), "operation"))
-        }
-        labels => format!(" of {}", listed(labels, "and")),
-    };
-    if row.is_about_isolation() {
-        return format!(
-            "Whatever the other transactions did, no order{of_core} satisfies {}.",
-            results.isolation_level()
-        );
-    }
-    let claim = format!(
-        "Even if every other operation may take effect at any time or never, no order{of_core} is legal."
-    );
-    match labels.len() {
-        2 if row.shrink.minimal => {
-            format!("{claim} Both are needed: relaxing either one allows a legal order.")
-        }
-        3.. if row.shrink.minimal => {
-            format!("{claim} All are needed: relaxing any one allows a legal order.")
-        }
-        _ => claim,
-    }
+    sentences.join(" ")
 }
 
 /// The operations on the object by result and kind, and how the core was minimised.

@@ -321,9 +321,8 @@ impl Drawing<'_> {
         let question_mark = fault.question_mark();
         let label = match sides.len() {
             0..3 => {
-                let separator = if shape == "one-way" { " ⇥ " } else { " ┊ " };
                 let sides: Vec<String> = sides.iter().map(|side| names(side)).collect();
-                let sides = sides.join(separator);
+                let sides = sides.join(if shape == "one-way" { " to " } else { " from " });
                 format!("✂ {}: {sides}{flapping}{question_mark}", visible(shape, 20))
             }
             _ => format!("✂ {}{flapping}{question_mark}", visible(shape, 20)),

@@ -1,0 +1,206 @@
+//! The content of a run's summary, for the terminal and for Markdown: the reasons for the verdict, key figures
+//! and warnings.
+//!
+//! The summary of a valid run is short. It has what was tested and what limits the verdict, and leaves the
+//! statistics to the report.
+
+use super::counterexample::Counterexample;
+use super::layout::Block;
+use crate::document::{FaultRow, Outcome, Results, UnknownRow, as_sentence};
+use crate::text::{count, fault, line, stretch, visible};
+use checker::AnyModel;
+use evidence::Rule;
+
+const CRASHES_MAX: usize = 3;
+const ERRORS_MAX: usize = 3;
+/// An error ends with the node's response, which is worth a second line.
+const ERROR_CHARS_MAX: usize = 140;
+
+/// The explanation of the verdict, which follows the headline.
+pub fn explanation(results: &Results) -> Vec<Block<'_>> {
+    let detail = Block::text(&results.reason.detail);
+    let mut blocks = crashes(results);
+    match (results.verdict, Counterexample::first(results), &results.unknown) {
+        // The details continue the headline, so nothing may come between them.
+        (Outcome::Error, ..) => blocks.insert(0, detail),
+        (Outcome::Invalid, Some(counterexample), _) => blocks.extend(counterexample.blocks()),
+        (Outcome::Unknown, _, Some(unknown)) => blocks.extend(checker_limit(results, unknown)),
+        (Outcome::Unknown, _, None) => blocks.extend(missing_evidence(results)),
+        (Outcome::Valid, ..) if !results.is_step_replay() => {}
+        // Also a legal history in which a node crashed or a required rule failed.
+        (Outcome::Valid | Outcome::Invalid, ..) => blocks.push(detail),
+    }
+    blocks
+}
+
+/// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and
+/// its last log lines, unless an earlier crash had the same signature. A crash that an error quotes is omitted.
+pub fn crashes(results: &Results) -> Vec<Block<'_>> {
+    let first = results.crashes.first();
+    // If the headline describes the first crash, it also names the other nodes with the same signature.
+    let is_headline = first.is_some_and(|first| first.is_described_by(&results.reason));
+    let mut signatures: Vec<&str> = Vec::new();
+    let mut details = Vec::new();
+    for (index, crash) in results.crashes.iter().enumerate() {
+        if results.verdict == Outcome::Error && crash.is_quoted_by(&results.reason) {
+            continue;
+        }
+        let is_known = signatures.contains(&crash.signature.as_str());
+        signatures.push(&crash.signature);
+        let is_in_headline = is_headline && (index == 0 || is_known);
+        let sentence = (!is_in_headline).then(|| line(&crash.sentence));
+        let log = crash.log.iter().filter(|_| !is_known);
+        let log: Vec<String> = log.map(|text| line(text)).collect();
+        if sentence.is_some() || !log.is_empty() {
+            details.push(Block::Log(sentence, log));
+        }
+    }
+    let more = details.len().saturating_sub(CRASHES_MAX);
+    let more = (more > 0).then(|| format!("{} more in the report.", count(more)));
+    details.truncate(CRASHES_MAX);
+    details.extend(more.map(|more| Block::text([more])));
+    details
+}
+
+/// The evidence rules that failed, except for a rule whose result is the headline.
+fn failed_rules(results: &Results) -> impl Iterator<Item = &Rule> {
+    let rules = results.coverage.evidence.iter();
+    rules.filter(|rule| !rule.ok && line(&as_sentence(rule)) != results.reason.sentence)
+}
+
+/// The evidence that a run without violations lacks, and how to get it.
+fn missing_evidence(results: &Results) -> [Block<'_>; 3] {
+    // Failed rules that `--evidence` ignores are not part of the reason.
+    let failed = failed_rules(results).filter(|rule| results.reason.detail.contains(&as_sentence(rule)));
+    [
+        // The last sentence of the detail says that no violation was found.
+        Block::text(results.reason.detail.last()),
+        Block::list("Missing evidence:", "✕", failed.map(|rule| &rule.value)),
+        Block::Text(Vec::from_iter(results.remedy())),
+    ]
+}
+
+/// The objects that the checker could not decide, and suggestions.
+fn checker_limit<'a>(results: &Results, unknown: &UnknownRow) -> [Block<'a>; 4] {
+    let noun = AnyModel::from_name(&results.model).map_or("object", AnyModel::noun);
+    let mut sentences = vec![unknown.sentence()];
+    let objects = unknown.objects.iter();
+    sentences.extend(objects.map(|object| format!("{}: {}", object.name(noun), object.sentence())));
+    let more = unknown.undecided.saturating_sub(unknown.objects.len());
+    sentences.extend((more > 0).then(|| format!("and {} more", count(more))));
+    let failed = failed_rules(results).filter(|rule| rule.rule != "checker-finished");
+    let labels = std::iter::once("try").chain(std::iter::repeat("or"));
+    let ways = labels.zip(&unknown.ways);
+    let ways = ways.map(|(label, way)| (label.to_owned(), line(way)));
+    [
+        Block::text(sentences),
+        Block::list("Missing evidence:", "✕", failed.map(|rule| &rule.value)),
+        Block::text(results.reason.detail.last()),
+        Block::List(String::new(), ways.collect()),
+    ]
+}
+
+/// The key figures, each with a label of one word. An empty label continues the previous figure.
+pub fn figures(results: &Results) -> Vec<(&'static str, String)> {
+    let mut figures = Vec::from_iter(system(results).map(|system| ("system", system)));
+    if results.verdict != Outcome::Error {
+        figures.push(("ops", operations(results)));
+        let mut rules = results.coverage.evidence.iter();
+        let stepped = rules.find(|rule| rule.rule == "stepped-rounds-decided" && rule.asked);
+        let stepped = stepped.filter(|_| results.verdict == Outcome::Valid && !results.is_step_replay());
+        figures.extend(stepped.map(|rule| ("steps", line(&rule.value))));
+        figures.extend(faults(results).map(|faults| ("faults", faults)));
+    }
+    if results.verdict != Outcome::Valid {
+        figures.extend(quorum(results).map(|quorum| ("quorum", quorum)));
+        let labels = std::iter::once("errors").chain(std::iter::repeat(""));
+        figures.extend(labels.zip(errors(results)));
+    }
+    figures
+}
+
+/// `etcd (3.4.23), workload register`
+fn system(results: &Results) -> Option<String> {
+    let run = results.run.as_ref()?;
+    let version = results.system.as_ref().and_then(|system| system.version.as_ref());
+    let version = version.map_or(String::new(), |version| format!(" ({})", visible(version, 60)));
+    let (system, workload) = (visible(&run.system, 60), visible(&run.workload, 60));
+    Some(format!("{system}{version}, workload {workload}"))
+}
+
+/// `4,211 in 5.0 s: 4,000 ok, 200 failed, 11 unknown`
+fn operations(results: &Results) -> String {
+    let duration = match results.tested_s() {
+        // Histories from other tools may have no times.
+        _ if results.duration_s <= 0.0 => String::new(),
+        short_s @ ..0.1 => format!(" in {}", stretch((short_s * 1e9).round() as u64)),
+        duration_s => format!(" in {duration_s:.1} s"),
+    };
+    format!(
+        "{}{duration}: {}",
+        count(results.ops.total),
+        results.ops.outcomes()
+    )
+}
+
+/// `3 partitions, 1 kill; 1 of them had no observed effect`
+fn faults(results: &Results) -> Option<String> {
+    if results.is_only_stepped() || results.coverage.faults.is_empty() {
+        return None;
+    }
+    let installed = || results.faults.iter().filter(|fault| fault.started_s.is_some());
+    let number = |matches: fn(&&FaultRow) -> bool| installed().filter(matches).count();
+    let power_failures = number(|fault| fault.power);
+    let kinds = results.coverage.faults.iter();
+    let kinds = kinds.map(|kind| fault::counted(&kind.kind, kind.count, power_failures));
+    let kinds = kinds.collect::<Vec<_>>().join(", ");
+    Some(match number(|fault| !fault.confirmed) {
+        _ if installed().next().is_none() => "no fault was active".to_owned(),
+        0 => kinds,
+        unconfirmed => format!("{kinds}; {} of them had no observed effect", count(unconfirmed)),
+    })
+}
+
+/// The time without a connected majority. `None` if the run always had one.
+fn quorum(results: &Results) -> Option<String> {
+    let no_quorum = &results.coverage.no_quorum;
+    let times = [
+        (no_quorum.total_s, "lost"),
+        (no_quorum.on_and_off_s, "repeatedly lost and regained"),
+    ];
+    let times = times
+        .iter()
+        .filter(|(time_s, _)| *time_s > 0.0 && !no_quorum.unknown);
+    let times = times.map(|(time_s, how)| format!("{how} for {}", stretch((time_s * 1e9).round() as u64)));
+    let is_timed = !results.is_only_stepped();
+    Some(times.collect::<Vec<_>>().join(", and ")).filter(|text| !text.is_empty() && is_timed)
+}
+
+/// The most frequent errors of operations.
+fn errors(results: &Results) -> impl Iterator<Item = String> {
+    results.errors.iter().take(ERRORS_MAX).map(|row| {
+        let mut others = results.errors.iter();
+        let has_twin = others.any(|other| other.error == row.error && other.kind != row.kind);
+        let outcome = match has_twin && row.kind == "info" {
+            true => " (outcome unknown)",
+            false => "",
+        };
+        let error = visible(&row.error, ERROR_CHARS_MAX);
+        format!("{} × {error}{outcome}", count(row.count))
+    })
+}
+
+/// Special circumstances of the run, and warnings that limit its verdict.
+pub fn notes(results: &Results) -> Block<'_> {
+    let mut notes = match results.verdict {
+        Outcome::Error => Vec::new(),
+        Outcome::Valid => results.conditions(),
+        Outcome::Invalid | Outcome::Unknown => results.circumstances(),
+    };
+    if results.verdict == Outcome::Valid && !results.is_step_replay() {
+        notes.extend(evidence::not_applicable(&results.coverage.evidence));
+    }
+    let remarks = results.remarks.iter().map(|remark| line(remark));
+    let notes = notes.iter().map(|note| visible(note, usize::MAX));
+    Block::Text(notes.chain(remarks).collect())
+}
