@@ -21,8 +21,8 @@
 //! Each check has a step limit. At the limit, the result is [`Answer::Unknown`], never a guess. In a long
 //! history, only the calls around the contradiction are checked, and the result records their number.
 //!
-//! Read next: `process_order` for the search in client order, `regular`, `versions` for k, `age` for t,
-//! `context` for the part of a long history that is checked.
+//! Read next: `sequential` and `process_order` for the search in client order, `regular`, `versions` for k,
+//! `age` for t, `context` for the part of a long history that is checked.
 
 mod age;
 mod context;

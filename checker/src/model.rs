@@ -1,4 +1,5 @@
-//! What a model is: a [`Definition`] that declares its properties, and a [`Checker`] that checks its histories.
+//! What a model is: a [`Definition`] that declares its properties, and a [`Checker`] that checks its
+//! histories.
 //!
 //! Sequential objects implement [`Checker`] through `objects`, and lists of anomalies through [`anomalies`].
 //! [`AnyModel`] is the public handle of a definition. No module here knows a particular model.

@@ -11,8 +11,9 @@ use history::{History, Outcome};
 const MALFORMED_ONE_IN: usize = 10;
 
 impl AnyModel {
-    /// Returns the models that fit a history: none if no model has its operations, and several if the operations
-    /// are ambiguous. If no model fits all responses, [a few](MalformedResponse::are_few) may be malformed.
+    /// Returns the models that fit a history: none if no model has its operations, and several if the
+    /// operations are ambiguous. If no model fits all responses, [a few](MalformedResponse::are_few) may be
+    /// malformed.
     ///
     /// Eventually consistent objects must be chosen explicitly, unless no other model has their functions.
     pub fn fitting(history: &History) -> Vec<AnyModel> {

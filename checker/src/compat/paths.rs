@@ -13,7 +13,8 @@ pub mod anomalies {
     pub use crate::models::kafka::read_out;
 }
 
-/// Operations in the form that the search uses. [`Calls`](crate::Calls) builds the history of one object in code.
+/// Operations in the form that the search uses. [`Calls`](crate::Calls) builds the history of one object in
+/// code.
 pub mod call {
     pub use crate::proof::calls::explain;
     #[doc(inline)]

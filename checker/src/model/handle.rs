@@ -61,7 +61,8 @@ impl AnyModel {
         self.0.property
     }
 
-    /// Nouns for an element, and for the operation that removes one. `None` unless every element has to come out.
+    /// Nouns for an element, and for the operation that removes one. `None` unless every element has to come
+    /// out.
     pub fn removal_nouns(self) -> Option<(&'static str, &'static str)> {
         self.0.removal_nouns
     }
@@ -71,7 +72,8 @@ impl AnyModel {
         self.0.capabilities.contains(&capability)
     }
 
-    /// Whether the verdict depends on reads at the end, so that the system needs time to converge before them.
+    /// Whether the verdict depends on reads at the end, so that the system needs time to converge before
+    /// them.
     pub fn needs_final_reads(self) -> bool {
         self.has(Capability::Eventual) || self.has(Capability::FinalPolls)
     }
@@ -174,8 +176,9 @@ impl AnyModel {
 
     /// Returns a violation as a small history that any checker can verify.
     ///
-    /// The history contains the core unchanged. Every other relevant update of the object is invoked before the
-    /// core and has an unknown outcome. `settings` must be the settings of the check that found the violation.
+    /// The history contains the core unchanged. Every other relevant update of the object is invoked before
+    /// the core and has an unknown outcome. `settings` must be the settings of the check that found the
+    /// violation.
     pub fn counterexample_events(
         self,
         history: &History,

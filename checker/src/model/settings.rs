@@ -56,10 +56,11 @@ pub struct Settings {
     pub algorithm: Algorithm,
     /// See [`Options::strict_fail`].
     pub strict_fail: bool,
-    /// Isolation level, for the models with [`Capability::IsolationLevel`](crate::Capability::IsolationLevel).
+    /// Isolation level, for the models with
+    /// [`Capability::IsolationLevel`](crate::Capability::IsolationLevel).
     pub isolation: isolation::Level,
     /// The consistency model that sets the verdict, for the models that it [applies
-    /// to](Consistency::applies_to). [`Analysis::consistency`](crate::Analysis::consistency) names the consistency model that was used.
+    /// to](Consistency::applies_to). The analysis names the consistency model that was used.
     pub consistency: Consistency,
     /// Whether a hold ends when the owner invokes a release, even if the release fails. By default, a failed
     /// release has no effect.
@@ -69,7 +70,8 @@ pub struct Settings {
     pub promises: Promises,
     /// Whether an update may return a result that the model does not check, unless that result may mean that
     /// the update was refused. By default, such a history is rejected. Histories with a header always allow
-    /// such results; [`AnyModel::unchecked_results`](crate::AnyModel::unchecked_results) names the affected functions.
+    /// such results; [`AnyModel::unchecked_results`](crate::AnyModel::unchecked_results) names the affected
+    /// functions.
     pub allows_extra_results: bool,
 }
 

@@ -18,8 +18,8 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 /// The specification of a custom model. Each key of a history is a separate object. Failed operations have no
 /// effect, and operations with an unknown outcome may have none.
 ///
-/// The methods must always give the same result for the same arguments; a check remembers their results. After
-/// the first error, no method is called again, and every check of the model returns that error.
+/// The methods must always give the same result for the same arguments; a check remembers their results.
+/// After the first error, no method is called again, and every check of the model returns that error.
 pub trait StateMachine: Send + Sync + 'static {
     /// The state before the first operation.
     fn initial(&self) -> Result<Json, String>;
@@ -68,7 +68,8 @@ struct Custom {
 }
 
 impl Custom {
-    /// Calls the machine, unless it has failed. After a failure no step is legal, so that searches end quickly.
+    /// Calls the machine, unless it has failed. After a failure no step is legal, so that searches end
+    /// quickly.
     fn call<T>(&self, call: impl FnOnce(&dyn StateMachine) -> Result<T, String>) -> Option<T> {
         let result = self.failure.get().is_none().then(|| call(&*self.machine))?;
         result.map_err(|problem| self.failure.set(problem)).ok()

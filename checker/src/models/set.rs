@@ -294,7 +294,7 @@ impl Set<'_> {
         tally
     }
 
-    /// See [`crate::models::eventual::stable_latencies`].
+    /// See [`crate::eventual::stable_latencies`].
     pub fn stable_latencies(&self) -> Option<Latencies> {
         self.tally().stable_latencies(|number| self.returned(number))
     }

@@ -5,6 +5,7 @@
 
 pub(crate) mod definition;
 mod initial;
+mod stand_ins;
 mod suggestion;
 
 use crate::model::anomalies::{self, others_sentence};
@@ -19,6 +20,8 @@ use crate::{
 use definition::kinds;
 use history::{History, Operation};
 use isolation::{Anomaly, DataType, Edge, EdgeKind, Level, Loss, Part, Report, Sentence, Verdict};
+use stand_ins::Originals;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -27,9 +30,19 @@ const WRITES_STAY: &str = "Acknowledged writes are never lost, at any isolation 
 /// The checker of transactions.
 struct Transactions {
     data: DataType,
-    /// The level of a model that is named after it. Such a model reports only the anomalies of that level: lost
-    /// data and other levels do not matter to it.
+    /// The level of a model that is named after it. Such a model takes values of any type, and reports only
+    /// the anomalies of that level: lost data and other levels do not matter to it.
     fixed_level: Option<Level>,
+}
+
+impl Transactions {
+    fn with_stand_ins<'h>(&self, mut history: Cow<'h, History>) -> (Cow<'h, History>, Originals) {
+        let mut originals = Originals::default();
+        if self.fixed_level.is_some() {
+            history = stand_ins::replace(history, &mut originals);
+        }
+        (history, originals)
+    }
 }
 
 impl Checker for Transactions {
@@ -57,8 +70,9 @@ impl Checker for Transactions {
     }
 
     fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError> {
-        let problem = |it: &Operation| isolation::response_problem(task.history, it, self.data);
-        Ok(responses::malformed(task.history, &problem))
+        let (history, _) = self.with_stand_ins(Cow::Borrowed(task.history));
+        let problem = |it: &Operation| isolation::response_problem(&history, it, self.data);
+        Ok(responses::malformed(&history, &problem))
     }
 }
 
@@ -72,14 +86,14 @@ fn check(
 ) -> Result<AnyAnalysis, CheckError> {
     let began = Instant::now();
     let budget = Budget::new(&settings.limits);
-    let from_null = initial::starting_from_null(history)?;
+    let (from_null, originals) = checker.with_stand_ins(initial::starting_from_null(history)?);
     let level = checker.fixed_level.unwrap_or(settings.isolation);
     let report = isolation::check_until(&from_null, checker.data, level, &|| budget.is_late());
     let mut report = report.map_err(CheckError::Transactions)?;
     if checker.fixed_level.is_some() {
         report.losses.clear();
     }
-    initial::restore_values(history, &mut report);
+    initial::restore_values(history, &originals, &mut report);
     let stores = history.keys.len();
     let (invalid, unknown) = match report.verdict {
         _ if !report.losses.is_empty() => (stores, 0),

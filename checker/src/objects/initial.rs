@@ -13,8 +13,8 @@ pub(crate) fn budget(history: &History, budget: &Budget) -> Budget {
     budget.at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64)
 }
 
-/// Suggests an initial value if the only problem is a value that was read but never written. `is_valid` checks
-/// the whole history with that value.
+/// Suggests an initial value if the only problem is a value that was read but never written. `is_valid`
+/// checks the whole history with that value.
 pub(crate) fn suggest<'h>(
     check: &(dyn ObjectCheck<'h> + 'h),
     history: &History,

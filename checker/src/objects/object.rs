@@ -22,7 +22,8 @@ pub(crate) type ParsedCall<S> = Option<(
 /// A specification that histories from files can be checked against.
 pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> + Sized {
     const ALGORITHM: &'static str = "search";
-    /// Whether functions such as `cas` and `pop` have their usual meaning, in which `ok` with `false` is ambiguous.
+    /// Whether functions such as `cas` and `pop` have their usual meaning, in which `ok` with `false` is
+    /// ambiguous.
     const HAS_USUAL_FUNCTIONS: bool = true;
 
     /// Parses an operation; `None` if it failed and had no effect.

@@ -3,7 +3,7 @@
 //! A history can have a hundred thousand invalid objects, which is far too many counterexamples to read. The
 //! objects with the worst damage are explained first, and among them the objects with the fewest suspects.
 //!
-//! Read next: [`crate::objects::damage`] for assessing the damage, [`crate::objects::earliest`] for finding the earliest
+//! Read next: `damage` for assessing the damage, `earliest` for finding the earliest
 //! contradiction, `findings` for the order of the result, [`crate::proof::explain`] for one
 //! explanation.
 

@@ -109,8 +109,8 @@ fn rng_of(seed: u64, number: u64) -> ChaCha8Rng {
 fn history_of(spec: &dyn Spec, events: &[Event]) -> History {
     let mut history = history(events);
     if let Some(initial) = spec.declared_initial() {
-        crate::Initial::from(initial)
-            .set(&mut history, spec.model())
+        spec.model()
+            .set_initial(&mut history, &crate::Initial::from(initial))
             .unwrap();
     }
     history

@@ -96,3 +96,21 @@ fn both_levels_allow_other_stale_reads() {
         assert!(violation_codes(model, &[unknown, half, own]).is_empty());
     }
 }
+
+#[test]
+fn keys_and_values_may_have_any_type() {
+    for value in ["1.5", "true", "[1]", r#"{"a":"b"}"#] {
+        let (write, seen) = (
+            format!(r#"[["w",[7],{value}]]"#),
+            format!(r#"[["r",[7],{value}]]"#),
+        );
+        for (outcome, codes) in [("ok", &[][..]), ("fail", &["transactions.G1a"])] {
+            let transactions = [(outcome, &*write, &*write), ("ok", r#"[["r",[7],null]]"#, &*seen)];
+            assert_eq!(
+                violation_codes(Model::ReadCommitted, &transactions),
+                codes,
+                "{value}"
+            );
+        }
+    }
+}

@@ -1,5 +1,5 @@
-//! The kinds of violation. Each model declares its kinds with `declare_kinds!`, and a code is only the name of
-//! a kind: no code is classified by its text.
+//! The kinds of violation. Each model declares its kinds with `declare_kinds!`, and a code is only the name
+//! of a kind: no code is classified by its text.
 
 use super::severity::Severity::{self, DataLost, StaleRead, Unclassified, UpdateUndone};
 use crate::Explanation;

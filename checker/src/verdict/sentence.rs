@@ -39,8 +39,8 @@ pub(crate) fn expectation(rule: &str) -> String {
     format!("{EXPECTED}{}", unmarked(&lower_first(rule)))
 }
 
-/// The broken rule in a sentence of [`Violation::detail`](crate::Violation::detail), without [`EXPECTED`]. `None`
-/// for the other sentences.
+/// The broken rule in a sentence of [`Violation::detail`](crate::Violation::detail), without [`EXPECTED`].
+/// `None` for the other sentences.
 pub fn expected_rule(sentence: &str) -> Option<&str> {
     sentence.strip_prefix(EXPECTED)
 }

@@ -3,7 +3,8 @@
 
 macro_rules! variants {
     ($($(#[$attribute:meta])* $model:ident,)*) => {
-        /// A built-in model. The list is frozen; [`AnyModel`](crate::AnyModel) also covers newer and custom models.
+        /// A built-in model. The list is frozen; [`AnyModel`](crate::AnyModel) also covers newer and custom
+        /// models.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum Model {

@@ -73,8 +73,8 @@ pub(crate) static TOTAL_QUEUE: Definition = Definition {
     })
 };
 
-/// A queue with weaker promises than FIFO is a total queue with those promises, because no legal order explains
-/// a message that was delivered twice.
+/// A queue with weaker promises than FIFO is a total queue with those promises, because no legal order
+/// explains a message that was delivered twice.
 fn queue_promises(promises: &mut Promises) -> Option<AnyModel> {
     let is_once = *promises.redelivery.get_or_insert(Redelivery::Never) == Redelivery::Never;
     let default = if is_once {

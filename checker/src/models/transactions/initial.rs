@@ -4,6 +4,7 @@
 //! therefore trade places in the results of all reads, and again in the explanations. A read of null thereby
 //! becomes a read of a value that no transaction wrote, as it should.
 
+use super::stand_ins::Originals;
 use crate::CheckError;
 use history::transaction::{self, Step};
 use history::{History, Outcome};
@@ -67,22 +68,28 @@ pub(super) fn starting_from_null(history: &History) -> Result<Cow<'_, History>, 
     Ok(Cow::Owned(changed))
 }
 
-/// Puts the original values back into a report about the result of [`starting_from_null`].
-pub(super) fn restore_values(history: &History, report: &mut Report) {
-    let Some(initial) = initial(history) else { return };
+/// Puts the original values back into a report about the result of [`starting_from_null`], with stand-ins.
+pub(super) fn restore_values(history: &History, originals: &Originals, report: &mut Report) {
+    let initial = initial(history).unwrap_or("null".into());
+    let original = |json: &String| originals.get(json).unwrap_or(json).clone();
     let restore = |sentence: &mut Sentence| {
         for part in &mut sentence.0 {
-            if let Part::Value(value) = part {
-                *value = swapped(value, &initial).to_owned();
+            match part {
+                Part::Value(value) => *value = swapped(&original(value), &initial).to_owned(),
+                Part::Key(key) => *key = original(key),
+                _ => {}
             }
         }
     };
     for anomaly in &mut report.anomalies {
         restore(&mut anomaly.sentence);
-        anomaly
-            .edges
-            .iter_mut()
-            .for_each(|edge| restore(&mut edge.sentence));
+        for edge in &mut anomaly.edges {
+            restore(&mut edge.sentence);
+            [&mut edge.key, &mut edge.value]
+                .into_iter()
+                .flatten()
+                .for_each(|json| *json = original(json));
+        }
     }
     report
         .losses

@@ -10,7 +10,7 @@ use std::collections::hash_map::Entry;
 
 const RULE: &str = "All clients receive the same change for a revision.";
 
-/// A change of a key. Its number is its index in [`Changes::all`].
+/// A change of a key. Its number is its index in [`Changes::by_number`].
 #[derive(Clone, Copy, Debug)]
 pub struct Change {
     pub revision: u64,
@@ -29,11 +29,11 @@ pub struct Change {
 
 pub struct Changes {
     /// Sorted by revision, then by key within a transaction.
-    pub all: Vec<Change>,
+    pub by_number: Vec<Change>,
     /// The revision that each operation created, according to its response or else its events; 0 if
     /// none is known.
     pub created: Vec<u64>,
-    every: Vec<u32>,
+    of_all_keys: Vec<u32>,
     by_key: FxHashMap<Value, Vec<u32>>,
 }
 
@@ -111,11 +111,11 @@ impl Changes {
         }
         Changes {
             // Revisions of different keys are not comparable if each key has a separate counter.
-            every: match counts_by_key {
+            of_all_keys: match counts_by_key {
                 true => Vec::new(),
                 false => (0..all.len() as u32).collect(),
             },
-            all,
+            by_number: all,
             created,
             by_key,
         }
@@ -124,7 +124,7 @@ impl Changes {
     /// The numbers of the changes of a key, or of all keys, in the order of their revisions.
     pub fn of(&self, key: Option<Value>) -> &[u32] {
         match key {
-            None => &self.every,
+            None => &self.of_all_keys,
             Some(key) => self.by_key.get(&key).map_or(&[], Vec::as_slice),
         }
     }
@@ -135,7 +135,7 @@ impl Changes {
     }
 
     pub fn get(&self, number: u32) -> &Change {
-        &self.all[number as usize]
+        &self.by_number[number as usize]
     }
 
     /// Index in [`Changes::of`] of the first change with at least this revision.

@@ -93,9 +93,9 @@ pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut 
 impl<'a> Order<'a> {
     fn new(history: &'a History, writes: &'a Writes, changes: &'a Changes) -> Order<'a> {
         let created = &changes.created;
-        let mut next_deletion = vec![None; changes.all.len()];
+        let mut next_deletion = vec![None; changes.by_number.len()];
         let mut following: FxHashMap<Value, u32> = FxHashMap::default();
-        for number in (0..changes.all.len() as u32).rev() {
+        for number in (0..changes.by_number.len() as u32).rev() {
             let change = changes.get(number);
             next_deletion[number as usize] = following.get(&change.key).copied();
             if change.value.is_null() {

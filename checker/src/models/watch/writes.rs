@@ -80,7 +80,7 @@ pub fn check(history: &History, writes: &Writes, changes: &Changes, promised: &P
     let mut unplaced = unplaced(history, promised);
     // The first change that is known only from events, by key and value.
     let mut received: FxHashMap<(Value, Value), &Change> = FxHashMap::default();
-    for change in &changes.all {
+    for change in &changes.by_number {
         let Some(index) = change.first_event else { continue };
         let event = &history.watch_events[index as usize];
         let anomaly = |kind, problem: &str| {

@@ -24,7 +24,7 @@ const SUSPECTS_MAX: usize = 20;
 /// Step limit for one of these parts.
 const PART_STEPS: u64 = 1_000_000;
 
-enum Outcome {
+enum Proof {
     Order(Vec<Entry>),
     /// The kept calls of a part without a legal order.
     Violation(Vec<Entry>),
@@ -53,14 +53,14 @@ pub(super) fn decide(task: &Task<'_, '_>) -> Result<Decision, CheckError> {
         },
     };
     const ALGORITHM: &str = "search in process order";
-    Ok(match check.outcome(&suspects) {
-        Outcome::Undecided => decision(ALGORITHM, 0, 1),
-        Outcome::Order(order) => {
+    Ok(match check.proof(&suspects) {
+        Proof::Undecided => decision(ALGORITHM, 0, 1),
+        Proof::Order(order) => {
             let verified = verify::order(&objects, &order, check.real_time);
             verified.map_err(|(key, problem)| task.disagreement(key, problem.to_owned()))?;
             decision(ALGORITHM, 0, 0)
         }
-        Outcome::Violation(kept) => {
+        Proof::Violation(kept) => {
             let violation = counterexample::violation(task, &objects, kept, check.real_time)?;
             Decision {
                 invalid_keys: vec![violation.key],
@@ -96,7 +96,7 @@ struct Check<'a, 'h> {
 }
 
 impl Check<'_, '_> {
-    fn outcome(&self, suspects: &[u32]) -> Outcome {
+    fn proof(&self, suspects: &[u32]) -> Proof {
         let mut hard_objects = Vec::new();
         for key in suspects {
             if hard_objects.len() == SUSPECTS_MAX || self.task.budget.is_late() {
@@ -105,7 +105,7 @@ impl Check<'_, '_> {
             let entries = self.objects.needed_entries_of(*key);
             if let Err(failure) = self.attempt(&entries, TIMELY) {
                 if let Some(kept) = self.violation_near(&entries, &failure) {
-                    return Outcome::Violation(kept);
+                    return Proof::Violation(kept);
                 }
                 hard_objects.push(entries);
             }
@@ -119,10 +119,10 @@ impl Check<'_, '_> {
         let slacks = SLACKS.into_iter().filter(|_| self.real_time == RealTime::Ignored);
         for slack in [0].into_iter().chain(slacks) {
             match self.attempt(&needed, RealTime::BeforeUpdates { slack }) {
-                Ok(order) => return Outcome::Order(order),
+                Ok(order) => return Proof::Order(order),
                 Err(failure) => {
                     if let Some(kept) = self.violation_near(&needed, &failure) {
-                        return Outcome::Violation(kept);
+                        return Proof::Violation(kept);
                     }
                 }
             }
@@ -130,20 +130,20 @@ impl Check<'_, '_> {
             if slack == 0
                 && let Ok(order) = self.attempt(&needed, self.real_time)
             {
-                return Outcome::Order(order);
+                return Proof::Order(order);
             }
         }
         for entries in hard_objects {
             let is_violated = |budget: &Budget| self.is_violated(&entries, budget);
             if self.task.attempt(entries.len(), is_violated) {
-                return Outcome::Violation(entries);
+                return Proof::Violation(entries);
             }
         }
-        self.exact_outcome(needed)
+        self.exact_proof(needed)
     }
 
     /// Searches without further constraints, up to the limits of the check.
-    fn exact_outcome(&self, needed: Vec<Entry>) -> Outcome {
+    fn exact_proof(&self, needed: Vec<Entry>) -> Proof {
         let search = |entries: &[Entry]| self.objects.search(entries, self.real_time, &self.task.budget);
         let result = match search(&self.objects.part(&needed)) {
             // The order relies on the freedom of a relaxed update.
@@ -153,9 +153,9 @@ impl Check<'_, '_> {
             result => result.map_err(|failure| (failure.limit, needed)),
         };
         match result {
-            Ok(order) => Outcome::Order(order),
-            Err((None, kept)) => Outcome::Violation(kept),
-            Err((Some(_), _)) => Outcome::Undecided,
+            Ok(order) => Proof::Order(order),
+            Err((None, kept)) => Proof::Violation(kept),
+            Err((Some(_), _)) => Proof::Undecided,
         }
     }
 

@@ -4,10 +4,7 @@ use super::sizes::Sizes;
 use super::spec::Spec;
 use super::{brute, generate, histories, history_of, rng_of, seed};
 use crate::proof::argument::is_cycle;
-use crate::{
-    Algorithm, CoreOperation, Label, Options, Relaxation, Shrink, Verdict, Violation, check, check_with,
-    counterexample_events, witness,
-};
+use crate::{Algorithm, CoreOperation, Label, Options, Relaxation, Shrink, Verdict, Violation};
 use history::{Event, History, Operation, Outcome};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -51,7 +48,9 @@ pub fn compare(name: &str, spec: &dyn Spec) {
 fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option<usize> {
     let events = generate::random(spec, &mut rng_of(seed, number));
     let (history, options) = (history_of(spec, &events), options(spec));
-    let analysis = check_with(&history, spec.model(), &options)
+    let analysis = spec
+        .model()
+        .check(&history, &options.into())
         .unwrap_or_else(|error| panic!("{context}: {error}\n{}", generate::show(&events)));
     let verdict = match brute::is_legal(spec, &history) {
         true => Verdict::Valid,
@@ -68,7 +67,7 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
             algorithm: Algorithm::Search,
             ..options
         };
-        let second = check_with(&history, spec.model(), &by_search).unwrap();
+        let second = spec.model().check(&history, &by_search.into()).unwrap();
         assert_eq!(
             second.verdict,
             verdict,
@@ -84,7 +83,10 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
     assert!(violation.shrink.verified, "not verified: {}", shown());
     assert!(violation.shrink.minimal, "not minimal: {}", shown());
     assert!(is_cycle(&violation.reasons), "no cycle: {}", shown());
-    let counterexample = counterexample_events(&history, spec.model(), &options, violation).unwrap();
+    let counterexample = spec
+        .model()
+        .counterexample_events(&history, &options.into(), violation)
+        .unwrap();
     assert!(
         !brute::is_legal(spec, &super::history(&counterexample)),
         "the counterexample is legal: {}",
@@ -136,7 +138,10 @@ fn parts_are_legal(context: &str, spec: &dyn Spec, history: &History, rng: &mut 
         possible: None,
         stream: None,
     };
-    let events = counterexample_events(history, spec.model(), &options(spec), &part).unwrap();
+    let events = spec
+        .model()
+        .counterexample_events(history, &options(spec).into(), &part)
+        .unwrap();
     assert!(
         brute::is_legal(spec, &super::history(&events)),
         "{context}, part {:?}:\n{}",
@@ -199,19 +204,31 @@ pub fn relax(spec: &dyn Spec) {
     (0..histories() / 5).into_par_iter().for_each(|number| {
         let mut rng = rng_of(SEED, number);
         let mut events = generate::random(spec, &mut rng);
-        if check(&history_of(spec, &events), spec.model()).unwrap().verdict != Verdict::Valid {
+        if spec
+            .model()
+            .check(&history_of(spec, &events), &Default::default())
+            .unwrap()
+            .verdict
+            != Verdict::Valid
+        {
             return;
         }
         while generate::relax(&mut events, &mut rng) && rng.random_bool(0.8) {
             let relaxed = history_of(spec, &events);
-            let verdict = check(&relaxed, spec.model()).unwrap().verdict;
+            let verdict = spec.model().check(&relaxed, &Default::default()).unwrap().verdict;
             assert_eq!(
                 verdict,
                 Verdict::Valid,
                 "seed {SEED}, history {number}:\n{}",
                 generate::show(&events)
             );
-            assert!(witness(&relaxed, spec.model(), 0).unwrap().is_some() || relaxed.keys.is_empty());
+            assert!(
+                spec.model()
+                    .witness(&relaxed, &Default::default(), 0)
+                    .unwrap()
+                    .is_some()
+                    || relaxed.keys.is_empty()
+            );
         }
     });
 }

@@ -6,7 +6,7 @@
 use super::sizes::Sizes;
 use super::spec::Spec;
 use super::{agree, brute, explanations, generate, histories, history_of, rng_of};
-use crate::{Options, Verdict, Violation, check_with, counterexample_events};
+use crate::{Options, Verdict, Violation};
 use history::{Event, History};
 use rayon::prelude::*;
 
@@ -50,7 +50,7 @@ pub fn of_longer_histories(name: &str, spec: &dyn Spec) {
     let random = |number| generate::random_with(spec, clients, operations, &mut rng_of(SEED, number));
     let is_legal = |history: &History| {
         // A semaphore has no verdict if no client states its number of permits.
-        let verdict = check_with(history, spec.model(), &options(spec)).ok()?.verdict;
+        let verdict = spec.model().check(history, &options(spec).into()).ok()?.verdict;
         (verdict != Verdict::Unknown).then_some(verdict == Verdict::Valid)
     };
     let count = histories().max(super::LIVE_HISTORIES) * ILLEGAL / 100_000 / SHORT_PER_LONGER;
@@ -102,7 +102,9 @@ fn counterexample(
             spec.model().name()
         )
     };
-    let analysis = check_with(&history, spec.model(), &options)
+    let analysis = spec
+        .model()
+        .check(&history, &options.into())
         .unwrap_or_else(|error| panic!("{}", shown("no verdict", &error)));
     let violation = analysis.violations.first()?;
     let size = violation.core.len();
@@ -112,7 +114,10 @@ fn counterexample(
         return Some((size, false));
     }
     let is_legal = |violation: &Violation| {
-        let events = counterexample_events(&history, spec.model(), &options, violation).unwrap();
+        let events = spec
+            .model()
+            .counterexample_events(&history, &options.into(), violation)
+            .unwrap();
         if events.is_empty() {
             Some(true)
         } else {

@@ -3,7 +3,7 @@
 
 use super::spec::Spec;
 use super::{brute, history};
-use crate::{Label, Options, Reason, ReasonKind, SpanKind, Violation, counterexample_events};
+use crate::{Label, Options, Reason, ReasonKind, SpanKind, Violation};
 use history::{Event, History, Operation, Outcome};
 
 /// All orders are listed for cores up to this size.
@@ -90,7 +90,10 @@ fn check_reason(
     let mut named = violation.clone();
     let is_named = |label: Label| labels.contains(&label.to_string().as_str());
     named.core.retain(|member| is_named(member.label));
-    let events = counterexample_events(history, spec.model(), options, &named).unwrap();
+    let events = spec
+        .model()
+        .counterexample_events(history, &(*options).into(), &named)
+        .unwrap();
     assert!(
         !brute::is_legal(spec, &super::history(&events)),
         "{reason:?} does not hold: {}",
@@ -126,8 +129,11 @@ fn check_orders(
         .core
         .iter()
         .all(|member| member.answer_counts && core_outcome(history, member.operation) != Outcome::Info);
-    let counterexample = (is_short && is_whole)
-        .then(|| counterexample_events(history, spec.model(), options, violation).unwrap());
+    let counterexample = (is_short && is_whole).then(|| {
+        spec.model()
+            .counterexample_events(history, &(*options).into(), violation)
+            .unwrap()
+    });
     for failing in &violation.orders {
         let mut sorted = failing.order.clone();
         sorted.sort_unstable();

@@ -3,7 +3,7 @@
 
 use super::spec::Spec;
 use super::{agree, generate, histories, history_of, rng_of};
-use crate::{Limit, Verdict, check_with};
+use crate::{Limit, Verdict};
 use history::{History, NEVER};
 use rand::RngExt;
 use rayon::prelude::*;
@@ -29,14 +29,14 @@ pub fn never_make_a_verdict_wrong(spec: &dyn Spec) {
             let mut options = agree::options(spec);
             options.limits.memory_bytes = Some(MEMORY_BYTES);
             // A semaphore has no verdict if no client states its number of permits.
-            let Ok(reference) = check_with(&history, spec.model(), &options) else {
+            let Ok(reference) = spec.model().check(&history, &options.into()) else {
                 return;
             };
             let little = 1 << rng.random_range(0..20);
             for (memory_bytes, time) in [(little, None), (0, None), (MEMORY_BYTES, Some(Duration::ZERO))] {
                 options.limits.memory_bytes = Some(memory_bytes);
                 options.limits.time = time;
-                let limited = check_with(&history, spec.model(), &options).unwrap();
+                let limited = spec.model().check(&history, &options.into()).unwrap();
                 let context = format!(
                     "history {number}, {memory_bytes} bytes: {limited:#?}\n{}",
                     generate::show(&events)

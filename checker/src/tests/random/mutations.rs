@@ -7,7 +7,7 @@
 use super::generate::{event, random, show};
 use super::spec::Spec;
 use super::{brute, histories, rng_of, seed};
-use crate::{Model, Settings, ShrinkBudget, Verdict};
+use crate::{AnyModel, Model, Settings, ShrinkBudget, Verdict};
 use history::{Event, EventType, History};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -29,8 +29,8 @@ pub fn are_noticed(spec: &dyn Spec) {
     let valid = |events: &[Event]| {
         let mut history = history::read_bytes(lines(events).as_bytes()).ok()?;
         if let Some(initial) = spec.declared_initial() {
-            crate::Initial::from(initial)
-                .set(&mut history, spec.model())
+            spec.model()
+                .set_initial(&mut history, &crate::Initial::from(initial))
                 .ok()?;
         }
         is_valid(&history, spec.model(), &settings).then_some(history)
@@ -69,9 +69,9 @@ fn settings() -> Settings {
     }
 }
 
-fn is_valid(history: &History, model: Model, settings: &Settings) -> bool {
-    match settings.check(history, model) {
-        Err(error @ crate::CheckError::Disagreement { .. }) => panic!("{error}"),
+fn is_valid(history: &History, model: AnyModel, settings: &Settings) -> bool {
+    match model.check(history, settings) {
+        Err(crate::AnyCheckError::Check(error @ crate::CheckError::Disagreement { .. })) => panic!("{error}"),
         result => result.is_ok_and(|analysis| analysis.verdict == Verdict::Valid),
     }
 }
@@ -100,7 +100,7 @@ fn initials(spec: &dyn Spec) -> Vec<Value> {
 }
 
 /// Changes the value, the key, the type or the function of one event.
-fn change(model: Model, events: &mut [Event], rng: &mut ChaCha8Rng) {
+fn change(model: AnyModel, events: &mut [Event], rng: &mut ChaCha8Rng) {
     let index = rng.random_range(0..events.len());
     let other_function = events.choose(rng).unwrap().f.clone();
     let event = &mut events[index];
@@ -287,7 +287,8 @@ fn every_change_of_a_script_is_noticed() {
                 let with_revision = text.replace(r#""ok","f":"write""#, r#""ok","revision":3,"f":"write""#);
                 text = format!("{SUBSCRIPTION}\n{with_revision}");
             }
-            history::read_bytes(text.as_bytes()).is_ok_and(|history| is_valid(&history, model, &settings()))
+            history::read_bytes(text.as_bytes())
+                .is_ok_and(|history| is_valid(&history, model.any(), &settings()))
         };
         assert!(original.is_empty() || is_valid(&original), "{model:?}");
         let rng = &mut rng_of(seed(), number);

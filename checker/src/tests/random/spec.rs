@@ -1,7 +1,7 @@
 //! The interface of the reference implementations, which are simple, JSON-based, and independent of the
 //! checker.
 
-use crate::Model;
+use crate::AnyModel;
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ pub enum Response {
 /// A reference implementation of an object.
 pub trait Spec: Sync {
     /// The checker's model.
-    fn model(&self) -> Model;
+    fn model(&self) -> AnyModel;
 
     /// Whether failed operations count; see [`crate::Options::strict_fail`].
     fn strict_fail(&self) -> bool {

@@ -14,9 +14,9 @@ pub fn have_no_durations(spec: &dyn Spec) {
     };
     for number in 0..histories() / 20 {
         let mut events = random(spec, &mut rng_of(seed(), number));
-        let timed = settings.check(&history_of(spec, &events), spec.model()).unwrap();
+        let timed = spec.model().check(&history_of(spec, &events), &settings).unwrap();
         events.iter_mut().for_each(|event| event.time = 0);
-        let untimed = settings.check(&history_of(spec, &events), spec.model()).unwrap();
+        let untimed = spec.model().check(&history_of(spec, &events), &settings).unwrap();
         assert_eq!(timed.verdict, untimed.verdict, "{}", show(&events));
         for (timed, untimed) in timed.violations.iter().zip(&untimed.violations) {
             let text = format!("{untimed:?}");

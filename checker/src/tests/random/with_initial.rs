@@ -1,7 +1,7 @@
 //! Registers with an initial value.
 
 use super::spec::{Response, Spec};
-use crate::Model;
+use crate::AnyModel;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub struct WithInitial<S> {
 }
 
 impl<S: Spec> Spec for WithInitial<S> {
-    fn model(&self) -> Model {
+    fn model(&self) -> AnyModel {
         self.spec.model()
     }
 
