@@ -15,6 +15,7 @@ mod file;
 mod health;
 mod hosts;
 mod image;
+mod indentation;
 mod interpolate;
 mod known;
 mod mounts;

@@ -40,6 +40,9 @@ pub fn choose(
         .iter()
         .map(|service| part(service, services, requested))
         .collect();
+    if !parts.contains(&Part::Node) {
+        promote_jobs(services, requested, &mut parts);
+    }
     if requested.is_empty() {
         exclude_broken_load_balancers(services, &mut parts);
     }
@@ -155,14 +158,43 @@ fn is_client(service: &Service, all: &[Service]) -> bool {
 
 /// Whether a service is a one-off job that exits when it is done.
 fn is_job(service: &Service, all: &[Service]) -> bool {
-    let is_awaited = |other: &Service| other.depends_on.get(&service.name) == Some(&Condition::Completed);
     let is_peer = |other: &Service| other.name != service.name && stem(&other.name) == stem(&service.name);
     match &service.program {
-        _ if all.iter().any(is_awaited) => true,
-        Program::Client(_) | Program::Tool => true,
+        _ if is_awaited(service, all) => true,
+        // The name of a program can mislead: `dbctl run` in db1 and db2, each with a port, is a server.
+        Program::Client(_) | Program::Tool => {
+            let has_peers = service.replicas > 1 || all.iter().any(is_peer);
+            !has_peers || service.ports.is_empty() || has_word(&service.name, JOBS)
+        }
         Program::Server(name) if has_word(name, JOBS) && !all.iter().any(is_peer) => true,
         // A service with a port is a server, even if it also initializes the cluster.
         _ => has_word(&service.name, JOBS) && service.ports.is_empty(),
+    }
+}
+
+/// Whether another service waits until this service has exited.
+fn is_awaited(service: &Service, all: &[Service]) -> bool {
+    let mut conditions = all.iter().filter_map(|other| other.depends_on.get(&service.name));
+    conditions.any(|condition| *condition == Condition::Completed)
+}
+
+/// Turns presumed jobs into nodes, for a file in which nothing else is a node. A job needs a server, so the
+/// guess was wrong.
+fn promote_jobs(services: &[Service], requested: &[String], parts: &mut [Part]) {
+    let is_requested = |service: &Service| requested.contains(&service.name);
+    let is_likely = |service: &Service| {
+        let may_serve = is_requested(service) || !service.ports.is_empty();
+        may_serve && !has_word(&service.name, JOBS) && !is_awaited(service, services)
+    };
+    for is_node in [&is_likely as &dyn Fn(&Service) -> bool, &is_requested] {
+        for (service, part) in services.iter().zip(parts.iter_mut()) {
+            if *part == Part::Setup && is_node(service) {
+                *part = Part::Node;
+            }
+        }
+        if parts.contains(&Part::Node) {
+            return;
+        }
     }
 }
 

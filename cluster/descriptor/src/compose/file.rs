@@ -1,5 +1,6 @@
 //! Parses YAML and records the line of every value. Resolves anchors and merge keys (`<<`).
 
+use super::indentation;
 use anyhow::{Result, anyhow};
 use history::text::visible;
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError};
@@ -136,6 +137,7 @@ enum Content {
 pub fn parse(text: &str) -> Result<Yaml> {
     // Some editors begin every file with a byte-order mark.
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let text = indentation::repair(text);
     let mut parser = Parser::new_from_str(&text);
     let mut document: Option<Yaml> = None;
     let mut open: Vec<Open> = Vec::new();
@@ -308,6 +310,27 @@ mod tests {
             (b.get("image").unwrap().line, b.get("user").unwrap().line),
             (6, 3)
         );
+    }
+
+    #[test]
+    fn lines_in_brackets_and_quotes_may_have_any_indentation() {
+        for (value, expected) in [
+            ("[\n    x,\n    'y'\n  ]", "x|y"),
+            ("[\n  x,\n  \"y\",\n]", "x|y"),
+            ("[x\n  y, [\n], z\n  ] # ]", "x y|z"),
+            ("\"x \\\"\n  y\\\nz\"", "x \" yz"),
+            ("'it''s\n\n y'", "it's\ny"),
+            ("{\n  k: v\n  }", ""),
+        ] {
+            let text = format!("a:\n  b: {value}\n  c: |\n    ]\n      d\n");
+            let yaml = parse(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
+            let a = yaml.get("a").unwrap();
+            assert_eq!(Vec::from_iter(a.get("b").unwrap().texts()).join("|"), expected);
+            assert_eq!(a.get_text("c"), Some("]\n  d\n"));
+            assert_eq!(a.entries()[1].0.line, 2 + value.lines().count());
+        }
+        assert!(error("a:\n  b: 'x\n  c: 1\n").starts_with("line 2: invalid YAML"));
+        assert!(error("a:\n    b: 1\n  c: 1\n").starts_with("line 3: invalid YAML"));
     }
 
     #[test]

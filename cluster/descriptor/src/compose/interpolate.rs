@@ -1,5 +1,6 @@
 //! Interpolates variables as Compose does: `$A`, `${A}`, `${A:-default}`, `${A:?message}`, and `$$` for a
-//! dollar sign. Values come from the environment, or else from `.env` next to the Compose file.
+//! dollar sign. A dollar sign that begins no variable stays. Values come from the environment, or else from
+//! `.env` next to the Compose file.
 
 use super::env_file::Variables;
 use super::file::{Value, Yaml, at};
@@ -59,7 +60,6 @@ pub fn fill(
     unset: &mut Vec<String>,
     depth: usize,
 ) -> Result<String, Invalid> {
-    const HINT: &str = "write $$ for a dollar sign";
     if depth > DEPTH_MAX {
         return Err(invalid!(
             "more than {DEPTH_MAX} levels of nested variable defaults"
@@ -80,11 +80,10 @@ pub fn fill(
             let end = end_of_braces(inside).ok_or_else(|| invalid!("a variable has no closing brace"))?;
             filled.push_str(&expression(&inside[..end], value_of, unset, depth)?);
             rest = &inside[end + 1..];
+        } else if name(rest).is_empty() {
+            filled.push('$');
         } else {
             let name = name(rest);
-            if name.is_empty() {
-                return Err(invalid!("a dollar sign without a variable name; {HINT}"));
-            }
             filled.push_str(&expression(name, value_of, unset, depth)?);
             rest = &rest[name.len()..];
         }
@@ -178,6 +177,8 @@ mod tests {
             ("${B:-x:${A}y}z", "x:ayz"),
             ("${EMPTY-x}${EMPTY:-y}${A:+z}${B+no}", "yz"),
             ("${A:?}$B", "a"),
+            ("$(date) $1 $? $ $A$", "$(date) $1 $? $ a$"),
+            ("${B:-^x$}", "^x$"),
         ] {
             assert_eq!(filled(text).as_deref(), Ok(expected), "{text}");
         }
@@ -185,7 +186,7 @@ mod tests {
             filled("${B:?name it}").unwrap_err().to_string(),
             "the variable B is not set: name it"
         );
-        for text in ["$", "$(date)", "${A", "${}", "${A!b}", "$1"] {
+        for text in ["${A", "${}", "${A!b}", "${1}"] {
             assert!(filled(text).is_err(), "{text}");
         }
         assert!(filled(&"${B:-".repeat(99_999)).is_err());

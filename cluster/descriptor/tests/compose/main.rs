@@ -244,3 +244,43 @@ services:
     assert_eq!(node["user"].as_str(), Some("{settings.x}"));
     assert!(node.get("ready").is_none(), "{out}");
 }
+
+#[test]
+fn a_closing_bracket_below_its_key_and_a_lone_dollar_sign_are_accepted() {
+    let yaml = r#"
+services:
+  db1:
+    image: example/db:1
+    ports: ["7000"]
+    command: [
+      "sh", "-c",
+      "exec db-server --name $(hostname)"
+    ]
+"#;
+    let (text, _) = convert(yaml, &[]).unwrap();
+    assert!(text.contains("exec db-server --name $(hostname)"), "{text}");
+}
+
+#[test]
+fn a_server_whose_program_is_named_like_a_client_becomes_a_node() {
+    let service = |name: &str, more: &str| {
+        format!("  {name}: {{ image: 'example/db:1', command: dbctl run --foreground, {more} }}\n")
+    };
+    let with_port = |name| service(name, "expose: [7000]");
+    let init = "  init: { image: 'example/db:1', command: dbctl init }\n";
+    for (services, requested, nodes) in [
+        (with_port("db1") + &with_port("db2"), &["db1", "db2"][..], 2),
+        (with_port("db1") + &with_port("db2"), &[], 2),
+        (with_port("db1") + &with_port("db2") + init, &[], 2),
+        (with_port("db") + init, &["db", "init"], 1),
+        (with_port("db"), &[], 1),
+        (service("left", "") + &service("right", ""), &["left", "right"], 2),
+    ] {
+        let converted = convert(&format!("services:\n{services}"), requested);
+        let (text, _) = converted.unwrap_or_else(|error| panic!("{services}: {error}"));
+        let lists = text.lines().filter(|line| line.starts_with("nodes = ["));
+        let count: usize = lists.map(|list| list.split(',').count()).sum();
+        assert_eq!(count, nodes, "{text}");
+        assert_eq!(text.contains("setup = "), services.contains("init"), "{text}");
+    }
+}
