@@ -3,7 +3,7 @@
 use crate::logins::{assert_no_password, run};
 use crate::place::{Place, assert_valid_history, err, out};
 use protocols::connector::Authority;
-use test_support::{ETCD, MARIADB, MYSQL, NAMESPACES, POSTGRES, REDIS, require};
+use test_support::{ETCD, MARIADB, MYSQL, NAMESPACES, OPENSSL, POSTGRES, REDIS, require};
 
 const SECURED: &str = "--set tls.generate=true --set login.user=app --set login.password={env.DB_PASSWORD}";
 const LIGHT: &str = "--rate 100 --concurrency 2n --seed 31 --progress none --evidence off";
@@ -178,4 +178,41 @@ answers = [{ rows = "*", outcome = "ok", value = { at = "/0/content", missing = 
     place.write("system.toml", descriptor);
     let results = run_test(&place, "system.toml --node-count 1 --nemesis none --time-limit 1");
     assert_valid_history(&results, &["read", "write"]);
+}
+
+#[test]
+#[ignore = "needs namespaces, openssl, Redis"]
+fn a_server_that_verifies_clients_gets_a_certificate_of_version_1() {
+    require(&[NAMESPACES, OPENSSL, REDIS]);
+    let place = Place::new();
+    // Before OpenSSL 3.2, a request without extensions becomes a certificate of X.509 version 1.
+    let script = "new='-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
+        openssl req -x509 $new -keyout node.key -out node.pem -subj /CN=db
+        openssl req -new $new -keyout client.key -out client.csr -subj /CN=app
+        openssl x509 -req -in client.csr -CA node.pem -CAkey node.key -out client.pem";
+    let output = place
+        .shell(script)
+        .current_dir(place.directory.path())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", err(&output));
+    let descriptor = r#"name = "tls"
+description = "Redis with client certificates"
+nodes = 1
+[node]
+command = ["redis-server", "--port", "0", "--tls-port", "6379", "--protected-mode", "no", "--dir", "{data}",
+  "--tls-cert-file", "{dir}/node.pem", "--tls-key-file", "{dir}/node.key", "--tls-ca-cert-file", "{dir}/node.pem"]
+ports = [6379]
+tls = { verify = false, cert = "client.pem", key = "client.key" }
+[workload.register]
+write = { port = 6379, command = ["SET", "{key}", "{value}"], answers = [{ reply = "+OK", outcome = "ok" }] }
+read = { port = 6379, command = ["GET", "{key}"], answers = [{ reply = ["$*", "_"], outcome = "ok", value = "" }] }
+"#;
+    place.write("tls.toml", descriptor);
+    let output = run(
+        &place,
+        &format!("test tls.toml --nemesis none --time-limit 1 {LIGHT}"),
+    );
+    assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
+    assert_valid_history(&place.results(), &["read", "write"]);
 }

@@ -242,3 +242,29 @@ fn unusable_certificates_are_refused_before_any_connection() {
         assert!(error.contains(reason), "{error}");
     }
 }
+
+/// Removes the version and the extensions from a certificate, which gives the layout of X.509 version 1.
+fn as_version_1(pem: &str) -> String {
+    use base64::Engine;
+    let split = |der: &[u8]| yasna::parse_der(der, |it| it.collect_sequence_of(|it| it.read_der())).unwrap();
+    let join = |parts: &[Vec<u8>]| {
+        yasna::construct_der(|it| {
+            it.write_sequence(|it| parts.iter().for_each(|part| it.next().write_der(part)))
+        })
+    };
+    let mut parts = split(&CertificateDer::from_pem_slice(pem.as_bytes()).unwrap());
+    parts[0] = join(&split(&parts[0])[1..7]);
+    let encoded = base64::engine::general_purpose::STANDARD.encode(join(&parts));
+    format!("-----BEGIN CERTIFICATE-----\n{encoded}\n-----END CERTIFICATE-----\n")
+}
+
+#[test]
+fn a_client_certificate_of_version_1_is_accepted_with_its_own_key_only() {
+    let authority = Authority::generate().unwrap();
+    let (own, other) = (authority.issue(&[]).unwrap(), authority.issue(&[]).unwrap());
+    for (key, is_accepted) in [(own.key, true), (other.key, false)] {
+        let certificate = as_version_1(&own.certificate);
+        let config = TlsConfig::new(Trust::Any, Some(&Identity { certificate, key }));
+        assert_eq!(config.is_ok(), is_accepted, "{config:?}");
+    }
+}

@@ -4,8 +4,10 @@ use super::{Encryption, Identity, Rejected, Rejection, Stream};
 use crate::{ParseError, parse_error};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use std::io;
 use std::sync::{Arc, LazyLock};
@@ -50,7 +52,7 @@ impl TlsConfig {
         )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let schemes = provider.signature_verification_algorithms.supported_schemes();
-        let builder = ClientConfig::builder_with_provider(provider)
+        let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .expect("ring supports TLS 1.2 and 1.3");
         let builder = match trust {
@@ -63,17 +65,31 @@ impl TlsConfig {
         let mut config = match client {
             None => builder.with_no_client_auth(),
             Some(client) => {
-                let key = PrivateKeyDer::from_pem_slice(client.key.as_bytes());
-                let key =
-                    key.map_err(|_| parse_error!("`key` has no unencrypted private key in PEM format"))?;
-                let config = builder.with_client_auth_cert(certificates("cert", &client.certificate)?, key);
-                config.map_err(|error| parse_error!("`cert` and `key` cannot be used together: {error}"))?
+                let identity = SingleCertAndKey::from(certified_key(client, &provider)?);
+                builder.with_client_cert_resolver(Arc::new(identity))
             }
         };
         // A resumed session would skip the certificate of a node that has restarted with another one.
         config.resumption = Resumption::disabled();
         Ok(TlsConfig(Arc::new(config)))
     }
+}
+
+/// Pairs the client's certificate with its key. The client only has to send the certificate, so it may be of a
+/// kind that rustls cannot parse, such as X.509 version 1. Every version contains the public key unchanged.
+fn certified_key(client: &Identity, provider: &CryptoProvider) -> Result<CertifiedKey, ParseError> {
+    let key = PrivateKeyDer::from_pem_slice(client.key.as_bytes());
+    let key = key.map_err(|_| parse_error!("`key` has no unencrypted private key in PEM format"))?;
+    let key = provider.key_provider.load_private_key(key);
+    let key = key.map_err(|error| parse_error!("`key` is not supported: {error}"))?;
+    let chain = certificates("cert", &client.certificate)?;
+    let is_in_certificate = |public: &[u8]| memchr::memmem::find(&chain[0], public).is_some();
+    if !key.public_key().is_none_or(|public| is_in_certificate(&public)) {
+        return Err(parse_error!(
+            "`cert` and `key` cannot be used together: the first certificate is for another key"
+        ));
+    }
+    Ok(CertifiedKey::new(chain, key))
 }
 
 fn certificates(key: &str, pem: &str) -> Result<Vec<CertificateDer<'static>>, ParseError> {
