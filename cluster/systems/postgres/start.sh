@@ -1,11 +1,13 @@
 #!/bin/sh
-# Starts a PostgreSQL server: the newest version that Debian's packages have installed, or else the version
-# on the PATH. Arguments: the node's directory, its name, the primary's address, and "primary" for the first
-# start of the primary.
+# Starts a PostgreSQL server: the first on the PATH, or else the newest that Debian's packages have installed.
+# Arguments: the node's directory, its name, the primary's address, and "primary" for the first start of the
+# primary.
 # Before its first start, a server gets a new database cluster, or a copy of the primary's cluster.
 set -eu
 for programs in /usr/lib/postgresql/*/bin; do :; done
-PATH=$programs:$PATH
+PATH=$PATH:$programs
+# All tools must have the server's version, even if the PATH has only a link to the server.
+PATH=$(dirname "$(readlink -f "$(command -v postgres)")"):$PATH
 data=$1/data
 if [ ! -e "$data" ]; then
     if [ "${4-}" = primary ]; then

@@ -3,6 +3,8 @@
 
 use crate::place::{Place, assert_valid_history, err};
 use serde_json::Value;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use test_support::{NAMESPACES, POSTGRES, require};
 
 fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
@@ -59,4 +61,20 @@ fn an_unknown_setting_is_refused_with_the_known_settings() {
     assert_eq!(output.status.code(), Some(254), "{}", err(&output));
     let words = "expected one of damaged_lock_file isolation synchronous_commit synchronous_standby_names";
     assert!(err(&output).contains(words), "{}", err(&output));
+}
+
+#[test]
+#[ignore = "needs namespaces, PostgreSQL"]
+fn the_first_postgres_on_the_path_is_tested() {
+    require(&[NAMESPACES, POSTGRES]);
+    let place = Place::new();
+    for program in ["postgres", "initdb"] {
+        let path = place.write(program, &format!("#!/bin/sh\necho another {program} >&2\n"));
+        std::fs::set_permissions(path, Permissions::from_mode(0o755)).unwrap();
+    }
+    let mut command = place.command(&["test", "postgres", "--node-count", "1"]);
+    let path = format!("{}:/usr/bin:/bin", place.directory.path().display());
+    let output = command.env("PATH", path).output().unwrap();
+    assert_eq!(output.status.code(), Some(255), "{}", err(&output));
+    assert!(place.read("nodes/n1/stderr.log").contains("another postgres"));
 }
