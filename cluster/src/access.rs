@@ -3,6 +3,7 @@
 
 use crate::error::{Context, Error, failure};
 use crate::network::Network;
+use crate::threads::lock;
 use descriptor::text_file::read_text;
 use descriptor::{NodeInfo, NodeRecipe, System, TLS_DIRECTORY, TlsRecipe};
 use protocols::connector::{Authority, Connector, Identity, Tls, TlsConfig, Trust};
@@ -10,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 const PEM_BYTES_MAX: u64 = 4 << 20;
 
@@ -18,8 +20,41 @@ const PEM_BYTES_MAX: u64 = 4 << 20;
 pub struct Access {
     /// Opens the connections of the built-in protocols.
     pub connector: Connector,
+    tls_variables: Variables,
+    login_variables: Mutex<Variables>,
+}
+
+/// Environment variables without their prefix. A variable without a value is not set.
+type Variables = Vec<(&'static str, Option<String>)>;
+
+impl Access {
     /// The variables for client programs and probe programs, such as `HARNESS_LOGIN_PASSWORD`.
-    pub environment: BTreeMap<String, String>,
+    pub fn environment(&self) -> BTreeMap<String, String> {
+        let login = lock(&self.login_variables);
+        let variables = self.tls_variables.iter().chain(login.iter());
+        variables
+            .filter_map(|(name, value)| Some((format!("HARNESS_{name}"), value.clone()?)))
+            .collect()
+    }
+
+    /// Applies `[node.login]`. There is no login until the hooks have captured all its values.
+    pub(crate) fn update_login(&self, system: &System, node: &NodeInfo, ip: &str) {
+        let recipe = system
+            .node
+            .login
+            .as_ref()
+            .filter(|recipe| recipe.missing_value().is_none());
+        let login = recipe.map(|recipe| recipe.login(node, ip));
+        *lock(&self.login_variables) = vec![
+            ("LOGIN_USER", login.as_ref().and_then(|login| login.user.clone())),
+            (
+                "LOGIN_PASSWORD",
+                login.as_ref().and_then(|login| login.password.clone()),
+            ),
+            ("LOGIN_TOKEN", recipe.and_then(|recipe| recipe.token())),
+        ];
+        self.connector.set_login(login);
+    }
 }
 
 /// The certificates of the clients.
@@ -55,7 +90,8 @@ pub(crate) fn check(system: &System, is_attached: bool) -> Result<(), Error> {
     }
 }
 
-/// Creates the access to each node, and writes the generated certificates below the run's directory.
+/// Creates the access to each node, and writes the generated certificates below the run's directory. The
+/// logins follow with [`Access::update_login`].
 pub(crate) fn create(
     system: &System,
     layout: &[NodeInfo],
@@ -86,26 +122,12 @@ pub(crate) fn create(
             server_name: recipe.server_name(node, &ip),
             ports: recipe.ports(node),
         });
-        let recipe = system.node.login.as_ref();
-        let login = recipe.map(|recipe| recipe.login(node, &ip));
-        variables.extend([
-            (
-                "TLS_SERVER_NAME",
-                tls.as_ref().map(|tls| tls.server_name.clone().unwrap_or(ip)),
-            ),
-            ("LOGIN_USER", login.as_ref().and_then(|login| login.user.clone())),
-            (
-                "LOGIN_PASSWORD",
-                login.as_ref().and_then(|login| login.password.clone()),
-            ),
-            ("LOGIN_TOKEN", recipe.and_then(|recipe| recipe.token())),
-        ]);
-        let variables = variables
-            .into_iter()
-            .filter_map(|(name, value)| Some((format!("HARNESS_{name}"), value?)));
+        let server_name = tls.as_ref().map(|tls| tls.server_name.clone().unwrap_or(ip));
+        variables.push(("TLS_SERVER_NAME", server_name));
         Access {
-            connector: Connector::new(tls, login),
-            environment: variables.collect(),
+            connector: Connector::new(tls, None),
+            tls_variables: variables,
+            login_variables: Mutex::default(),
         }
     };
     Ok(layout.iter().map(access).collect())
@@ -144,7 +166,7 @@ impl ClientFiles {
         TlsConfig::new(trust, client.as_ref()).context("[node.tls]")
     }
 
-    fn environment(&self) -> Vec<(&'static str, Option<String>)> {
+    fn environment(&self) -> Variables {
         // Programs run in other directories.
         let absolute = |path: Option<&PathBuf>| Some(std::path::absolute(path?).ok()?.display().to_string());
         vec![

@@ -14,6 +14,7 @@
 
 mod database;
 mod errors;
+mod hooks;
 mod idle;
 mod lifecycle;
 mod member;
@@ -25,7 +26,6 @@ mod programs;
 mod readiness;
 mod rejections;
 mod reset;
-mod setup;
 mod start;
 mod stop;
 mod stopped;
@@ -103,7 +103,7 @@ struct Shared {
     start_groups: Vec<Vec<String>>,
     nodes: Vec<Node>,
     exit_sender: UnboundedSender<UnexpectedExit>,
-    /// Whether the `setup` command has succeeded.
+    /// Whether the `setup` hooks have succeeded.
     is_set_up: AtomicBool,
     /// The threads of the harness and its descendants.
     activity: Mutex<crate::process::Activity>,
@@ -140,6 +140,7 @@ impl Cluster {
             is_set_up: AtomicBool::new(false),
             activity: Mutex::default(),
         });
+        shared.reset_hooks();
         Ok(Cluster {
             shared,
             exits: Mutex::new(Some(exits)),
@@ -180,12 +181,14 @@ impl Cluster {
         self.shared.spec.system.node.stop_signal().name()
     }
 
-    /// Executes the `setup` statements of `[node.database]`, each on the first node that accepts it. Does
-    /// nothing if the descriptor has none. Call this once, when all nodes are ready.
+    /// Runs the `ready` hooks. Then executes the `setup` statements of `[node.database]`, each on the first
+    /// node that accepts it. Call this once, when all nodes are ready.
     ///
     /// # Errors
-    /// If no node accepts a statement.
-    pub async fn set_up_database(&self) -> Result<(), Error> {
+    /// If a hook does not succeed, or no node accepts a statement.
+    pub async fn finish_setup(&self) -> Result<(), Error> {
+        let hooks = self.shared.run_ready_hooks().await;
+        hooks.map_err(|error| failure!("{error}"))?;
         self.shared.set_up_database().await
     }
 

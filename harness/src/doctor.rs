@@ -315,6 +315,17 @@ const SINGLE_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts a single node. Returns whether starting all of them makes sense.
 async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<bool> {
+    let sets_up =
+        |hook: &descriptor::Hook| hook.event == descriptor::HookEvent::Setup && !hook.needs_all_nodes;
+    if target
+        .system
+        .node
+        .all()
+        .any(|node| node.hooks.iter().any(sets_up))
+    {
+        // The node may need the set-up, which belongs to the start of the cluster.
+        return Ok(true);
+    }
     let node = &target.nodes[0];
     let mut system = target.system.clone();
     system.node.ready.timeout = system.node.ready.timeout.min(SINGLE_NODE_TIMEOUT);
@@ -362,7 +373,7 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
             return false;
         }
     }
-    if let Err(error) = testbed.cluster.set_up_database().await {
+    if let Err(error) = testbed.cluster.finish_setup().await {
         report.fail(&error.to_string(), &Evidence::default());
         return false;
     }

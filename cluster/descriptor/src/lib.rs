@@ -10,6 +10,7 @@
 //! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; [`compose`]
 //! for the conversion of Compose files.
 
+mod captured;
 mod client_ports;
 pub mod compose;
 mod database;
@@ -41,6 +42,7 @@ pub use milliseconds::{Failover, Milliseconds};
 pub use needs::NeededFile;
 pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
+pub use node::hook::{Hook, HookCall, HookEvent};
 pub use node::image::{HealthCheck, Image, ImageUser, check_directory, check_host_name, check_not_reserved};
 pub use node::image::{SharedDirectory, host_files};
 pub use node::login::LoginRecipe;
@@ -57,11 +59,13 @@ pub use operations::Operations;
 pub use pattern::compile_pattern;
 pub use protocols::connector::HttpRequest;
 pub use role::Role;
-pub use secret::{Secret, fill_secrets};
+pub use secret::{Captured, Secret, fill_secrets, forget_captured, publish_captured};
 pub use settings::Settings;
 pub use when::When;
 pub use workload::answer::MatchedRule;
+pub use workload::expectation::UnexpectedResponse;
 pub use workload::http_operation::{HttpOperation, KeyPlace, RequestVariables};
+pub use workload::preliminary::PreliminaryRequest;
 pub use workload::promises::{DeliveryOrder, Redelivery, WorkloadPromises};
 pub use workload::reply::ReplySet;
 pub use workload::resp_operation::RespOperation;
@@ -304,6 +308,7 @@ impl System {
         let at = |offset, reason| error_at(position(&filled, offset), String::new(), reason);
         settings.complete(document.get_mut());
         let secrets = when::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
+        captured::check(document.get_ref()).map_err(|(offset, reason)| at(offset, reason))?;
         let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
         let nodes_offset = roles

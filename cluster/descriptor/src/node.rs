@@ -3,13 +3,15 @@
 //! Read next: `descriptor` for the keys, `variables` and `fill` for templates, `differences` for roles and
 //! overrides, `image` for container images, `version` for upgrades, `companion` for additional programs,
 //! `file` for initial files, `start` for the start order, `readiness` for readiness probes, and `primary` and
-//! `member` for the requests that faults use. `tls` and `login` configure the connections of clients.
+//! `member` for the requests that faults use. `tls` and `login` configure the connections of clients, and
+//! `hook` has the requests that prepare a node or the cluster.
 
 pub(crate) mod companion;
 mod descriptor;
 mod differences;
 pub(crate) mod file;
 mod fill;
+pub(crate) mod hook;
 pub(crate) mod image;
 pub(crate) mod login;
 pub(crate) mod member;
@@ -29,6 +31,7 @@ use crate::database::Database;
 use crate::error::invalid;
 use crate::node::companion::CompanionRecipe;
 use crate::node::file::{FileRecipe, NodeFilter};
+use crate::node::hook::{Hook, HookCall};
 use crate::node::image::Image;
 use crate::node::login::LoginRecipe;
 use crate::node::member::MemberRecipe;
@@ -38,6 +41,7 @@ use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::tls::TlsRecipe;
 use crate::node::version::VersionRecipe;
 use crate::port::Port;
+use crate::secret::Captured;
 use crate::template::Template;
 use descriptor::default_directory_sync;
 use history::fault::DirectorySync;
@@ -62,7 +66,8 @@ pub struct NodeRecipe {
     args: Vec<CommandTemplate>,
     /// Extra arguments for the current version.
     version_args: Vec<CommandTemplate>,
-    setup: Vec<CommandTemplate>,
+    /// The hooks in order, beginning with the `setup` command.
+    pub hooks: Vec<Hook>,
     env: BTreeMap<String, CommandTemplate>,
     peers: Option<PeerList>,
     /// Maps additional host names to node names.
@@ -191,10 +196,17 @@ impl NodeRecipe {
         self.stop_signal.unwrap_or_default()
     }
 
-    /// The command that runs once in the first node, after all nodes have been started. Empty if the
-    /// descriptor has none.
-    pub fn setup(&self, variables: &NodeVariables<'_>) -> CommandLine {
-        self.fill_command(&self.setup, &self.env, variables)
+    /// The programs that hooks run inside the node.
+    pub fn hook_programs(&self, variables: &NodeVariables<'_>) -> Vec<CommandLine> {
+        let calls = self
+            .hooks
+            .iter()
+            .map(|hook| hook.call(self, variables, &Captured::new()));
+        let programs = calls.filter_map(|call| match call {
+            HookCall::Exec(command) => Some(command),
+            _ => None,
+        });
+        programs.collect()
     }
 
     /// The words of the command, with variables unexpanded.
@@ -210,7 +222,7 @@ impl NodeRecipe {
             .chain(self.entrypoint.iter().flatten())
             .chain(&self.args)
             .chain(&self.working_dir)
-            .chain(&self.setup)
+            .chain(self.hooks.iter().flat_map(Hook::templates))
             .chain(self.env.values())
             .chain(self.first.iter().flat_map(|first| &first.args))
             .chain(self.others.args.iter().chain(self.others.env.values()))

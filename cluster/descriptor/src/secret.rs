@@ -1,8 +1,11 @@
-//! Secrets in a descriptor: `{env.NAME}` and `{file(PATH)}`.
+//! Secrets in a descriptor: `{env.NAME}`, `{file(PATH)}` and `{captured.NAME}`.
 //!
 //! A descriptor and a stored run contain only these references. [`System::load_secrets`] reads their values
 //! before the nodes start, and hides them with [`protocols::secret`]. In a process that has not loaded a
 //! secret, as in `harness export`, templates expand to the reference.
+//!
+//! Captured values come from responses. The values of a cluster are stored here like the other secrets. The
+//! values of one operation or one start are bound to its templates; see `Template::with_captured`.
 
 use crate::error::invalid;
 use crate::text_file::read_text;
@@ -15,9 +18,12 @@ use std::path::Path;
 use std::sync::{PoisonError, RwLock};
 
 /// Length limit of a secret. An encoding takes at most three bytes for each byte.
-const BYTES_MAX: usize = ENCODED_BYTES_MAX / 4;
+pub(crate) const BYTES_MAX: usize = ENCODED_BYTES_MAX / 4;
 
 static VALUES: RwLock<BTreeMap<Secret, String>> = RwLock::new(BTreeMap::new());
+
+/// The values of `{captured.NAME}`, by name.
+pub type Captured = BTreeMap<String, String>;
 
 /// A reference to a secret.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +32,35 @@ pub enum Secret {
     Variable(String),
     /// `{file(PATH)}`: the content of a file, without its final line break.
     File(String),
+    /// `{captured.NAME}`: a value from a response.
+    Captured {
+        /// The key in a `capture` table.
+        name: String,
+        /// A value that takes precedence over the value of the cluster.
+        bound: Option<String>,
+    },
+}
+
+/// Whether a text can be the NAME of a reference.
+pub(crate) fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
+}
+
+/// Makes the values that a hook has captured available to all templates.
+pub fn publish_captured(captured: Captured) {
+    let entries = captured
+        .into_iter()
+        .map(|(name, value)| (Secret::captured(name), value));
+    VALUES
+        .write()
+        .unwrap_or_else(PoisonError::into_inner)
+        .extend(entries);
+}
+
+/// Forgets the published values, before another cluster starts. They stay hidden.
+pub fn forget_captured() {
+    let mut values = VALUES.write().unwrap_or_else(PoisonError::into_inner);
+    values.retain(|secret, _| !matches!(secret, Secret::Captured { .. }));
 }
 
 impl Secret {
@@ -35,9 +70,42 @@ impl Secret {
             let (path, rest) = inside.split_once(")}")?;
             return (!path.contains('\n')).then(|| (Secret::File(path.to_owned()), rest));
         }
+        if let Some(inside) = text.strip_prefix("{captured.") {
+            let (name, rest) = inside.split_once('}')?;
+            return is_name(name).then(|| (Secret::captured(name.to_owned()), rest));
+        }
         let (name, rest) = text.strip_prefix("{env.")?.split_once('}')?;
-        let is_name = !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
-        is_name.then(|| (Secret::Variable(name.to_owned()), rest))
+        is_name(name).then(|| (Secret::Variable(name.to_owned()), rest))
+    }
+
+    fn captured(name: String) -> Secret {
+        Secret::Captured { name, bound: None }
+    }
+
+    /// The names in the `{captured.NAME}` of a text.
+    pub(crate) fn captured_in(text: &str) -> impl Iterator<Item = String> {
+        Secret::all_in(text).filter_map(|secret| match secret {
+            Secret::Captured { name, .. } => Some(name),
+            _ => None,
+        })
+    }
+
+    /// The names in the `{captured.NAME}` of a text that have no published value.
+    pub(crate) fn missing_in(text: &str) -> Vec<String> {
+        let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
+        let is_missing = |name: &String| !values.contains_key(&Secret::captured(name.clone()));
+        Secret::captured_in(text).filter(is_missing).collect()
+    }
+
+    /// The reference with its value, if `captured` has one.
+    pub(crate) fn bind(&self, captured: &Captured) -> Secret {
+        match self {
+            Secret::Captured { name, bound: None } => Secret::Captured {
+                name: name.clone(),
+                bound: captured.get(name).cloned(),
+            },
+            other => other.clone(),
+        }
     }
 
     /// The references in a text.
@@ -48,12 +116,20 @@ impl Secret {
 
     /// The value, or the reference itself if the secret is not loaded.
     pub(crate) fn value(&self) -> String {
+        if let Secret::Captured {
+            bound: Some(value), ..
+        } = self
+        {
+            return value.clone();
+        }
         let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
         values.get(self).cloned().unwrap_or_else(|| self.to_string())
     }
 
-    fn read(&self, dir: &str) -> Result<String, Invalid> {
+    /// `None` for a captured value, which does not exist yet.
+    fn read(&self, dir: &str) -> Result<Option<String>, Invalid> {
         let text = match self {
+            Secret::Captured { .. } => return Ok(None),
             Secret::Variable(name) => std::env::var(name)
                 .map_err(|_| invalid!("the environment variable is not set, or is not UTF-8"))?,
             Secret::File(path) => {
@@ -68,7 +144,7 @@ impl Secret {
                  use [settings]"
             ));
         }
-        Ok(value.to_owned())
+        Ok(Some(value.to_owned()))
     }
 }
 
@@ -77,6 +153,7 @@ impl fmt::Display for Secret {
         match self {
             Secret::Variable(name) => write!(f, "{{env.{name}}}"),
             Secret::File(path) => write!(f, "{{file({path})}}"),
+            Secret::Captured { name, .. } => write!(f, "{{captured.{name}}}"),
         }
     }
 }
@@ -109,7 +186,9 @@ impl System {
                     visible(&secret.to_string(), 200)
                 )
             };
-            let value = secret.read(&self.dir).map_err(unreadable)?;
+            let Some(value) = secret.read(&self.dir).map_err(unreadable)? else {
+                continue;
+            };
             hide(&value);
             VALUES
                 .write()

@@ -8,7 +8,7 @@
 use super::validated::validated;
 use crate::Invalid;
 use crate::error::invalid;
-use crate::secret::Secret;
+use crate::secret::{Captured, Secret};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use protocols::secret::{hide_temporary, is_in};
@@ -234,6 +234,30 @@ impl<V: Variable> Template<V> {
             other => other.clone(),
         });
         Cow::Owned(Template(parts.collect()))
+    }
+
+    /// Replaces each secret inside a JSON string with its escaped value.
+    pub fn with_secrets_for_json(&self) -> Template<V> {
+        let mut json = String::new();
+        let parts = self.0.iter().map(|part| match part {
+            Part::Secret(secret) if ends_in_string(&json) => Part::Text(json_escaped(&secret.value())),
+            Part::Text(text) => {
+                json += text;
+                part.clone()
+            }
+            other => other.clone(),
+        });
+        Template(parts.collect())
+    }
+
+    /// Gives these values to their `{captured.NAME}`. They are escaped like secrets when the template is filled.
+    pub fn with_captured(&self, captured: &Captured) -> Template<V> {
+        let parts = self.0.iter().map(|part| match part {
+            Part::Secret(secret) => Part::Secret(secret.bind(captured)),
+            Part::Base64(inner) => Part::Base64(inner.with_captured(captured)),
+            other => other.clone(),
+        });
+        Template(parts.collect())
     }
 
     /// The names in `{role.NAME}`.

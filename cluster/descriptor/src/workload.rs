@@ -6,10 +6,13 @@
 //! `docs/how-to/client-programs.md` for the client program protocol.
 
 pub(crate) mod answer;
+pub(crate) mod capture;
 pub(crate) mod condition;
+pub(crate) mod expectation;
 pub(crate) mod http_operation;
 pub(crate) mod isolation;
 pub(crate) mod mysql_error;
+pub(crate) mod preliminary;
 pub(crate) mod promises;
 pub(crate) mod reply;
 pub(crate) mod resp_operation;
@@ -35,6 +38,7 @@ use crate::workload::http_operation::{
     HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, UrlTemplate,
 };
 use crate::workload::isolation::Isolation;
+use crate::workload::preliminary::PreliminaryRequest;
 use crate::workload::promises::{DeliveryOrder, Redelivery, WorkloadPromises};
 use crate::workload::resp_operation::RespOperation;
 use crate::workload::sql_operation::{SqlOperation, SqlText};
@@ -324,6 +328,9 @@ struct RawOperation {
     headers: BTreeMap<HeaderName, HeaderTemplate>,
     /// HTTP: the body of the request. Here {key} and {value} are JSON.
     body: Option<RequestTemplate>,
+    /// HTTP: requests that precede this request, and capture values for it.
+    #[serde(default)]
+    before: Vec<PreliminaryRequest>,
     /// HTTP and SQL: the templates for {steps}, for transactions.
     steps: Option<StepTemplates>,
     /// RESP and raw text: the port to send the request to. For raw text, the default is the first of `ports`.
@@ -391,6 +398,11 @@ impl TryFrom<RawOperation> for Operation {
 
     fn try_from(mut raw: RawOperation) -> Result<Self, Invalid> {
         let has_http = raw.has_http();
+        if !has_http && !raw.before.is_empty() {
+            return Err(invalid!(
+                "`before` is for HTTP, and needs a function with `method` and `url`"
+            ));
+        }
         if let Some(call) = raw.take_text_call()? {
             let answers = raw.answers.ok_or_else(|| invalid!("missing field `answers`"))?;
             return TextOperation::new(call, answers).map(Operation::Text);
@@ -436,6 +448,8 @@ impl TryFrom<RawOperation> for Operation {
             steps: raw.steps,
         };
         answers.check(Protocol::Http)?;
-        Ok(Operation::Http(HttpOperation::new(call, answers)?))
+        Ok(Operation::Http(
+            HttpOperation::new(call, answers)?.after(raw.before),
+        ))
     }
 }

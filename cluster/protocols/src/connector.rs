@@ -17,20 +17,21 @@ mod tests;
 mod tls;
 
 pub use authority::{Authority, Identity};
-pub use http::HttpRequest;
+pub use http::{HttpRequest, HttpResponse};
 pub use login::{Credentials, Login, TOKEN, TokenRequest};
 pub use rejection::{Rejected, Rejection};
 pub use stream::Stream;
 pub use tls::{Tls, TlsConfig, Trust};
 
 use std::io;
+use std::sync::{Arc, PoisonError, RwLock};
 use tokio::net::TcpStream;
 
 /// The TLS and login settings of one node. By default, connections have neither.
 #[derive(Debug, Default)]
 pub struct Connector {
     tls: Option<Tls>,
-    login: Option<Login>,
+    login: RwLock<Option<Arc<Login>>>,
     session: login::Session,
 }
 
@@ -49,14 +50,24 @@ impl Connector {
     pub fn new(tls: Option<Tls>, login: Option<Login>) -> Connector {
         Connector {
             tls,
-            login,
+            login: RwLock::new(login.map(Arc::new)),
             session: login::Session::default(),
         }
     }
 
     /// Whether the connector has neither TLS nor login settings.
     pub fn is_plain(&self) -> bool {
-        self.tls.is_none() && self.login.is_none()
+        self.tls.is_none() && self.current_login().is_none()
+    }
+
+    /// Replaces the login for later connections and requests, as when the set-up has produced a token.
+    pub fn set_login(&self, login: Option<Login>) {
+        *self.login.write().unwrap_or_else(PoisonError::into_inner) = login.map(Arc::new);
+        self.session.end();
+    }
+
+    fn current_login(&self) -> Option<Arc<Login>> {
+        self.login.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Opens a connection for a protocol that begins with the TLS handshake, if the port uses TLS.
@@ -85,8 +96,8 @@ impl Connector {
     }
 
     /// The login for a port, if it needs one.
-    pub fn login(&self, port: u16) -> Option<&Login> {
-        self.login.as_ref().filter(|login| includes(&login.ports, port))
+    pub fn login(&self, port: u16) -> Option<Arc<Login>> {
+        self.current_login().filter(|login| includes(&login.ports, port))
     }
 }
 

@@ -96,8 +96,9 @@ impl Reply {
 /// If the connection or the login fails; see [`Rejection::of`].
 pub async fn connect(connector: &Connector, host: &str, port: u16) -> io::Result<Stream> {
     let mut stream = connector.connect(host, port).await?;
-    let Some((user, password)) = connector
-        .login(port)
+    let login = connector.login(port);
+    let Some((user, password)) = login
+        .as_ref()
         .and_then(|it| Some((&it.user, it.password.as_deref()?)))
     else {
         return Ok(stream);

@@ -83,14 +83,12 @@ pub enum StartError {
         /// The cause.
         rejection: Rejection,
     },
-    /// The `setup` command did not succeed in time.
-    #[error(
-        "cannot set up the cluster: {command}, in {node}: {reason}; see nodes/{node}/setup.stderr.log and setup.stdout.log"
-    )]
+    /// The `setup` command, or a hook that runs once, did not succeed in time.
+    #[error("cannot set up the cluster: {command}, in {node}: {reason}")]
     SetUp {
         /// The node that executes the command.
         node: String,
-        /// The command.
+        /// The command or the request.
         command: String,
         /// The failure of the last attempt.
         reason: String,

@@ -36,8 +36,6 @@ pub struct Node {
     programs: Vec<Programs>,
     /// Index of the node's current version.
     version: AtomicUsize,
-    /// The command that sets up the cluster. It runs only on the first node that has a setup command.
-    pub setup: Option<CommandLine>,
     pub access: Arc<Access>,
     pub readiness: Probes,
     /// The probe that checks whether the node is the primary, if the descriptor defines one.
@@ -162,15 +160,15 @@ impl Node {
         let values = Values::new(network, info, machine.paths(), &Membership::all(layout));
         let variables = values.variables();
         machine.write_files(recipe, recipe.files(&variables))?;
-        let setup = machine.starts_programs().then(|| recipe.setup(&variables));
-        let mut setup = setup.filter(|setup| !setup.argv.is_empty());
-        setup.as_mut().map_or(Ok(()), make_program_absolute)?;
+        let mut hooks = recipe.hook_programs(&variables);
+        hooks.retain(|_| machine.starts_programs());
+        hooks.iter_mut().try_for_each(make_program_absolute)?;
         let programs = recipes(spec).into_iter().map(|recipe| recipe.of(info));
         let programs = programs.map(|recipe| Programs::new(recipe, &variables, &spec.extra_args, &*machine));
         let programs: Vec<Programs> = programs.collect::<Result<_, _>>()?;
         let working_dir = Path::new(variables.data).parent().unwrap_or(&dir);
         programs[0].write_file(&dir, working_dir, network.messages().is_some())?;
-        let commands: Vec<_> = programs.iter().flat_map(Programs::all).chain(&setup).collect();
+        let commands: Vec<_> = programs.iter().flat_map(Programs::all).chain(&hooks).collect();
         machine.install(recipe, &variables, &commands)?;
 
         let ip = network.ip(name);
@@ -181,7 +179,6 @@ impl Node {
             info: info.clone(),
             programs,
             version: AtomicUsize::new(0),
-            setup,
             access: Arc::new(access),
             readiness: Probes {
                 first_start: recipe.ready_probe(&variables, ip),
@@ -343,7 +340,7 @@ impl Node {
         epoch: Instant,
     ) -> Result<ExitStatus, Error> {
         let mut program = Program::start_with(
-            &self.access.environment,
+            &self.access.environment(),
             &ProgramSpec {
                 argv: argv.to_vec(),
                 dir: &self.dir,

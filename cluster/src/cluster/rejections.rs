@@ -9,7 +9,6 @@ use futures_util::future::try_join_all;
 use protocols::connector::{Rejected, Rejection};
 use protocols::{resp, sql};
 use serde_json::Value;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// Pause after a refused login. Servers may lock an account after many attempts.
@@ -55,10 +54,6 @@ impl<'a> Rejections<'a> {
 }
 
 impl Shared {
-    fn has_pending_setup(&self) -> bool {
-        self.nodes[self.setup_node()].setup.is_some() && !self.is_set_up.load(Ordering::Acquire)
-    }
-
     async fn check_access(&self, node: &Node, operations: &Operations) -> Result<(), Error> {
         let mut rejections = Rejections::new(self, node);
         while let Ok(Some(rejection)) =

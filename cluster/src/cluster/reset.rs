@@ -8,13 +8,12 @@ use futures_util::future::try_join_all;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 impl Cluster {
-    /// Starts all nodes group by group, waits until they are ready, and runs the descriptor's database setup.
+    /// Starts all nodes group by group, waits until they are ready, and calls [`Cluster::finish_setup`].
     ///
     /// # Errors
-    /// The combined start errors of the first group that fails, or the error of the database setup.
+    /// The combined start errors of the first group that fails, or the error of the setup.
     pub async fn start_all(&self) -> Result<(), Error> {
         for nodes in self.start_groups() {
             let starts = self.start_together(nodes).await.into_iter();
@@ -25,7 +24,7 @@ impl Cluster {
                 return Err(failure!("{}", errors.join("\n")));
             }
         }
-        self.set_up_database().await
+        self.finish_setup().await
     }
 
     /// Kills all nodes, and deletes their files, shared memory and queued packets. No fault may be active.
@@ -47,7 +46,7 @@ impl Cluster {
             })
         });
         try_join_all(resets).await?;
-        self.shared.is_set_up.store(false, Ordering::Release);
+        self.shared.reset_hooks();
         Ok(())
     }
 }

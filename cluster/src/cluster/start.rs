@@ -1,8 +1,8 @@
 //! Starts a node's main process and companions, and waits until the node is ready.
 
+use super::hooks::{HookFailure, LastFailure};
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
-use super::setup::LastFailure;
 use super::{NodeState, ReadinessError, Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
@@ -33,7 +33,9 @@ impl Shared {
     ) -> BTreeMap<usize, Result<Started, StartError>> {
         let last_failure = LastFailure::default();
         let mut needs_setup = self.needs_setup(&indices);
-        let setup = self.set_up(&last_failure);
+        let setup = self.run_setup_hooks(&last_failure);
+        let failed = |failure: HookFailure| (failure.index, Err(failure.into()));
+        let unfinished_setup = || failed(last_failure.get().expect("a pending hook has begun"));
         tokio::pin!(setup);
         let mut starts: FuturesUnordered<_> = indices
             .into_iter()
@@ -44,9 +46,10 @@ impl Shared {
         let begin = Instant::now();
         loop {
             let (index, result) = tokio::select! {
-                () = &mut setup, if needs_setup => {
+                result = &mut setup, if needs_setup => {
                     needs_setup = false;
-                    continue;
+                    let Err(failure) = result else { continue };
+                    failed(failure)
                 }
                 Some((index, error)) = exits.next() => (index, Err(error)),
                 next = starts.next() => match next {
@@ -58,16 +61,16 @@ impl Shared {
                         (index, Ok(started))
                     }
                     // Report the failed setup, which is the likely reason why the node is not ready.
-                    Some((_, Err(StartError::NotReady { .. }))) if needs_setup => {
-                        (self.setup_node(), Err(self.setup_error(&last_failure)))
-                    }
+                    Some((_, Err(StartError::NotReady { .. }))) if needs_setup => unfinished_setup(),
                     Some((index, Err(error))) => (index, Err(error)),
                     None if needs_setup => tokio::select! {
-                        () = &mut setup => return results,
+                        biased;
+                        result = &mut setup => match result {
+                            Ok(()) => return results,
+                            Err(failure) => failed(failure),
+                        },
                         Some((index, error)) = exits.next() => (index, Err(error)),
-                        () = tokio::time::sleep(self.nodes[self.setup_node()].recipe(&self.spec).ready.timeout) => {
-                            (self.setup_node(), Err(self.setup_error(&last_failure)))
-                        }
+                        () = tokio::time::sleep(self.setup_timeout()) => unfinished_setup(),
                     },
                     None => return results,
                 },
@@ -152,7 +155,12 @@ impl Shared {
         };
         let ready = &node.recipe(&self.spec).ready;
 
+        let mut failed_hook = None;
         let waiting = async {
+            if let Err(failure) = self.run_start_hooks(node).await {
+                failed_hook = Some(format!("the hook {}", failure.hook));
+                return Err(ReadinessError::Other(failure.reason));
+            }
             match (self.network.maelstrom_client(OPERATOR), ready_line) {
                 (Some(operator), _) => readiness::initialize(&operator, index, &self.spec).await,
                 (None, Some(line)) => {
@@ -174,6 +182,7 @@ impl Shared {
             // Polling fails only at the timeout, but a rejection or a wrong response to `init` fails earlier.
             let after = match probe {
                 ReadyProbe::Init => begin.elapsed(),
+                _ if failed_hook.is_some() => begin.elapsed(),
                 _ => ready.timeout,
             };
             // A rejection that lasts until the timeout was not fatal, for example because `setup` is pending.
@@ -188,7 +197,7 @@ impl Shared {
             return Err(StartError::NotReady {
                 node: node.name.clone(),
                 after,
-                probe: probe.to_string(),
+                probe: failed_hook.unwrap_or_else(|| probe.to_string()),
                 last_try: Box::new(last_try),
                 listening: Box::new(listening),
                 stderr: exit.stderr,

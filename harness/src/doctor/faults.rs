@@ -203,9 +203,9 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
     );
     if outcome == EventType::Ok && session.workload.operations.are_commands() {
         report.pass(&format!("{line}: ok"));
-    } else if outcome == EventType::Info {
+    } else if outcome == EventType::Info || attempt.exchange.is_preliminary {
         let reason = attempt.completion.error.as_deref().unwrap_or("no reason given");
-        report.pass(&format!("{line}: info ({reason})"));
+        report.pass(&format!("{line}: {} ({reason})", outcome_name(outcome)));
     } else {
         let hint = match outcome {
             EventType::Fail => {

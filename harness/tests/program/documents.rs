@@ -305,8 +305,10 @@ fn the_schema_accepts_every_descriptor_and_refuses_broken_ones() {
     let mut paths = vec![
         example.join("system.toml"),
         Path::new(ROOT).join("harness/client/examples/rust-client/system.toml"),
+        Path::new(ROOT).join("docs/examples/consul.toml"),
         Path::new(ROOT).join("docs/examples/h2.toml"),
         Path::new(ROOT).join("docs/examples/paxos.toml"),
+        Path::new(ROOT).join("docs/examples/vault.toml"),
     ];
     let systems = fs::read_dir(Path::new(ROOT).join("cluster/systems")).unwrap();
     let systems = systems.map(|entry| entry.unwrap().path());

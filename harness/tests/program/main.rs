@@ -25,6 +25,7 @@ mod fail_fast;
 mod findings;
 mod foreign_files;
 mod h2;
+mod hooks;
 mod hosts;
 mod images;
 mod imports;

@@ -5,6 +5,7 @@ use super::{Database, DirectorySync, FileRecipe, MemberRecipe, NodeRecipe, Prima
 use crate::Invalid;
 use crate::error::invalid;
 use crate::node::companion::{self, CompanionRecipe};
+use crate::node::hook::Hook;
 use crate::node::login::LoginRecipe;
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::tls::TlsRecipe;
@@ -48,6 +49,9 @@ struct RawNode {
     /// init`. It is retried until it exits with status 0.
     #[serde(default)]
     setup: Vec<CommandTemplate>,
+    /// Requests and programs that set up the cluster, prepare a node after each start, or wait for the cluster.
+    #[serde(default)]
+    hook: Vec<Hook>,
     /// Environment variables of the program.
     #[serde(default)]
     env: BTreeMap<String, CommandTemplate>,
@@ -142,7 +146,7 @@ impl TryFrom<RawNode> for NodeRecipe {
             of_roles: BTreeMap::new(),
             node_recipes: BTreeMap::new(),
             version_args: Vec::new(),
-            setup: raw.setup,
+            hooks: Hook::setup(raw.setup).into_iter().chain(raw.hook).collect(),
             env: raw.env,
             peers: raw.peers,
             aliases: raw.aliases,

@@ -7,7 +7,7 @@ use crate::port::Port;
 use crate::template::{Template, json_escaped, variables};
 use crate::workload::condition::Pointer;
 use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
-use crate::{Invalid, NodeInfo, fill_secrets};
+use crate::{Invalid, NodeInfo, Secret, fill_secrets};
 use protocols::connector::{Login, TOKEN, TokenRequest};
 use protocols::secret::percent_encode;
 use schemars::JsonSchema;
@@ -83,6 +83,22 @@ impl LoginRecipe {
         check_url(&request.url).map_err(|reason| invalid!("login.request: url: {reason}"))
     }
 
+    /// The name of a value that the login uses, and that no hook has captured yet.
+    pub fn missing_value(&self) -> Option<String> {
+        let of_request = self
+            .request
+            .iter()
+            .flat_map(|it| it.headers.values().chain([&it.url]).chain(&it.body));
+        let templates = self.headers.values().chain(of_request).map(Template::to_string);
+        let texts = [&self.user, &self.password, &self.token]
+            .into_iter()
+            .flatten()
+            .cloned();
+        texts
+            .chain(templates)
+            .find_map(|text| Secret::missing_in(&text).pop())
+    }
+
     /// The fixed token, if there is one.
     pub fn token(&self) -> Option<String> {
         self.token.as_deref().map(fill_secrets)
@@ -134,11 +150,8 @@ impl LoginRequest {
                 percent_encode(&it)
             })
         };
-        let mut headers = request.headers.iter();
-        let is_form =
-            headers.any(|(name, value)| name == "content-type" && value.contains("x-www-form-urlencoded"));
         request.url = encoded(&self.url);
-        request.body = self.body.as_ref().map(|body| match is_form {
+        request.body = self.body.as_ref().map(|body| match request.is_form() {
             true => encoded(body),
             false => body.fill_json(&|variable, _| json_escaped(&text(variable)), text),
         });

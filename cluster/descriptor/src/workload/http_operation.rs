@@ -3,9 +3,11 @@
 //! `answer` interprets the responses. The harness sends the requests.
 
 use crate::error::invalid;
+use crate::secret::Captured;
 use crate::template::{Template, Variable, json_escaped, variables};
 use crate::validated::validated;
 use crate::workload::answer::{AnswerRules, Response};
+use crate::workload::preliminary::PreliminaryRequest;
 use crate::workload::steps::{NO_WRITE, StepTemplates};
 use crate::workload::values::plain;
 use crate::{Invalid, MatchedRule, NodeInfo};
@@ -16,11 +18,13 @@ use protocols::connector::HttpRequest;
 use protocols::secret::percent_encode;
 use protocols::sql::Dialect;
 use serde_json::Value;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Executes a function of a workload with an HTTP request.
 #[derive(Debug, Clone)]
 pub struct HttpOperation {
+    before: Vec<PreliminaryRequest>,
     call: HttpCall,
     answers: AnswerRules,
 }
@@ -138,7 +142,30 @@ impl HttpOperation {
         if call.steps.as_ref().is_some_and(|steps| !steps.has_update()) {
             return Err(invalid!("{NO_WRITE}"));
         }
-        Ok(HttpOperation { call, answers })
+        let before = Vec::new();
+        Ok(HttpOperation {
+            before,
+            call,
+            answers,
+        })
+    }
+
+    pub(crate) fn after(self, before: Vec<PreliminaryRequest>) -> HttpOperation {
+        HttpOperation { before, ..self }
+    }
+
+    /// The requests that precede the operation's own request.
+    pub fn before(&self) -> &[PreliminaryRequest] {
+        &self.before
+    }
+
+    /// Like [`HttpOperation::request`], with the values that the preceding requests have captured.
+    pub fn last_request(&self, variables: &RequestVariables<'_>, captured: &Captured) -> HttpRequest {
+        self.call.with_captured(captured).request(variables)
+    }
+
+    fn uses(&self, variable: RequestVariable) -> bool {
+        self.call.uses(variable) || self.before.iter().any(|request| request.uses(variable))
     }
 
     /// The request for these variables.
@@ -180,18 +207,31 @@ impl HttpOperation {
     }
 
     pub(crate) fn needs_port(&self) -> bool {
-        self.call.uses(RequestVariable::Port)
+        self.uses(RequestVariable::Port)
     }
 
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
         let steps = self.call.steps.as_ref();
         let steps = steps.filter(|_| self.call.uses(RequestVariable::Steps));
-        place.variables().iter().any(|variable| self.call.uses(*variable))
+        place.variables().iter().any(|variable| self.uses(*variable))
             || steps.is_some_and(|steps| steps.name_key(place))
     }
 }
 
 impl HttpCall {
+    pub fn with_captured(&self, captured: &Captured) -> Cow<'_, HttpCall> {
+        if captured.is_empty() {
+            return Cow::Borrowed(self);
+        }
+        let mut call = self.clone();
+        let headers = call.headers.values_mut().map(|header| &mut header.0);
+        for template in headers.chain([&mut call.url.0]).chain(&mut call.body) {
+            *template = template.with_captured(captured);
+        }
+        call.steps = call.steps.map(|steps| steps.with_captured(captured));
+        Cow::Owned(call)
+    }
+
     pub fn uses(&self, variable: RequestVariable) -> bool {
         let headers = self.headers.values().map(|header| &header.0);
         let mut templates = headers.chain([&self.url.0]).chain(&self.body);
@@ -221,7 +261,10 @@ impl HttpCall {
             RequestVariable::Steps => text(variable),
             _ => variables.json(variable, is_in_string),
         };
-        let body = self.body.as_ref().map(|body| body.fill_json(&json, &text));
+        let body = self.body.as_ref().map(|body| match is_form {
+            true => body.with_secrets(&percent_encode).fill_json(&json, &text),
+            false => body.fill_json(&json, &text),
+        });
         let headers = self
             .headers
             .iter()
@@ -384,6 +427,11 @@ impl Method {
     /// The default.
     pub(crate) fn get() -> Method {
         Method("GET".to_owned())
+    }
+
+    /// Whether the method only reads, according to RFC 9110, section 9.2.1.
+    pub(crate) fn is_safe(&self) -> bool {
+        ["GET", "HEAD"].contains(&self.0.as_str())
     }
 }
 

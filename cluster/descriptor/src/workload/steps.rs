@@ -3,6 +3,7 @@
 //!
 //! `result_location` reads the results of the steps from the response.
 
+use crate::secret::Captured;
 use crate::template::{Template, json_escaped, variables};
 use crate::workload::http_operation::{KeyPlace, RequestVariables};
 use protocols::sql::Dialect;
@@ -51,6 +52,17 @@ pub(crate) fn is_read(step: &Value) -> bool {
 }
 
 impl StepTemplates {
+    pub fn with_captured(mut self, captured: &Captured) -> StepTemplates {
+        for text in [&mut self.read]
+            .into_iter()
+            .chain(&mut self.write)
+            .chain(&mut self.append)
+        {
+            *text = text.with_captured(captured);
+        }
+        self
+    }
+
     /// Whether there is a template for updates.
     pub fn has_update(&self) -> bool {
         self.write.is_some() || self.append.is_some()

@@ -7,6 +7,7 @@
 
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
 
+mod captures;
 mod http;
 mod logins;
 mod mysql;

@@ -68,7 +68,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         VALID,
         "command =",
         "comand =",
-        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, `file`, `version`",
+        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `hook`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, `file`, `version`",
     );
     assert_rejected(
         VALID,

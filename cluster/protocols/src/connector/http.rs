@@ -3,10 +3,10 @@
 
 use super::{Connector, Credentials, Encryption, Rejection, Stream};
 use http_body_util::{BodyExt, Full};
-use hyper::Request;
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
 use hyper::header::{ACCEPT, HOST, HeaderValue};
+use hyper::{HeaderMap, Request};
 use hyper_util::rt::TokioIo;
 use std::error::Error;
 use std::io;
@@ -28,7 +28,42 @@ pub struct HttpRequest {
     pub body: Option<String>,
 }
 
+/// An HTTP response.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpResponse {
+    /// The status, such as 200.
+    pub status: u16,
+    /// The headers.
+    pub headers: HeaderMap,
+    /// The whole body.
+    pub body: Vec<u8>,
+}
+
+impl HttpResponse {
+    /// A response with status 200 and no headers.
+    pub fn success(body: Vec<u8>) -> HttpResponse {
+        HttpResponse {
+            status: 200,
+            headers: HeaderMap::new(),
+            body,
+        }
+    }
+
+    /// The value of a header. `None` if it is absent, or occurs with different values.
+    pub fn header(&self, name: &str) -> Option<&[u8]> {
+        let mut values = self.headers.get_all(name).iter();
+        let first = values.next()?;
+        values.all(|other| other == first).then_some(first.as_bytes())
+    }
+}
+
 impl HttpRequest {
+    /// Whether the content type says that the body is a form.
+    pub fn is_form(&self) -> bool {
+        let mut headers = self.headers.iter();
+        headers.any(|(name, value)| name == "content-type" && value.contains("x-www-form-urlencoded"))
+    }
+
     /// A request without headers and body.
     pub fn new(method: &str, url: &str) -> HttpRequest {
         HttpRequest {
@@ -98,7 +133,20 @@ impl Connector {
     /// # Errors
     /// If the connection or the login fails, or the response is malformed or longer than 1 MiB.
     pub async fn exchange(&self, request: &HttpRequest) -> io::Result<(u16, Vec<u8>)> {
-        self.send_logged_in(request, true).await
+        let response = self.fetch(request, true).await?;
+        Ok((response.status, response.body))
+    }
+
+    /// Like [`Connector::exchange`], but returns the headers too. Without `logs_in`, the request gets no
+    /// credentials, because their account may not exist yet.
+    ///
+    /// # Errors
+    /// As [`Connector::exchange`].
+    pub async fn fetch(&self, request: &HttpRequest, logs_in: bool) -> io::Result<HttpResponse> {
+        match logs_in {
+            true => self.send_logged_in(request, true).await,
+            false => self.send(request, &Credentials::default(), true).await,
+        }
     }
 
     /// Like [`Connector::exchange`], but does not wait for the body.
@@ -106,13 +154,13 @@ impl Connector {
     /// # Errors
     /// If the connection or the login fails, or the response is malformed.
     pub async fn status(&self, request: &HttpRequest) -> io::Result<u16> {
-        Ok(self.send_logged_in(request, false).await?.0)
+        Ok(self.send_logged_in(request, false).await?.status)
     }
 
-    async fn send_logged_in(&self, request: &HttpRequest, reads_body: bool) -> io::Result<(u16, Vec<u8>)> {
+    async fn send_logged_in(&self, request: &HttpRequest, reads_body: bool) -> io::Result<HttpResponse> {
         let credentials = self.credentials(request).await?;
         let response = self.send(request, &credentials, reads_body).await?;
-        self.observe_status(&credentials, response.0);
+        self.observe_status(&credentials, response.status);
         Ok(response)
     }
 
@@ -121,7 +169,7 @@ impl Connector {
         request: &HttpRequest,
         credentials: &Credentials,
         reads_body: bool,
-    ) -> io::Result<(u16, Vec<u8>)> {
+    ) -> io::Result<HttpResponse> {
         let built = request.build(credentials)?;
         let stream = TokioIo::new(self.connect_http(request).await?);
         let (mut requests, connection) = http1::handshake(stream).await.map_err(io_error)?;
@@ -136,7 +184,11 @@ impl Connector {
                     )));
                 }
             }
-            Ok((head.status.as_u16(), body))
+            Ok(HttpResponse {
+                status: head.status.as_u16(),
+                headers: head.headers,
+                body,
+            })
         };
         // The block drops the connection when it ends, which cancels a request that is still queued.
         let driver = async move { connection.await.err() };

@@ -61,6 +61,10 @@ pub struct Session {
 }
 
 impl Session {
+    pub fn end(&self) {
+        *self.token() = None;
+    }
+
     fn token(&self) -> MutexGuard<'_, Option<String>> {
         self.token.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -78,7 +82,7 @@ impl Connector {
     /// # Errors
     /// If the login request fails.
     pub async fn credentials(&self, request: &HttpRequest) -> io::Result<Credentials> {
-        let login = match self.login {
+        let login = match self.current_login() {
             Some(_) => self.login(request.address()?.1),
             None => None,
         };
@@ -124,8 +128,8 @@ impl Connector {
         if let Some(token) = self.session.token().clone() {
             return Ok(token);
         }
-        let (status, body) = self.send(&login.request, &Credentials::default(), true).await?;
-        let token = parse_token(status, &body, &login.pointer)?;
+        let response = self.send(&login.request, &Credentials::default(), true).await?;
+        let token = parse_token(response.status, &response.body, &login.pointer)?;
         secret::hide_temporary(&token);
         *self.session.token() = Some(token.clone());
         Ok(token)

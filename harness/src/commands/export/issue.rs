@@ -280,19 +280,15 @@ fn shell_command(
         client: member.client,
         request: u64::from(member.index),
     };
-    let words = match operations {
+    let words: Vec<String> = match operations {
         Operations::Http(operations) => {
-            let request = operations.get(&member.f)?.request(&variables);
-            let mut words = vec!["curl".to_owned()];
-            if request.method != "GET" {
-                words.extend(["-X".to_owned(), request.method]);
-            }
-            for (name, value) in request.headers {
-                words.extend(["-H".to_owned(), format!("{name}: {value}")]);
-            }
-            words.extend(request.body.into_iter().flat_map(|body| ["-d".to_owned(), body]));
-            words.push(request.url);
-            words
+            let (operation, captured) = (operations.get(&member.f)?, descriptor::Captured::new());
+            let before = operation
+                .before()
+                .iter()
+                .map(|before| before.request(&variables, &captured));
+            let requests = before.chain([operation.request(&variables)]);
+            return Some(Vec::from_iter(requests.map(curl)).join("\n"));
         }
         Operations::Resp(operations) => {
             let operation = operations.get(&member.f)?;
@@ -318,6 +314,19 @@ fn shell_command(
         Operations::Program(_) | Operations::Maelstrom(_) => return None,
     };
     Some(command(&words))
+}
+
+fn curl(request: descriptor::HttpRequest) -> String {
+    let mut words = vec!["curl".to_owned()];
+    if request.method != "GET" {
+        words.extend(["-X".to_owned(), request.method]);
+    }
+    for (name, value) in request.headers {
+        words.extend(["-H".to_owned(), format!("{name}: {value}")]);
+    }
+    words.extend(request.body.into_iter().flat_map(|body| ["-d".to_owned(), body]));
+    words.push(request.url);
+    command(&words)
 }
 
 /// A shell command that prints a text, written on one line.

@@ -20,6 +20,8 @@ pub struct Exchange {
     /// The rule in the descriptor's `answers` that matched. `None` if none did, or
     /// if there are no rules.
     pub rule: Option<MatchedRule>,
+    /// Whether this is a `before` request, so that the operation's own request was never sent.
+    pub is_preliminary: bool,
     /// Why there is no usable response.
     pub failure: Failure,
     /// Set if a rule with outcome ok failed to match only because of its `where`: the differing values of the

@@ -3,12 +3,14 @@
 //! A connection pool would hide that a node has sent more responses than it got requests. This client has one
 //! connection for each address, and inspects the leftover bytes when a connection ends.
 
-use super::deadline::{connected_by, deadlines, response_by};
+mod sequence;
+
+use super::deadline::{connected_by, response_by};
 use super::exchange::{self, Tap};
 use super::uptime::Uptime;
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
-use descriptor::{HttpOperation, HttpRequest, RequestVariables};
+use descriptor::HttpRequest;
 use futures_util::future::join_all;
 use http_body_util::{BodyExt, Full};
 use hyper::Response;
@@ -16,7 +18,7 @@ use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::TRANSFER_ENCODING;
 use hyper_util::rt::TokioIo;
-use protocols::connector::Connector;
+use protocols::connector::{Connector, HttpResponse};
 use protocols::unsolicited::Unsolicited;
 use std::collections::HashMap;
 use std::future::poll_fn;
@@ -56,33 +58,17 @@ impl HttpConnection {
         join_all(self.idle.drain().map(|(_, (open, usage))| open.end(usage, wait))).await;
     }
 
-    pub async fn send(
-        &mut self,
-        connector: &Connector,
-        operation: &HttpOperation,
-        variables: &RequestVariables<'_>,
-        uptime: &Uptime<'_>,
-        tap: &mut Tap,
-    ) -> Result<Outcome, Outcome> {
-        let (status, body) = self
-            .exchange(connector, &operation.request(variables), uptime, tap)
-            .await?;
-        tap.record(|it| it.rule = operation.matching_rule(status, &body));
-        tap.record(|it| it.unmet_conditions = operation.unmet_conditions(status, &body));
-        Ok(operation
-            .judge_with_argument(status, &body, variables.value)
-            .into())
-    }
-
-    /// Returns the status and the body of the response, or the outcome if there is none.
+    /// Returns the response, or the outcome if there is none.
     async fn exchange(
         &mut self,
         connector: &Connector,
         request: &HttpRequest,
+        deadline: Instant,
         uptime: &Uptime<'_>,
         tap: &mut Tap,
-    ) -> Result<(u16, Vec<u8>), Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
+    ) -> Result<HttpResponse, Outcome> {
+        // As in `deadlines`, connecting gets half of the time that remains.
+        let connect_deadline = deadline - deadline.saturating_duration_since(Instant::now()) / 2;
         let address = exchange::address(request).unwrap_or_default();
         tap.record(|it| it.address = Some(address.clone()));
         tap.record(|it| it.sent = exchange::format_request(request));
@@ -111,7 +97,7 @@ impl HttpConnection {
             Ok((read(response, uptime, tap).await?, (open, usage)))
         };
         let (answer, connection) = response_by(deadline, exchange).await??;
-        connector.observe_status(&credentials, answer.0);
+        connector.observe_status(&credentials, answer.status);
         self.idle.insert(address, connection);
         Ok(answer)
     }
@@ -183,7 +169,7 @@ async fn read(
     response: Response<Incoming>,
     uptime: &Uptime<'_>,
     tap: &mut Tap,
-) -> Result<(u16, Vec<u8>), Outcome> {
+) -> Result<HttpResponse, Outcome> {
     tap.record(|it| it.received.extend(exchange::format_head(&response)));
     let (head, mut rest) = response.into_parts();
     let ends_with_close = rest.size_hint().exact().is_none() && !head.headers.contains_key(TRANSFER_ENCODING);
@@ -201,7 +187,11 @@ async fn read(
     if ends_with_close {
         uptime.check()?;
     }
-    Ok((head.status.as_u16(), body))
+    Ok(HttpResponse {
+        status: head.status.as_u16(),
+        headers: head.headers,
+        body,
+    })
 }
 
 /// Whether the bytes after a response begin another response. They may not: some servers send an empty line,
@@ -224,14 +214,14 @@ fn unknown(error: &(dyn std::error::Error + 'static)) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::client::usage::tests::handle;
+    use crate::run::client::usage::tests::{TIMEOUT, handle};
     use history::EventType;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
     /// A server that writes one text after each request. It closes a connection after writing that
     /// connection's texts.
-    async fn serve(listener: TcpListener, connections: Vec<Vec<String>>) {
+    pub async fn serve(listener: TcpListener, connections: Vec<Vec<String>>) {
         for texts in connections {
             let (mut stream, _) = listener.accept().await.unwrap();
             for text in texts {
@@ -266,12 +256,13 @@ mod tests {
                 .exchange(
                     &Connector::default(),
                     &request,
+                    Instant::now() + TIMEOUT,
                     &Uptime::default(),
                     &mut Tap::new(false),
                 )
                 .await;
             let body = match answer {
-                Ok((_, body)) => String::from_utf8(body).unwrap(),
+                Ok(response) => String::from_utf8(response.body).unwrap(),
                 Err(outcome) => outcome.error.unwrap(),
             };
             bodies.push((body, notes.try_recv().is_ok()));

@@ -153,7 +153,7 @@ impl ProgramConnection {
         self.close().await;
         let ClientProgram { argv, spec, .. } = &self.program;
         let mut program = Program::start_with(
-            &spec.access[&self.node].environment,
+            &spec.access[&self.node].environment(),
             &ProgramSpec {
                 argv: argv.clone(),
                 dir: &spec.dir,

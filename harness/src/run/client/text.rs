@@ -96,7 +96,7 @@ impl TextCall<'_> {
     async fn run(&self, argv: Vec<String>, input: &str, response: &mut TextResponse) -> Result<(), Outcome> {
         let name = argv[0].clone();
         let call = ClientCall::start(
-            &self.access().environment,
+            &self.access().environment(),
             &ProgramSpec {
                 argv,
                 dir: Path::new(&self.spec.descriptor_dir),
