@@ -10,6 +10,7 @@ pub mod analysis;
 pub mod client;
 mod clients;
 mod crash_points;
+mod data_files;
 mod detached;
 mod disks;
 mod fail_fast;

@@ -23,11 +23,13 @@ mod crashes;
 mod efficiency;
 mod elements;
 mod errors;
+mod losses;
 pub mod observations;
 mod outcome;
 pub(crate) mod phases;
 mod primary;
 pub mod replays;
+pub mod restarts;
 pub(crate) mod run_info;
 mod short_partitions;
 mod sources;
@@ -46,9 +48,11 @@ use crash_points::CrashPoints;
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::{ErrorRow, UnknownUpdatesRow};
+pub use losses::{LossRow, LossesRow};
 pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use primary::{ClaimRow, PrimaryRow};
 pub use replays::{Replay, Replays};
+use restarts::RestartRow;
 pub use run_info::{Environment, ProgramFile, RunInfo, Scenario};
 pub use spans::SpanRow;
 pub use stepped::{STEPS_FILE, TRACE_FILE};
@@ -137,6 +141,13 @@ pub struct Results {
     pub checks: Vec<Check>,
     /// Violations with an explanation.
     pub violations: Vec<ViolationRow>,
+    /// What the registers, sets or lists that lost acknowledged data have in common. Absent if none did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub losses: Option<LossesRow>,
+    /// The nodes' data files around up to three faults: in the interval of `losses`, or else during the first
+    /// violation. Absent if no such fault restarted a node or affected a disk.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restarts: Vec<RestartRow>,
     /// The steps of a stepped round: the shrunk round of a violation, or the replay of a step file. Steps,
     /// messages and nodes are referred to by their index, which starts at 0. Absent for other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -193,9 +204,9 @@ impl Results {
         self.redaction.extend(redaction);
     }
 
-    /// Sentences about the run's special circumstances: stepped rounds, an early end, node versions, primary changes, updates
-    /// that took effect despite an unknown outcome, the fault scenario, changes to the node command, crash
-    /// points, and gaps in the descriptor.
+    /// Sentences about the run's special circumstances: lost data or earlier faults, stepped rounds, an early
+    /// end, node versions, primary changes, updates that took effect despite an unknown outcome, the fault
+    /// scenario, changes to the node command, crash points, and gaps in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
         self.sentences(true)
     }
@@ -228,7 +239,7 @@ impl Results {
         let late_effects = updates.and_then(UnknownUpdatesRow::sentence);
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];
-        let all = [self.stepped_sentence(), self.cut_short()]
+        let all = [self.cause_sentence(), self.stepped_sentence(), self.cut_short()]
             .into_iter()
             .chain(of_system)
             .chain(of_run);

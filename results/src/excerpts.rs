@@ -1,15 +1,19 @@
 //! Node log excerpts around a violation, interleaved with the client requests, partitions and primary changes
 //! of that period.
 //!
-//! An excerpt has the stderr and stdout lines that mention the object, the first lines after a restart, and
-//! their neighbours. In a round-based run, all lines of the round are relevant. Omitted lines are replaced by
-//! a count. Read next: `read`, which rates the lines of a log; `select`; `companions` for
-//! programs that run beside the nodes; and `rows` for `results.json`.
+//! An excerpt has the stderr and stdout lines that mention the object, the first lines after a restart, their
+//! neighbours, the lines during the operations of the counterexample, and unusual lines between them. In a
+//! round-based run, all lines of the round are relevant. Omitted lines are replaced by a count.
+//!
+//! Read next: `read`, which rates the lines of a log; `select` and `unnamed`; `companions` for programs that run
+//! beside the nodes; `rows` for `results.json`; and `messages` for captured messages.
 
 mod companions;
+pub mod messages;
 mod read;
 mod rows;
 mod select;
+mod unnamed;
 
 use crate::document::{ViolationRow, core_operations};
 use crate::highlight::mentions::ObjectName;
@@ -32,6 +36,8 @@ use std::path::Path;
 
 /// The time included before and after each operation of the counterexample.
 const MARGIN_NS: u64 = 50_000_000;
+/// How far the excerpts reach back to the start of a fault that was active when the counterexample began.
+const LEAD_NS_MAX: u64 = 10_000_000_000;
 /// Maximum number of lines for a node that received an operation of the counterexample or was stopped.
 const LINES_MAX: usize = 40;
 /// Maximum number of lines for any other node.
@@ -125,6 +131,8 @@ impl LogLine {
 
 /// The time ranges to search, in nanoseconds.
 struct Window {
+    /// The start and the end of each operation of the counterexample.
+    operations: Vec<(u64, u64)>,
     /// A range around each operation of the counterexample. All lines in these ranges are candidates.
     around: Vec<(u64, u64)>,
     /// The start of the span that covers all these ranges. Between the ranges, only relevant lines are kept.
@@ -133,7 +141,7 @@ struct Window {
 }
 
 impl Window {
-    fn new(history: &History, violation: &Violation) -> Window {
+    fn new(history: &History, coverage: &Coverage, violation: &Violation) -> Window {
         let mut around: Vec<(u64, u64)> = core_operations(history, violation)
             .map(|operation| {
                 let end_ns = operation.known_end_ns().saturating_add(MARGIN_NS);
@@ -149,8 +157,15 @@ impl Window {
             let core_ends = core_operations(history, violation).map(Operation::known_end_ns);
             around = vec![(from, core_ends.max().unwrap_or(from))];
         }
+        let first_ns = around.iter().map(|(from, _)| *from).min().unwrap_or(0);
+        let faults = coverage.faults.iter().filter_map(|span| span.active_ns(u64::MAX));
+        let active =
+            faults.filter(|(start, end)| !history.setup.rounds && (*start..*end).contains(&first_ns));
+        let fault_ns = active.map(|(start_ns, _)| start_ns).min().unwrap_or(first_ns);
+        let operations = core_operations(history, violation).map(|it| (it.start_ns, it.known_end_ns()));
         Window {
-            from: around.iter().map(|(from, _)| *from).min().unwrap_or(0),
+            operations: operations.collect(),
+            from: fault_ns.max(first_ns.saturating_sub(LEAD_NS_MAX)),
             to: around.iter().map(|(_, to)| *to).max().unwrap_or(0),
             around,
         }
@@ -184,19 +199,22 @@ impl Candidate {
             .filter(|entry| matches!(entry.kind, EntryKind::Mention | EntryKind::Companion));
         mentions.count()
     }
+
+    /// Whether the log has a line that may be about the object.
+    fn has_clues(&self) -> bool {
+        let mut entries = self.entries.iter();
+        self.mentions() > 0 || entries.any(|entry| entry.kind == EntryKind::Other && !entry.names_other)
+    }
 }
 
-/// The logs of the nodes that took part in a violation, and of others that mention its object.
+/// The logs of the nodes that took part in a violation, and of others that logged something at that time.
 pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs {
     let Some(directory) = run.directory else {
         return Logs::default();
     };
     let (history, coverage, redaction) = (run.history, run.coverage, run.redaction);
-    let window = Window::new(history, violation);
-    let key = match crate::text::is_whole_database(history) || history.setup.rounds {
-        true => String::new(),
-        false => visible(&history.key_name(violation.key), 60),
-    };
+    let window = Window::new(history, coverage, violation);
+    let key = object_key(history, violation);
     let object = ObjectName {
         key: &key,
         noun: crate::text::noun(history),
@@ -229,11 +247,13 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
             why: String::new(),
             lines_max: LINES_OF_OTHERS_MAX,
         };
-        other.why = format!("{} about it", counted(other.mentions(), "line"));
+        other.why = match other.mentions() {
+            0 => "logged at the same time".to_owned(),
+            mentions => format!("{} about it", counted(mentions, "line")),
+        };
         others.push(other);
     }
-    // Nodes that mention the object may have contributed to the violation.
-    let (mut others, silent): (Vec<_>, Vec<_>) = others.into_iter().partition(|other| other.mentions() > 0);
+    let (mut others, silent): (Vec<_>, Vec<_>) = others.into_iter().partition(Candidate::has_clues);
     others.sort_by_key(|other| Reverse(other.mentions()));
     let omitted = others.split_off(others.len().min(NODES_MAX.saturating_sub(candidates.len())));
     let note = note(object, &silent, &omitted);
@@ -247,7 +267,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     let log = |mut candidate: Candidate| {
         let node = candidate.node;
         let about_primary = log_lines_about_primary(history, &node, &window, &mut candidate.entries);
-        let mut lines = select_lines(candidate.entries, &words, object.noun, candidate.lines_max);
+        let mut lines = select_lines(candidate.entries, &words, object, &window, candidate.lines_max);
         lines.extend(about_primary);
         lines.extend(client_lines(history, violation, &node));
         lines.extend(partition_lines(coverage, &node, &window));
@@ -261,6 +281,14 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     shown.extend(beside.by_ref().take(COLUMNS.saturating_sub(shown.len())));
     more.extend(beside);
     Logs { shown, more, note }
+}
+
+/// The text by which logs and messages may name the object of a violation. Empty if they do not.
+fn object_key(history: &History, violation: &Violation) -> String {
+    if crate::text::is_whole_database(history) || history.setup.rounds {
+        return String::new();
+    }
+    visible(&history.key_name(violation.key), 60)
 }
 
 /// Names the nodes that have no relevant lines, and the nodes omitted because of the node limit.
@@ -283,6 +311,7 @@ fn note(object: ObjectName<'_>, silent: &[Candidate], omitted: &[Candidate]) -> 
 /// All lines of a node's log with their time in nanoseconds, up to a maximum.
 pub fn of_node(directory: &Path, node: &str, redaction: &Redaction) -> Vec<(u64, String)> {
     let whole_run = Window {
+        operations: Vec::new(),
         around: vec![(0, u64::MAX)],
         from: 0,
         to: u64::MAX,

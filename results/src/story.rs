@@ -15,6 +15,7 @@ mod text;
 mod values;
 
 pub use check::check;
+pub use labels::whole_labels;
 pub use late::actor;
 pub use values::{Span, Style, columns};
 

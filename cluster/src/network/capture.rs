@@ -75,6 +75,8 @@ pub enum StrayReason {
 
 struct Record {
     endpoint: usize,
+    /// The other end of the link. A stray packet has none.
+    peer: Option<usize>,
     direction: Direction,
     time: SystemTime,
     bytes: Vec<u8>,
@@ -141,22 +143,34 @@ impl Capture {
 impl Tap {
     /// Records a delivered packet.
     pub fn delivered(&self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
-        self.record(link.to, Direction::Inbound, bytes, actions, None);
+        self.record(
+            (link.to, Some(link.from)),
+            Direction::Inbound,
+            bytes,
+            actions,
+            None,
+        );
     }
 
     /// Records a packet that a rule dropped.
     pub fn dropped(&self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
-        self.record(link.from, Direction::Outbound, bytes, actions, None);
+        self.record(
+            (link.from, Some(link.to)),
+            Direction::Outbound,
+            bytes,
+            actions,
+            None,
+        );
     }
 
     /// Records a packet that was not delivered, although no rule dropped it.
     pub fn strayed(&self, from: usize, bytes: &[u8], reason: StrayReason) {
-        self.record(from, Direction::Outbound, bytes, &[], Some(reason));
+        self.record((from, None), Direction::Outbound, bytes, &[], Some(reason));
     }
 
     fn record(
         &self,
-        endpoint: usize,
+        (endpoint, peer): (usize, Option<usize>),
         direction: Direction,
         bytes: &[u8],
         actions: &[ActionRecord],
@@ -166,6 +180,7 @@ impl Tap {
         let fits = waiting <= WAITING_BYTES_MAX;
         let record = || Record {
             endpoint,
+            peer,
             direction,
             time: SystemTime::now(),
             bytes: bytes.to_vec(),
@@ -233,7 +248,7 @@ impl Writer {
             .fetch_sub(record.bytes.len(), Ordering::Relaxed);
         pcapng::add_packet(
             &mut self.buffer,
-            record.endpoint as u32,
+            (record.endpoint as u32, record.peer.map(|peer| peer as u32)),
             record.direction,
             since_1970(record.time),
             &record.bytes,

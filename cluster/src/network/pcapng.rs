@@ -20,6 +20,8 @@ const INTERFACE_TIME_RESOLUTION: u16 = 9;
 /// Packets lost between the interface and the file (isb_osdrop).
 const STATISTICS_DROPPED: u16 = 7;
 const PACKET_FLAGS: u16 = 2;
+/// The queue of the interface (epb_queue). Each interface has one queue per other endpoint.
+const PACKET_QUEUE: u16 = 6;
 
 /// Link type of packets that begin with an IPv4 header. LINKTYPE_RAW (101) means the same, but
 /// libpcap, and so tcpdump, refuses a file with two such interfaces, because its internal number
@@ -68,10 +70,11 @@ pub fn file_header<'a>(interfaces: impl IntoIterator<Item = &'a str>) -> Vec<u8>
     file
 }
 
-/// Adds a packet, truncated to [`CAPTURED_BYTES_MAX`]. `time` is the time since the Unix epoch.
+/// Adds a packet, truncated to [`CAPTURED_BYTES_MAX`]. `time` is the time since the Unix epoch. `peer` is the
+/// interface at the other end of the packet's link, which addresses do not show on a shared localhost.
 pub fn add_packet(
     file: &mut Vec<u8>,
-    interface: u32,
+    (interface, peer): (u32, Option<u32>),
     direction: Direction,
     time: Duration,
     bytes: &[u8],
@@ -90,6 +93,9 @@ pub fn add_packet(
         Direction::Outbound => 2,
     };
     option(&mut packet, PACKET_FLAGS, &flags.to_ne_bytes());
+    if let Some(peer) = peer {
+        option(&mut packet, PACKET_QUEUE, &peer.to_ne_bytes());
+    }
     for comment in comments {
         option(&mut packet, COMMENT, comment.as_bytes());
     }
@@ -145,10 +151,17 @@ mod tests {
         let mut file = file_header(["n1", "client"]);
         let time = Duration::new(1_700_000_000, 123_456_789);
         let comments = ["delayed by rule 3", "harness:{}"].map(str::to_owned);
-        add_packet(&mut file, 1, Direction::Inbound, time, &[0x45, 2, 3], &comments);
-        add_packet(&mut file, 0, Direction::Outbound, time, &[0x45; 40], &[]);
+        add_packet(
+            &mut file,
+            (1, Some(0)),
+            Direction::Inbound,
+            time,
+            &[0x45, 2, 3],
+            &comments,
+        );
+        add_packet(&mut file, (0, None), Direction::Outbound, time, &[0x45; 40], &[]);
         let long = vec![0x45; CAPTURED_BYTES_MAX + 1];
-        add_packet(&mut file, 0, Direction::Outbound, time, &long, &[]);
+        add_packet(&mut file, (0, None), Direction::Outbound, time, &long, &[]);
         add_left_out(&mut file, 1, time, 9);
         let mut reader = PcapNGReader::new(1 << 20, file.as_slice()).unwrap();
         let (mut names, mut packets, mut lengths, mut statistics) = (Vec::new(), Vec::new(), Vec::new(), 0);

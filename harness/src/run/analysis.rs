@@ -118,6 +118,7 @@ pub fn check_run(
     run.results
         .add_log_excerpts(&run.history, &run.analysis, &run.coverage, directory.path());
     run.results.add_crash_logs(directory.path());
+    run.results.add_data_files(directory.path());
     run.results.add_steps(directory.path());
     run.directory = Some(directory.path().display().to_string());
     Ok(run)

@@ -4,6 +4,7 @@
 //! Read next: `clients`, `stepped`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
 //! `fail_fast` for `--fail-fast`.
 
+use super::data_files::DataFiles;
 use super::fail_fast::ViolationMonitor;
 use super::files::RunFiles;
 use super::key_handler::KeyHandler;
@@ -32,7 +33,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -89,6 +90,7 @@ impl Testbed {
         recorder.enter(Phase::SetUp);
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
+        let notes = DataFiles::open(directory, &plan.nodes, events.epoch()).follow(notes);
         let cluster = Arc::new(create_cluster(plan, files, site, events.epoch())?);
         let controls = Controls::default();
         let mut tasks = vec![
@@ -119,7 +121,7 @@ impl Testbed {
             tasks.push(stderr_tail::start(directory, &plan.nodes, progress.console()));
         }
         let capture = match plan.config.capture {
-            true => Some(cluster.network().capture(&directory.join("capture.pcapng"))?),
+            true => Some(start_capture(&cluster, &files.directory, recorder.epoch())?),
             false => None,
         };
         let client_spec = clients::spec(plan, &cluster, &recorder, directory.join("clients"));
@@ -476,6 +478,15 @@ fn create_cluster(plan: &Plan, files: &RunFiles, site: &Site, epoch: Instant) ->
         cluster.network().delay_servers(&latency)?;
     }
     Ok(cluster)
+}
+
+/// Starts to capture packets. They carry wall-clock time, so the report needs the origin of the run's clock.
+fn start_capture(cluster: &Cluster, directory: &RunDir, epoch: Instant) -> Result<Capture> {
+    let zero = SystemTime::now() - epoch.elapsed();
+    let zero = zero.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let clock = serde_json::json!({"zero_unix_ns": zero.as_nanos() as u64});
+    directory.write_json("capture.json", &clock)?;
+    Ok(cluster.network().capture(&directory.file("capture.pcapng"))?)
 }
 
 fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<()> {

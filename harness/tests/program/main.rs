@@ -12,6 +12,7 @@ mod bug_reports;
 mod campaign;
 mod clients;
 mod clocks;
+mod clues;
 mod config;
 mod conformance;
 mod consistency;

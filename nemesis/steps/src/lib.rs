@@ -8,6 +8,7 @@
 //! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search`.
 
 mod content;
+pub mod payload;
 mod replay;
 mod script;
 mod search;

@@ -96,6 +96,7 @@ impl Results {
             violations: violations
                 .map(|violation| violation_row(history, analysis.model, violation, &base.faults))
                 .collect(),
+            losses: LossesRow::new(history, analysis, &base.faults),
             elements: elements.map(|summary| ElementsRow::new(history, summary)),
             unknown: UnknownRow::new(info, history, analysis),
             isolation: IsolationRow::new(analysis),
@@ -166,6 +167,8 @@ impl Results {
             consistency: None,
             checks: Vec::new(),
             violations: Vec::new(),
+            losses: None,
+            restarts: Vec::new(),
             steps: None,
             elements: None,
             unknown: None,

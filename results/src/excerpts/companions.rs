@@ -20,6 +20,7 @@ const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];
 /// The companion logs that have lines in a window, in node order.
 pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName<'_>) -> Vec<NodeLog> {
     let whole_window = Window {
+        operations: Vec::new(),
         around: vec![(window.from, window.to)],
         ..*window
     };
@@ -37,7 +38,7 @@ pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName
                     entry.kind = EntryKind::Companion;
                 }
             }
-            let mut lines = select_lines(entries, &[], object.noun, LINES_MAX);
+            let mut lines = select_lines(entries, &[], object, &whole_window, LINES_MAX);
             lines.extend(partition_lines(run.coverage, node, window));
             logs.push(NodeLog::new(node, &program, &file, counted(count, "line"), lines));
             if logs.len() == LOGS_MAX {

@@ -1,6 +1,7 @@
 //! Reads the lines of a node's log within a time window, and rates their relevance.
 
 use super::Window;
+use super::unnamed::{QUIET_NS, Shapes, shape};
 use crate::highlight::mentions::ObjectName;
 use crate::log_file::{HARNESS_PREFIX, open, parse_line, printable, read_line};
 use crate::redaction::Redaction;
@@ -27,7 +28,7 @@ pub enum EntryKind {
     AfterRestart,
     /// A line from a log that never mentions the object, such as a companion program's log.
     Companion,
-    /// Any other line near an operation of the counterexample.
+    /// Any other line that is near an operation of the counterexample, or unusual.
     Other,
 }
 
@@ -48,6 +49,12 @@ pub struct Entry {
     /// Whether the line was written during an operation of the counterexample, or shortly before or after
     /// one.
     pub is_near_operation: bool,
+    /// Whether the line names another object, and not this one.
+    pub names_other: bool,
+    /// See [`shape`].
+    pub shape: u64,
+    /// Whether the log has had no similar line for a while.
+    pub is_unusual: bool,
     /// Number of lines omitted since the previous entry.
     pub skipped_before: usize,
 }
@@ -98,7 +105,7 @@ fn entries(
     let mut bytes = Vec::new();
     let mut entries = Vec::new();
     let (mut skipped_before, mut after_restart) = (0, 0usize);
-    let mut number = 0;
+    let (mut number, mut shapes, mut unusual) = (0, Shapes::default(), 0);
     while entries.len() < ENTRIES_MAX && read_line(&mut reader, &mut bytes) {
         number += 1;
         let Some((at_ns, text)) = parse_line(&bytes) else {
@@ -107,6 +114,11 @@ fn entries(
         if at_ns > window.to {
             break;
         }
+        if at_ns.saturating_add(QUIET_NS) < window.from {
+            continue;
+        }
+        let shape = shape(&text);
+        let is_unusual = shapes.add(shape, at_ns) && unusual < ENTRIES_MAX / 4;
         if !window.contains(at_ns) {
             continue;
         }
@@ -128,11 +140,13 @@ fn entries(
             after_restart = after_restart.saturating_sub(1);
         }
         let is_near_operation = window.is_near_operation(at_ns);
-        if kind == EntryKind::Other && !is_near_operation {
+        if kind == EntryKind::Other && !is_near_operation && !is_unusual {
             skipped_before += 1;
             continue;
         }
         let has_noun = object.find_labelled(&text).is_some();
+        let names_other = !has_noun && object.names_any(&text);
+        unusual += usize::from(is_unusual);
         let text = text.strip_prefix(HARNESS_PREFIX).unwrap_or(&text);
         entries.push(Entry {
             number,
@@ -142,6 +156,9 @@ fn entries(
             kind,
             has_noun,
             is_near_operation,
+            names_other,
+            shape,
+            is_unusual: is_unusual && !names_other,
             skipped_before: std::mem::take(&mut skipped_before),
         });
     }
@@ -159,7 +176,7 @@ fn without_false_mentions(mut entries: Vec<Entry>) -> Vec<Entry> {
             entry.kind = EntryKind::Other;
         }
         entry.skipped_before += std::mem::take(&mut removed);
-        let is_kept = entry.kind != EntryKind::Other || entry.is_near_operation;
+        let is_kept = entry.kind != EntryKind::Other || entry.is_near_operation || entry.is_unusual;
         if !is_kept {
             removed = entry.skipped_before + 1;
         }
@@ -179,11 +196,12 @@ mod tests {
     };
 
     #[test]
-    fn between_the_operations_only_relevant_lines_are_kept() {
-        let log = b"1.0 prepare decree=7\n1.1 noise\n3.0 noise\n3.1 noise\n4.0 [harness] started, pid 9\n\
+    fn between_the_operations_repeated_lines_are_only_counted() {
+        let log = b"1.0 prepare decree=7\n1.9 noise\n2.8 noise\n3.5 noise\n4.0 [harness] started, pid 9\n\
             4.1 recovered 0 records\n4.2 a\n4.3 b\n4.4 noise\n4.5 read decree=7\n9.0 after\n";
         let second = |s: u64| s * 1_000_000_000;
         let window = Window {
+            operations: Vec::new(),
             around: vec![(0, second(2))],
             from: 0,
             to: second(5),
@@ -215,6 +233,7 @@ mod tests {
     fn a_line_is_redacted_before_it_is_cut() {
         let log = format!("1.0 {} password=hunter2\n", "x".repeat(LINE_CHARS_MAX - 12));
         let window = Window {
+            operations: Vec::new(),
             around: vec![(0, u64::MAX)],
             from: 0,
             to: u64::MAX,
@@ -233,6 +252,7 @@ mod tests {
     fn bare_keys_are_ignored_if_the_log_labels_its_objects() {
         let second = |s: u64| s * 1_000_000_000;
         let window = Window {
+            operations: Vec::new(),
             around: vec![(0, second(2))],
             from: 0,
             to: second(9),
@@ -244,10 +264,11 @@ mod tests {
                 .collect()
         };
         assert_eq!(
-            kinds(b"1.0 start 7\n1.1 prepare decree=7\n3.0 noise\n3.1 7 peers\n4.0 read decree=7\n"),
+            kinds(b"1.0 start 7\n1.1 prepare decree=7\n1.9 8 peers\n2.1 9 peers\n2.2 7 peers\n4.0 read decree=7\n"),
             [
                 (EntryKind::Other, 0),
                 (EntryKind::Mention, 0),
+                (EntryKind::Other, 0),
                 (EntryKind::Mention, 2)
             ]
         );
@@ -269,6 +290,7 @@ mod tests {
         std::fs::write(directory.path().join("stderr.log"), "1.0 secret 7\n").unwrap();
         std::fs::write(directory.path().join("nodes/x/stderr.log"), "1.0 open 7\n").unwrap();
         let window = Window {
+            operations: Vec::new(),
             around: vec![],
             from: 0,
             to: u64::MAX,

@@ -1,8 +1,8 @@
 //! Selects the log lines to show, and replaces omitted lines with a count.
 
 use super::read::{Entry, EntryKind};
-use super::{KEY_CLASS, LogLine};
-use crate::highlight::mentions::{find_words, has_label, highlighted};
+use super::{KEY_CLASS, LogLine, Window, unnamed};
+use crate::highlight::mentions::{ObjectName, find_words, highlighted};
 use crate::highlight::span::StyledSpan;
 use crate::text::seconds;
 
@@ -11,18 +11,18 @@ const NEIGHBOURS: usize = 1;
 /// Minimum number of lines to omit, because the gap marker itself takes one line.
 const GAP_MIN: usize = 2;
 
-/// Selects relevant lines and their neighbours. `words` are highlighted, each with its CSS class.
+/// Selects relevant lines, their neighbours, and the lines that [`unnamed`] finds. `words` are highlighted, each with its CSS class.
 pub fn select_lines(
     entries: Vec<Entry>,
     words: &[(String, String)],
-    noun: &str,
+    object: ObjectName<'_>,
+    window: &Window,
     lines_max: usize,
 ) -> Vec<(u64, LogLine)> {
     let has_nouns = entries.iter().any(|entry| entry.has_noun);
-    // In `decree=5 value=5`, the first 5 is only the decree, and the second only the value.
     let is_match = |text: &str, index: usize, class: &str| match class {
-        KEY_CLASS => !has_nouns || has_label(text, index, noun),
-        _ => !has_label(text, index, noun),
+        KEY_CLASS if has_nouns => object.is_labelled(text, index),
+        _ => object.is_highlighted(text, index, class == KEY_CLASS),
     };
     let contains_value = |entry: &Entry| {
         let mut values = words.iter().filter(|(_, class)| class != KEY_CLASS);
@@ -30,7 +30,11 @@ pub fn select_lines(
             find_words(&entry.text, value).any(|index| is_match(&entry.text, index, class))
         })
     };
-    let keep = lines_to_keep(&entries, contains_value, lines_max);
+    let mut keep = lines_to_keep(&entries, contains_value, lines_max);
+    for index in unnamed::select(&entries, &window.operations) {
+        keep[index] = true;
+    }
+    close_small_gaps(&mut keep, &entries);
     let mut lines = Vec::new();
     let (mut omitted, mut latest_ns) = (0, 0);
     for (entry, keep) in entries.into_iter().zip(keep) {
@@ -91,7 +95,6 @@ fn lines_to_keep(entries: &[Entry], contains_value: impl Fn(&Entry) -> bool, lin
     for index in candidates.into_iter().take(lines_max) {
         keep[index] = true;
     }
-    close_small_gaps(&mut keep, entries);
     keep
 }
 

@@ -5,6 +5,8 @@
 //! [`super::span`].
 
 use super::span::StyledSpan;
+use regex::Regex;
+use std::sync::LazyLock;
 
 /// How free text may name an object: by its key, `7`, or by noun and key, `decree=7`.
 #[derive(Clone, Copy)]
@@ -15,15 +17,69 @@ pub struct ObjectName<'a> {
     pub noun: &'a str,
 }
 
+/// The word that most programs use for an object, whatever its model calls it.
+const KEY_LABEL: &str = "key";
+
+/// Matches the text before a number that is not a key: a counter or a header with its name, the day of a month, or a
+/// field of an access log.
+static BEFORE_NO_KEY: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r#"(?xi)
+        (length|len|size|bytes|count|term|epoch|ballot|index|idx|commit|offset|value|status|port|pid|line|timeout|max-age)
+            ["']?\s*[=:]?\s*["']?$
+        | \b(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?[\ /-]+$
+        | \d:\d\d,$
+        | HTTP/[\d.]+"?\ (\d+\ )?$"#;
+    Regex::new(pattern).expect("the pattern is valid")
+});
+
+/// Matches the text after a number that is not a key: a month or a unit.
+static AFTER_NO_KEY: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r"(?xi)
+        ^[\ /-](jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[\ /-]\d
+        | ^\ ?%
+        | ^\ (bytes?|[kmg]i?b|[mun]?s|seconds?|entry|entries|records?|keys|votes?)\b";
+    Regex::new(pattern).expect("the pattern is valid")
+});
+
 impl ObjectName<'_> {
     /// The index of the first mention by noun and key.
     pub fn find_labelled(self, text: &str) -> Option<usize> {
-        find_words(text, self.key).find(|index| has_label(text, *index, self.noun))
+        find_words(text, self.key).find(|index| self.is_labelled(text, *index))
     }
 
     /// The index of the first mention of any kind.
     pub fn find(self, text: &str) -> Option<usize> {
-        find_words(text, self.key).next()
+        find_words(text, self.key).find(|index| self.may_be_key(text, *index))
+    }
+
+    /// Whether a text names an object with its noun and a number, such as `decree=8`.
+    pub fn names_any(self, text: &str) -> bool {
+        let mut numbers = text.match_indices(|c: char| c.is_ascii_digit());
+        numbers.any(|(index, _)| has_label(text, index, self.noun) || has_label(text, index, KEY_LABEL))
+    }
+
+    /// Whether to highlight the key or a value at an index. In `decree=5 value=5`, the first 5 is only the decree, and
+    /// the second only the value.
+    pub fn is_highlighted(self, text: &str, index: usize, is_key: bool) -> bool {
+        if is_key {
+            self.may_be_key(text, index)
+        } else {
+            !self.is_labelled(text, index)
+        }
+    }
+
+    /// Whether the word at an index follows the noun or `key`, or is a segment of a path: `/kv/7`.
+    pub fn is_labelled(self, text: &str, index: usize) -> bool {
+        let is_in_path = text[..index].ends_with('/') && !text[..index].ends_with("HTTP/");
+        is_in_path && self.may_be_key(text, index)
+            || has_label(text, index, self.noun)
+            || has_label(text, index, KEY_LABEL)
+    }
+
+    fn may_be_key(self, text: &str, index: usize) -> bool {
+        let is_number = self.key.chars().all(|c| c.is_ascii_digit());
+        let after = text.get(index + self.key.len()..).unwrap_or_default();
+        !is_number || !BEFORE_NO_KEY.is_match(&text[..index]) && !AFTER_NO_KEY.is_match(after)
     }
 }
 
@@ -37,7 +93,7 @@ pub fn find_words<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usiz
     let is_number = word.chars().all(|c| c.is_ascii_digit());
     // Whether a separator joins this number to another number, as in a date or time.
     let is_joined = move |separator: Option<char>, beyond: Option<char>| {
-        is_number && matches!(separator, Some(':' | '-')) && beyond.is_some_and(|c| c.is_ascii_digit())
+        is_number && matches!(separator, Some(':' | '-' | '/')) && beyond.is_some_and(|c| c.is_ascii_digit())
     };
     let stands_alone = move |index: &usize| {
         let mut before = text[..*index].chars().rev();
@@ -57,7 +113,7 @@ pub fn find_words<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usiz
 
 /// Whether the word at an index follows a noun: `decree=1`, `"decree": 1`, `decree 1`,
 /// `/decrees/1`.
-pub fn has_label(text: &str, index: usize, noun: &str) -> bool {
+fn has_label(text: &str, index: usize, noun: &str) -> bool {
     const SEPARATORS: [char; 9] = ['=', ':', ' ', '"', '\'', '#', '(', '[', '/'];
     let before = text[..index].trim_end_matches(SEPARATORS);
     let singular = before
@@ -119,6 +175,30 @@ mod tests {
             );
         }
         assert!(contains("{\"key\":15}", "15") && contains("x = -15", "15"));
+    }
+
+    #[test]
+    fn dates_sizes_and_counters_are_not_mentions() {
+        let object = ObjectName {
+            key: "12",
+            noun: "register",
+        };
+        for text in [
+            "Content-Length: 12",
+            "Date: Sat, 12 Dec 2026 10:01:15 GMT",
+            "Dec 12 10:01:15 started",
+            "[12/Dec/2026 10:01:15] started",
+            "2026/12/20 10:01:15,12 started",
+            "\"GET /status HTTP/1.1\" 200 12",
+            "{\"prevLogIndex\":12} in term 12",
+            "loaded 12 entries in 12 ms",
+        ] {
+            assert_eq!(object.find(text), None, "{text}");
+        }
+        for text in ["GET /kv/12 HTTP/1.1", "{\"key\": \"12\"}", "register 12"] {
+            assert!(object.find_labelled(text).is_some(), "{text}");
+        }
+        assert!(object.find("SET 12 7").is_some() && object.find("slot=12").is_some());
     }
 
     #[test]

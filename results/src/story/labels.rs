@@ -68,6 +68,11 @@ impl Parsed<'_> {
 
 impl Labels {
     pub fn new(trace: &Trace) -> Labels {
+        Labels::within(trace, SHORT_CHARS)
+    }
+
+    /// Leaves out nothing while no label is longer than `chars_max`.
+    fn within(trace: &Trace, chars_max: usize) -> Labels {
         let mut parsed: Vec<Parsed> = trace
             .messages
             .iter()
@@ -77,7 +82,7 @@ impl Labels {
         let are_long = |parsed: &[Parsed], as_tuples| {
             parsed
                 .iter()
-                .any(|it| it.label(as_tuples).chars().count() > SHORT_CHARS)
+                .any(|it| it.label(as_tuples).chars().count() > chars_max)
         };
         let mut omitted = Vec::new();
         if are_long(&parsed, false) {
@@ -119,6 +124,15 @@ impl Labels {
             |order: ByteOrder| format!("Binary messages are shown as 32-bit {} numbers.", order.name());
         omitted.into_iter().chain(self.byte_order.map(numbers)).collect()
     }
+}
+
+/// The label of each message, with all its fields.
+pub fn whole_labels(messages: Vec<Message>) -> Vec<String> {
+    let trace = Trace {
+        messages,
+        ..Trace::default()
+    };
+    Labels::within(&trace, usize::MAX).texts
 }
 
 fn documents<'a>(parsed: &'a mut [Parsed]) -> impl Iterator<Item = &'a mut Json> {

@@ -7,6 +7,7 @@
 mod accessibility;
 mod chrome;
 mod data;
+mod first_screen;
 mod keys;
 mod pictures;
 mod publishing;

@@ -112,7 +112,7 @@ fn arrows_between_concurrent_operations_are_vertical_and_spread_out() {
     );
     assert!(page.contains("B returned its own value, so nothing had been decided"));
     assert!(page.contains("Faults during A and B"));
-    assert!(page.contains("No fault was active."));
+    assert!(page.contains("No fault was active during these operations."));
 }
 
 #[test]

@@ -35,7 +35,7 @@ fn log_excerpts_are_escaped_and_include_the_relevant_lines() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(directory.path().join("nodes/n1")).unwrap();
     let mut log = b"1.005 accepted decree=147 value=17\n2.0 [harness] ended: signal 9 (SIGKILL)\n".to_vec();
-    log.extend(b"2.5 [harness] started, pid 9\n2.6 recovered 0 records\n2.7 b\n2.8 c\n3.5 of no interest\n");
+    log.extend(b"2.5 [harness] started, pid 9\n2.6 recovered 0 records\n2.7 b\n2.8 c\n3.5 c 2\n");
     log.extend(b"5.005 \x1b[31m</span><script>alert(1)</script>\xff\0 decree=147 ");
     log.extend(vec![b'x'; 1_000_000]);
     log.push(b'\n');
@@ -54,7 +54,7 @@ fn log_excerpts_are_escaped_and_include_the_relevant_lines() {
     ] {
         assert!(page.contains(words), "{words}");
     }
-    assert!(!page.contains("of no interest") && !page.contains('\u{1b}') && !page.contains('\u{0}'));
+    assert!(!page.contains("c 2<") && !page.contains('\u{1b}') && !page.contains('\u{0}'));
     assert!(page.len() < crate::script::ordinary() + 40_000, "{}", page.len());
 }
 
@@ -266,4 +266,39 @@ fn a_companion_log_shows_all_its_lines_in_the_window() {
     assert!(page.contains("+sdown &#60;master&#62;") && page.contains("+switch-master"));
     assert!(!page.contains("long before") && !page.contains("long after"));
     assert!(!page.contains("<h3>n2 · sentinel</h3>"), "it wrote nothing");
+}
+
+#[test]
+fn lines_without_the_key_are_shown_during_the_operations_and_when_they_are_unusual() {
+    let mut script = Script::new(&[]);
+    script.phase(0, "run");
+    script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_100);
+    script.op(1, "propose", &json!(42), &json!(42), 9_000, 9_100);
+    let directory = tempfile::tempdir().unwrap();
+    let write = |node: &str, log: &str, lines: &[(u64, &str)]| {
+        let chatter = (0..10_000)
+            .step_by(2)
+            .map(|ms| (ms, format!("heartbeat {}", ms + 1_000)));
+        let lines = lines.iter().map(|(ms, text)| (*ms, (*text).to_owned()));
+        let mut lines: Vec<(u64, String)> = chatter.chain(lines).collect();
+        lines.sort();
+        let stamped = |(ms, text): &(u64, String)| format!("{}.{:03} {text}\n", ms / 1000, ms % 1000);
+        let directory = directory.path().join("nodes").join(node);
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join(log), lines.iter().map(stamped).collect::<String>()).unwrap();
+    };
+    let anyway = |ms| (ms, "answering anyway");
+    write(
+        "n1",
+        "stdout.log",
+        &[anyway(900), anyway(1_010), (1_020, "Content-Length: 147")],
+    );
+    write("n1", "stderr.log", &[(5_000, "stepping down")]);
+    write("n3", "stderr.log", &[(1_005, "stale term, refusing")]);
+    let page = page(&script.history(), directory.path());
+    for words in ["answering anyway", "stepping down", "stale term, refusing"] {
+        assert_eq!(page.matches(words).count(), 1, "{words}");
+    }
+    assert!(page.contains("<p class=\"\"><time>1.020</time><span>Content-Length: 147</span>"));
+    assert!(page.matches("heartbeat").count() < 20);
 }

@@ -16,6 +16,8 @@ mod hostile;
 mod interrupted;
 mod large;
 mod logs;
+mod losses;
+mod messages;
 mod script;
 mod sentences;
 mod several;

@@ -8,6 +8,8 @@ mod faults;
 mod glossary;
 mod header;
 mod in_full;
+mod losses;
+mod messages;
 mod outputs;
 mod replays;
 mod shapes;
@@ -16,7 +18,7 @@ mod undecided;
 mod violation;
 
 use self::crashes::{CrashView, crashes};
-use self::evidence::{EvidenceView, evidence_view};
+use self::evidence::{EvidenceView, RuleView, evidence_view, failed_rules};
 use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link_to_violation};
 use super::overview::lanes::lanes;
 use super::overview::{self, Overview};
@@ -54,6 +56,10 @@ struct Page<'a> {
     eyebrow: String,
     breadcrumb: String,
     heading: Vec<StyledSpan>,
+    /// What many lost values have in common.
+    losses_sentence: Option<String>,
+    /// The evidence rules that make the verdict unknown.
+    failed_rules: Vec<RuleView>,
     detail: Vec<String>,
     circumstances: Vec<String>,
     command: Vec<String>,
@@ -64,6 +70,7 @@ struct Page<'a> {
     /// Crashed nodes, with the names of their logs.
     crashes: Vec<CrashView>,
     violations: Vec<ViolationView>,
+    losses: Option<losses::LossesView>,
     /// The caption of the tabs that switch between violations.
     tabs_legend: String,
     others: Vec<OtherView>,
@@ -144,11 +151,16 @@ fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {
     let mut others = violations.others(history);
     let more_others = others.split_off(others.len().min(LISTED_MAX));
     let argv = run.map(RunInfo::argv_without_redact);
+    let mut circumstances = results.circumstances();
+    circumstances.retain(|sentence| Some(sentence) != results.losses_sentence().as_ref());
     Page {
         results,
         eyebrow: eyebrow(data, results),
         breadcrumb: breadcrumb(results),
         heading: heading(results),
+        losses_sentence: results.losses_sentence(),
+        failed_rules: failed_rules(results),
+        losses: losses::losses(results),
         detail: results
             .reason
             .detail
@@ -157,7 +169,7 @@ fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {
             .filter(|sentence| **sentence != results.reason.sentence)
             .map(|sentence| visible(sentence, 600))
             .collect(),
-        circumstances: results.circumstances(),
+        circumstances,
         command: argv.as_deref().map(command_lines).unwrap_or_default(),
         command_line: argv.as_deref().map_or_else(String::new, |argv| {
             format!("harness {}", crate::text::command(argv))

@@ -75,6 +75,8 @@ fn elements_have_accessible_names_and_enough_contrast() {
         ("passing", render(&passing()).2),
         ("unknown", render(&unknown()).2),
         ("undecided", narrow.2),
+        ("losses", crate::losses::one_restart().2),
+        ("messages", crate::messages::page()),
     ] {
         for theme in ["light", "dark"] {
             chrome.open(&page, &format!("?theme={theme}#op=0"));
@@ -128,6 +130,8 @@ fn the_page_fits_a_phone_without_horizontal_scrolling() {
         (&page, 820),
         (&page, 1300),
         (&render(&several(5)).2, 360),
+        (&crate::losses::one_restart().2, 360),
+        (&crate::messages::page(), 360),
     ] {
         chrome.resize(width, 800);
         chrome.open(page, "");

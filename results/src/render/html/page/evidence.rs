@@ -86,6 +86,13 @@ pub fn evidence_view(data: &Run<'_>, results: &Results) -> EvidenceView {
     }
 }
 
+/// The rules that an unknown run failed.
+pub fn failed_rules(results: &Results) -> Vec<RuleView> {
+    let rules = results.coverage.evidence.iter();
+    let failed = rules.filter(|rule| !rule.ok && results.verdict == Outcome::Unknown);
+    failed.map(rule_view).collect()
+}
+
 fn rule_view(rule: &Rule) -> RuleView {
     let (class, prefix) = match (rule.asked, rule.ok) {
         (_, false) => ("sign-invalid", ""),

@@ -19,7 +19,7 @@ pub struct FaultsPanel {
     /// Events in time order.
     pub rows: Vec<EventRow>,
     /// A caveat on what the rows prove.
-    pub note: &'static str,
+    pub note: String,
 }
 
 /// The start or end of a fault, or of an operation of the counterexample.
@@ -84,15 +84,19 @@ pub fn faults_panel(
             event: vec![StyledSpan::plain(text)],
         });
     }
+    let note = match has_faults {
+        true => "An active fault is not necessarily the cause.",
+        false if results.is_only_stepped() => {
+            "The round was stepped. The steps show its lost messages and crashes."
+        }
+        false => "No fault was active during these operations.",
+    };
     FaultsPanel {
         title: title(row),
         rows,
-        note: match has_faults {
-            true => "An active fault is not necessarily the cause.",
-            false if results.is_only_stepped() => {
-                "The round was stepped. The steps show its lost messages and crashes."
-            }
-            false => "No fault was active.",
+        note: match results.earlier_faults(row.window_s) {
+            Some(earlier) => format!("{note} {earlier}"),
+            None => note.to_owned(),
         },
     }
 }

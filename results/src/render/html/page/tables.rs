@@ -298,6 +298,7 @@ pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String
         "options" => "every option of the run",
         "nodes" => "each node's output, command and data",
         "descriptor" => "the system's descriptor; beside it the small files that it refers to",
+        "data-files" => "the sizes of the nodes' data files around each restart",
         "junit" => "the checks in JUnit format, for CI servers",
         "summary" => "a summary of this page in Markdown",
         "drawing" => "the drawing above as a file",

@@ -5,6 +5,7 @@
 
 use super::faults::{FaultsPanel, faults_panel};
 use super::in_full::{FullOperation, in_full};
+use super::messages::{MessagesView, messages_view};
 use super::outputs::{OutputRow, outputs};
 use crate::document::{
     OrderRow, PossibleStatesRow, Results, ShrinkRow, StreamRow, ViolationRow, core_operations,
@@ -29,6 +30,8 @@ pub struct ViolationView {
     pub tab_note: String,
     pub title: String,
     pub subtitle: String,
+    /// The violation in one sentence. Empty if the headline or `sentence` has it.
+    pub summary: Vec<StyledSpan>,
     pub timeline: Timeline,
     /// CSS classes and labels of the options for how much context to draw. Empty if only the core can be
     /// drawn.
@@ -62,6 +65,7 @@ pub struct ViolationView {
     /// A link to all operations on the object in the interactive view.
     pub in_run: String,
     pub logs: Logs,
+    pub messages: Option<MessagesView>,
     /// A note on which log lines are highlighted. Empty if the object has no name to search for.
     pub highlighted: String,
 }
@@ -133,6 +137,11 @@ pub fn violation_view(
         },
         title: format!("Counterexample with {size}"),
         subtitle: subtitle(history, ops, &key_name),
+        summary: if sentence(row, &palette).is_empty() && row.sentence != results.reason.sentence {
+            styled(&row.sentence, &row.spans, &palette, VALUE_STYLE)
+        } else {
+            Vec::new()
+        },
         timeline: timeline::draw(history, coverage, ops, Context::Nearby),
         contexts: contexts(violation.core.len(), nearby, all, others, &key_name),
         timeline_of_all: (all > nearby).then(|| timeline::draw(history, coverage, ops, Context::All)),
@@ -158,6 +167,7 @@ pub fn violation_view(
             false => format!("lines about {key_name} are highlighted; "),
         },
         logs: excerpts::around(data, violation, &ops.row),
+        messages: excerpts::messages::around(data, violation, &ops.row).map(messages_view),
         key_name,
     }
 }

@@ -1,0 +1,214 @@
+//! The report section about lost data: when each value was last seen, and the data files around the restarts.
+
+use crate::document::restarts::{ListingRow, NodeListing, RestartRow};
+use crate::document::{FaultRow, LossRow, Results};
+use crate::text::{count, counted, listed, visible};
+
+/// Number of objects that are listed.
+const OBJECTS_MAX: usize = 8;
+/// Number of files that are listed per node.
+const FILES_MAX: usize = 6;
+
+pub struct LossesView {
+    pub title: &'static str,
+    /// What the losses have in common. Empty if no loss has a known interval.
+    pub sentence: String,
+    /// For each object: its key, the lost value, and when it was last seen and first missed.
+    pub objects: Vec<[String; 4]>,
+    /// Counts the objects that are not listed. May be empty.
+    pub more: String,
+    pub restarts: Vec<RestartView>,
+}
+
+/// The table of the data files around one fault.
+pub struct RestartView {
+    pub title: String,
+    /// Names the nodes that came back with much less data. May be empty.
+    pub finding: String,
+    /// The name and the time of each listing.
+    pub columns: Vec<(&'static str, String)>,
+    pub rows: Vec<FileRow>,
+}
+
+pub struct FileRow {
+    /// Empty except in the first row of a node.
+    pub node: String,
+    /// Whether the fault affected the node.
+    pub is_affected: bool,
+    pub name: String,
+    /// The size in each listing, and whether it is less than half of an earlier size.
+    pub sizes: Vec<(String, bool)>,
+}
+
+/// The size of a file, or of all files, in one listing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Size {
+    Bytes(u64),
+    Absent,
+    /// The listing does not have all files.
+    Unknown,
+}
+
+/// `None` if there is neither an interval of lost data nor a restart to show.
+pub fn losses(results: &Results) -> Option<LossesView> {
+    let restarts = results.restarts.iter().filter_map(|row| {
+        let fault = results.faults.iter().find(|fault| fault.id == row.fault)?;
+        Some(restart(row, fault))
+    });
+    let mut view = LossesView {
+        title: "Data files",
+        sentence: String::new(),
+        objects: Vec::new(),
+        more: String::new(),
+        restarts: restarts.collect(),
+    };
+    if let Some(losses) = &results.losses {
+        view.title = "Lost data";
+        view.sentence = visible(&losses.sentence, 600);
+        view.objects = losses.objects.iter().take(OBJECTS_MAX).map(object).collect();
+        if let more @ 1.. = losses.count.saturating_sub(view.objects.len()) {
+            view.more = format!("And {} more.", count(more));
+        }
+    }
+    (results.losses.is_some() || !view.restarts.is_empty()).then_some(view)
+}
+
+fn object(row: &LossRow) -> [String; 4] {
+    let on = |node: &Option<String>| {
+        let node = node.as_ref();
+        node.map_or_else(String::new, |node| format!(" on {}", visible(node, 40)))
+    };
+    let verb = if row.was_read { "read" } else { "written" };
+    [
+        visible(&row.key.to_string(), 40),
+        visible(&row.value.to_string(), 40),
+        format!("{:.3} s, {verb}{}", row.seen_s, on(&row.seen_on)),
+        format!("{:.3} s{}", row.missed_s, on(&row.missed_on)),
+    ]
+}
+
+fn restart(row: &RestartRow, fault: &FaultRow) -> RestartView {
+    let mut nodes: Vec<&str> = Vec::new();
+    for listed in row.listings.iter().flat_map(|listing| &listing.nodes) {
+        if !nodes.contains(&listed.node.as_str()) {
+            nodes.push(&listed.node);
+        }
+    }
+    let shrunk = fault.nodes.iter().filter_map(|node| {
+        let (before, after) = row.shrinkage(node)?;
+        Some(format!(
+            "from {} to {} bytes on {}",
+            count(before),
+            count(after),
+            visible(node, 40)
+        ))
+    });
+    let shrunk: Vec<String> = shrunk.collect();
+    let column = |listing: &ListingRow| {
+        let name = match (listing.moment.as_str(), fault.kind == "disk") {
+            ("before", _) => "Before",
+            ("during", true) => "During",
+            ("during", false) => "Stopped",
+            ("after", true) => "Healed",
+            ("after", false) => "Restarted",
+            _ => "Later",
+        };
+        (name, format!("{:.3} s", listing.at_s))
+    };
+    let rows = |node: &&str| file_rows(row, node, fault.nodes.iter().any(|affected| affected == node));
+    RestartView {
+        title: format!("Data files around {}", fault.with_times()),
+        finding: if shrunk.is_empty() {
+            String::new()
+        } else {
+            format!("The data shrank {}.", listed(&shrunk, "and"))
+        },
+        columns: row.listings.iter().map(column).collect(),
+        rows: nodes.iter().flat_map(rows).collect(),
+    }
+}
+
+/// The files of a node that changed most, after the total if there are several.
+fn file_rows(row: &RestartRow, node: &str, is_affected: bool) -> Vec<FileRow> {
+    let listings = row.listings.iter();
+    let listings: Vec<Option<&NodeListing>> = listings
+        .map(|listing| listing.nodes.iter().find(|listed| listed.node == node))
+        .collect();
+    let sizes = |size: &dyn Fn(&NodeListing) -> Size| -> Vec<Size> {
+        listings.iter().map(|it| it.map_or(Size::Unknown, size)).collect()
+    };
+    let files = listings.iter().flatten().flat_map(|listed| &listed.files);
+    let mut names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
+    names.sort_unstable();
+    names.dedup();
+    let of_file = |name: &&str| {
+        let size = |listed: &NodeListing| match listed.files.iter().find(|file| file.name == *name) {
+            Some(file) => Size::Bytes(file.bytes),
+            None if listed.is_partial || listed.count > listed.files.len() => Size::Unknown,
+            None => Size::Absent,
+        };
+        ((*name).to_owned(), sizes(&size))
+    };
+    let mut rows: Vec<(String, Vec<Size>)> = names.iter().map(of_file).collect();
+    rows.sort_by_key(|(_, sizes)| {
+        let known = || sizes.iter().filter_map(|size| size.bytes());
+        std::cmp::Reverse((
+            known().max().unwrap_or(0) - known().min().unwrap_or(0),
+            known().max(),
+        ))
+    });
+    rows.truncate(FILES_MAX);
+    if names.len() != 1 {
+        let most = listings.iter().flatten().map(|listed| listed.count).max();
+        let total = |listed: &NodeListing| {
+            if listed.is_partial {
+                Size::Unknown
+            } else {
+                Size::Bytes(listed.bytes)
+            }
+        };
+        rows.insert(
+            0,
+            (
+                format!("in all ({})", counted(most.unwrap_or(0), "file")),
+                sizes(&total),
+            ),
+        );
+    }
+    let file_row = |(index, (name, sizes)): (usize, (String, Vec<Size>))| FileRow {
+        node: if index == 0 {
+            node.to_owned()
+        } else {
+            String::new()
+        },
+        is_affected,
+        name,
+        sizes: cells(&sizes),
+    };
+    rows.into_iter().enumerate().map(file_row).collect()
+}
+
+impl Size {
+    fn bytes(self) -> Option<u64> {
+        match self {
+            Size::Bytes(bytes) => Some(bytes),
+            Size::Absent => Some(0),
+            Size::Unknown => None,
+        }
+    }
+}
+
+fn cells(sizes: &[Size]) -> Vec<(String, bool)> {
+    let mut largest = 0;
+    let cell = |size: &Size| {
+        let has_shrunk = size.bytes().is_some_and(|bytes| bytes < largest / 2);
+        largest = largest.max(size.bytes().unwrap_or(0));
+        let text = match size {
+            Size::Bytes(bytes) => count(*bytes),
+            Size::Absent => "absent".to_owned(),
+            Size::Unknown => "?".to_owned(),
+        };
+        (text, has_shrunk)
+    };
+    sizes.iter().map(cell).collect()
+}
