@@ -328,14 +328,6 @@ fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
         .collect()
 }
 
-/// The crates that still have cycles, with the number of modules in them. These numbers may only decrease.
-const KNOWN_CYCLES: [(&str, usize); 4] = [
-    ("history", 9),
-    ("isolation", 2),
-    ("linearizable", 2),
-    ("linearizable-core", 3),
-];
-
 #[test]
 fn the_modules_of_a_crate_have_no_cycles() {
     let metadata: Value = serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version=1"]))
@@ -345,17 +337,8 @@ fn the_modules_of_a_crate_have_no_cycles() {
         let manifest = Path::new(package["manifest_path"].as_str().expect("it has a manifest"));
         found.insert(name(package), cycles(&sources(&manifest.with_file_name("src"))));
     }
-    for (krate, cycles) in found {
-        let known = KNOWN_CYCLES
-            .iter()
-            .find(|(name, _)| *name == krate)
-            .map_or(0, |(_, modules)| *modules);
-        let modules: usize = cycles.iter().map(BTreeSet::len).sum();
-        assert_eq!(
-            modules, known,
-            "these modules of {krate} use each other: {cycles:?}"
-        );
-    }
+    found.retain(|_, cycles| !cycles.is_empty());
+    assert!(found.is_empty(), "these modules use each other: {found:?}");
 }
 
 #[test]

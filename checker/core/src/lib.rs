@@ -34,21 +34,37 @@
 //! other crates, so small functions that the search calls often are `#[inline]`.
 
 pub mod budget;
-pub mod call;
+mod calls;
 mod explanation;
 mod minimise;
 pub mod profile;
 mod renamed;
 pub mod search;
-pub mod spec;
 #[cfg(test)]
 #[path = "../../src/tests/register.rs"]
 mod test_register;
 
 pub use budget::{Budget, Limit, Limits, ShrinkBudget};
-pub use call::{Call, CallOf, Calls, NEVER, check_calls};
+pub use calls::{Call, Calls, NEVER};
 pub use explanation::Explanation;
 pub use minimise::minimise;
 pub use profile::Sample;
-pub use search::{Inconclusive, SearchResult};
-pub use spec::SequentialSpec;
+pub use search::spec::{CallOf, SequentialSpec};
+pub use search::{Inconclusive, SearchResult, check_calls};
+
+/// Operations as the search sees them: input, output, and the events of their invocation and completion.
+///
+/// Use [`Calls`] to record the history of one object by hand, and [`check_calls`] to check it.
+pub mod call {
+    pub use crate::calls::{Call, Calls, Invoked, NEVER, by_completion};
+    pub use crate::search::check_calls;
+    pub use crate::search::spec::CallOf;
+}
+
+/// The sequential specification of an object, against which its histories are checked.
+///
+/// [`SequentialSpec::initial`] and [`SequentialSpec::step`] are the specification. All other methods have
+/// defaults; they make checks faster or explanations better, and must not change a verdict.
+pub mod spec {
+    pub use crate::search::spec::{SequentialSpec, is_pure};
+}

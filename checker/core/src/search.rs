@@ -7,9 +7,11 @@ mod configuration;
 mod depth;
 pub mod frontier;
 pub mod slots;
+pub(crate) mod spec;
 pub mod trail;
 
-use crate::{Budget, Call, CallOf, Limit, Sample, SequentialSpec};
+use crate::{Budget, Call, Calls, Limit, Limits, Sample};
+use spec::{CallOf, SequentialSpec};
 
 /// With at most this many calls, tracking all configurations is as fast as finding one order.
 const FEW_CALLS: usize = 32;
@@ -39,6 +41,15 @@ pub fn decide<S: SequentialSpec + ?Sized>(
         Some(result) => ("depth-first search", result),
         None => ("frontier search", frontier::search(spec, calls, budget)),
     }
+}
+
+/// Searches for a legal order of the calls of one object.
+pub fn check_calls<S: SequentialSpec>(
+    spec: &S,
+    calls: &Calls<S::Input, S::Output>,
+    limits: &Limits,
+) -> SearchResult {
+    spec.search(calls.as_slice(), &Budget::new(limits))
 }
 
 /// Result of a search on the calls of one object.

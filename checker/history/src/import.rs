@@ -4,50 +4,28 @@
 //! names the option that selects one. Files that this project wrote are read unchanged. [`crate::read`] has
 //! the file formats.
 
-mod keys;
-mod order;
-mod readings;
-mod results;
-mod types;
+pub use crate::fields::outcomes::is_applied;
+pub use crate::meaning::readings::Reading;
+pub use crate::meaning::types::Types;
+pub use crate::order::{Order, sorted_by_time};
+pub use crate::read::options::Import;
 
-#[doc(hidden)]
-pub use crate::renamed::import::*;
-pub use order::{Order, sorted_by_time};
-pub(crate) use order::{call_order, sort_intervals};
-pub use readings::Reading;
-pub use results::is_applied;
-pub(crate) use results::is_success_word;
-pub use types::Types;
-
-use crate::read::{self, Mapping, Parsed, RowOptions, SourceLines};
-use crate::{Format, History, Independent, Outcome, ReadError, ReadOptions};
-use indexmap::IndexSet;
-use readings::Candidates;
+use crate::builder::Parsed;
+use crate::events::jepsen::drain;
+use crate::fields::vocabulary::{Role, is_synonym};
+use crate::meaning::readings::Candidates;
+use crate::meaning::{keys, rename_functions, results, types};
+use crate::{History, Independent, Outcome, ReadError, SourceLines, order, read};
 use std::path::{Path, PathBuf};
 
-/// How to read the history file of another program.
+/// Old name of [`sorted_by_time`].
 ///
-/// ```no_run
-/// let mut import = history::Import::default();
-/// import.mapping.add("write-set", "add").unwrap();
-/// let history = import.read("recorded.jsonl".as_ref())?.history;
-/// # Ok::<(), history::ReadError>(())
-/// ```
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Import {
-    /// The file format, and whether values are `[key value]` pairs.
-    pub options: ReadOptions,
-    /// Renames fields, event types and functions.
-    pub mapping: Mapping,
-    /// Whether a string such as `"7"` equals the number.
-    pub types: Types,
-    /// Which order of events to use if line order and timestamps disagree.
-    pub order: Order,
-    /// Whether the file is CSV, even if its first rows do not show that. Overrides the format in `options`.
-    pub is_csv: bool,
-    /// Whether lines of JSON or CSV that are not events are skipped. A remark counts them.
-    pub skips_other_lines: bool,
+/// # Errors
+/// The same as for the new name.
+#[doc(hidden)]
+#[deprecated(note = "renamed to sorted_by_time")]
+pub fn in_order_of_time(history: &History) -> Result<History, ReadError> {
+    sorted_by_time(history)
 }
 
 /// An imported history.
@@ -95,15 +73,13 @@ impl Alternatives {
             mapping: reading.added_to(self.import.mapping.clone())?,
             ..self.import.clone()
         };
-        let (options, rows, mapping) = (import.options, import.row_options(), &import.mapping);
-        let (parsed, format) = match self.source.as_ref()? {
-            Source::File(path) => read::read_mapped(path, options, rows, mapping).map(|it| (it.0, it.1)),
-            Source::Pipe(bytes) => read::read_mapped_bytes(bytes, options, rows, mapping),
+        let parsed = match self.source.as_ref()? {
+            Source::File(path) => read::parse_file(path, &import, false).map(|(parsed, _)| parsed),
+            Source::Pipe(bytes) => read::parse_bytes(bytes, &import),
         }
         .ok()?;
         // A field whose operations overlap is not the client, unless its name says so.
-        let is_no_client =
-            |path| parsed.unused.has_overlapping_records && !read::names::is_synonym("process", path);
+        let is_no_client = |path| parsed.unused.has_overlapping_records && !is_synonym(Role::Process, path);
         let has_success = parsed
             .history
             .operations
@@ -112,7 +88,7 @@ impl Alternatives {
         if reading.client().is_some_and(is_no_client) || !has_success {
             return None;
         }
-        import.finish(parsed, format, None).ok()
+        import.finish(parsed, None).ok()
     }
 }
 
@@ -122,25 +98,17 @@ impl Import {
     /// # Errors
     /// See [`ReadError`].
     pub fn read(&self, path: &Path) -> Result<Imported, ReadError> {
-        let (parsed, format, copy) =
-            read::read_mapped(path, self.options, self.row_options(), &self.mapping)?;
+        let (parsed, copy) = read::parse_file(path, self, !path.is_file())?;
         let file = path.is_file().then(|| Source::File(path.to_owned()));
-        self.finish(parsed, format, copy.map(Source::Pipe).or(file))
+        self.finish(parsed, copy.map(Source::Pipe).or(file))
     }
 
-    fn row_options(&self) -> RowOptions {
-        RowOptions {
-            is_csv: self.is_csv,
-            skips_other_lines: self.skips_other_lines,
-            types: self.types,
-        }
-    }
-
-    fn finish(&self, parsed: Parsed, format: Format, source: Option<Source>) -> Result<Imported, ReadError> {
+    fn finish(&self, parsed: Parsed, source: Option<Source>) -> Result<Imported, ReadError> {
         let Parsed {
             history,
             lines,
             unused,
+            has_split_pairs,
         } = parsed;
         let alternatives = Alternatives {
             candidates: Candidates::new(&unused, &history),
@@ -149,7 +117,7 @@ impl Import {
         };
         let was_in_order = history.backwards.is_empty();
         let mut imported = self
-            .adjust(history, format)
+            .adjust(history, has_split_pairs)
             .map_err(|error| lines.correct(error))?;
         let is_sorted = !was_in_order && imported.history.backwards.is_empty() && self.order != Order::Lines;
         // Sorting and the expansion of drains renumber the events.
@@ -162,14 +130,14 @@ impl Import {
         })
     }
 
-    fn adjust(&self, mut history: History, format: Format) -> Result<Imported, ReadError> {
+    fn adjust(&self, mut history: History, has_split_pairs: bool) -> Result<Imported, ReadError> {
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
-            if format == Format::JsonLines && self.options.independent == Independent::Yes {
+            if !has_split_pairs && self.options.independent == Independent::Yes {
                 keys::split(&mut history)?;
             }
             rename_functions(&mut history, &self.mapping);
-            read::expand_drains(&mut history);
+            drain::expand(&mut history);
             // Bare versions look like values until `results` has named them.
             let has_versions = history
                 .functions
@@ -191,20 +159,6 @@ impl Import {
             lines: SourceLines::default(),
             alternatives: Alternatives::default(),
         })
-    }
-}
-
-/// Renames functions, and merges functions that get the same name.
-fn rename_functions(history: &mut History, mapping: &Mapping) {
-    if mapping.is_empty() {
-        return;
-    }
-    let mut functions: IndexSet<String> = IndexSet::new();
-    let new_index = |name: &String| functions.insert_full(mapping.function(name).to_owned()).0 as u8;
-    let new_indices: Vec<u8> = history.functions.iter().map(new_index).collect();
-    history.functions = functions.into_iter().collect();
-    for operation in &mut history.operations {
-        operation.f = new_indices[operation.f as usize];
     }
 }
 

@@ -11,41 +11,57 @@
 //!   [`mod@schema`] has their JSON Schema. [`promises`] has a system's guarantees for its queues and locks.
 //! - [`timeline`] derives the time spans of faults and phases, and [`holds`] the time spans of locks.
 
+mod builder;
+mod error;
 pub mod event;
+mod events;
 pub mod exit;
 pub mod fault;
+mod fields;
 pub mod functions;
 pub mod holds;
 pub mod import;
+mod meaning;
 pub mod note;
 pub mod operation;
+mod order;
+mod outcome;
 pub mod promises;
 pub mod read;
 mod renamed;
 pub mod schema;
 pub mod setup;
 pub mod subscription;
+mod syntax;
 pub mod text;
+mod time;
 pub mod timeline;
 pub mod transaction;
 pub mod value;
 pub mod write;
 
+pub use builder::SourceLines;
+pub use error::ReadError;
 pub use event::{Event, EventType, Header, SCHEMA, WatchLine};
+pub use events::jepsen::Independent;
 pub use fault::{ClientSet, Fault, Flap, SlowStart};
-pub use import::{Alternatives, Import, Imported, Order, Reading, Types};
-pub use note::{FaultNote, FaultStep, Note, Phase, StopReason};
-pub use operation::{History, NEVER, Operation, OutOfOrderEvent, Outcome, TornTail};
+pub use fields::mapping::Mapping;
+pub use import::{Alternatives, Imported, Order, Reading, Types};
+pub use note::{ExtensionNote, FaultNote, FaultStep, Note, Phase, StopReason};
+pub use operation::{History, Operation, OutOfOrderEvent, TornTail};
+pub use outcome::{NEVER, Outcome};
 pub use promises::{DeliveryOrder, EventPromise, Promises, Redelivery};
+pub use read::options::{Import, ReadOptions};
 pub use read::{
-    Decoded, Follow, Format, Independent, Mapping, ReadError, ReadOptions, SourceLines, decode_file,
-    follow_file, read_bytes, read_bytes_as, read_file, read_file_as,
+    Decoded, Follow, decode_file, follow_file, read_bytes, read_bytes_as, read_file, read_file_as,
 };
 pub use schema::schema;
 pub use setup::Setup;
 pub use subscription::{Subscription, WatchEvent, WatchEventKind};
+pub use syntax::{Format, Syntax};
 pub use value::{Value, Values};
 pub use write::Writer;
 
 #[doc(hidden)]
-pub use renamed::operation::*;
+#[expect(deprecated, reason = "the old name stays available")]
+pub use operation::Backwards;

@@ -8,6 +8,7 @@ pub(crate) mod values;
 
 use crate::Fault;
 use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// A part of a run. An operation belongs to the phase of its invocation.
@@ -146,4 +147,31 @@ pub enum Note {
         /// Start of the unreliable responses, in nanoseconds on the run's clock.
         since_ns: u64,
     },
+}
+
+/// A note of a kind that [`Note`] lacks. [`Note`] and [`Fault`] get no further variants, so every new kind of
+/// note or fault is recorded this way.
+///
+/// [`Writer::extension_note`](crate::Writer::extension_note) writes such a note, and
+/// [`History::extension_notes`](crate::History::extension_notes) returns it. Readers of earlier versions skip
+/// the line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ExtensionNote {
+    /// Nanoseconds on the run's clock.
+    pub time_ns: u64,
+    /// The name of the kind, from the field `f`.
+    pub kind: String,
+    /// The content, as JSON text.
+    pub json: String,
+}
+
+impl ExtensionNote {
+    /// Parses the content.
+    ///
+    /// # Errors
+    /// When the content is not a `T`.
+    pub fn value<T: DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
+        serde_json::from_str(&self.json)
+    }
 }

@@ -3,37 +3,15 @@
 //! [`crate::read`] builds it from files. Arguments and results are [`Value`]s, whose text is in
 //! [`History::values`]; names of functions, nodes and objects are indices into tables.
 
-use crate::{Header, Note, Promises, Subscription, Value, Values, WatchEvent};
+use crate::{ExtensionNote, Header, Note, Promises, Subscription, Value, Values, WatchEvent};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+pub use crate::outcome::{NEVER, Outcome};
+
+/// Old name of [`OutOfOrderEvent`].
 #[doc(hidden)]
-pub use crate::renamed::operation::*;
-
-/// Event number that stands for a missing completion.
-pub const NEVER: u32 = u32::MAX;
-
-/// How an operation ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[repr(u8)]
-pub enum Outcome {
-    /// The operation took effect exactly once, between its invocation and its completion.
-    Ok,
-    /// The operation had no effect and never will.
-    Fail,
-    /// Unknown. An invocation without a completion counts as this too.
-    Info,
-}
-
-impl Outcome {
-    /// The name in files: `ok`, `fail` or `info`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Outcome::Ok => "ok",
-            Outcome::Fail => "fail",
-            Outcome::Info => "info",
-        }
-    }
-}
+#[deprecated(note = "renamed to OutOfOrderEvent")]
+pub type Backwards = OutOfOrderEvent;
 
 /// One operation. Its number is its index in [`History::operations`].
 ///
@@ -166,12 +144,17 @@ impl History {
         self.client_of(operation.process)
     }
 
-    pub(crate) fn client_of(&self, process: u32) -> u64 {
+    fn client_of(&self, process: u32) -> u64 {
         let process = u64::from(process);
         match &self.header {
             Some(header) if header.clients > 0 => process % header.clients,
             _ => process,
         }
+    }
+
+    /// The notes of the kinds that [`Note`] lacks, in the order of their lines.
+    pub fn extension_notes(&self) -> &[ExtensionNote] {
+        &self.setup.extension_notes
     }
 
     /// The name of an object as JSON text.
@@ -223,6 +206,28 @@ impl History {
         (self.redelivered, self.revisions) = (redelivered, revisions);
         self.keep_subscriptions(self.keys[0]);
         true
+    }
+
+    /// The client behind a subscription, like [`History::client`].
+    pub fn subscriber(&self, subscription: &Subscription) -> u64 {
+        self.client_of(subscription.process)
+    }
+
+    /// Keeps the subscriptions to one key, and renumbers them in their events.
+    fn keep_subscriptions(&mut self, key: Value) {
+        let mut numbers = vec![NEVER; self.subscriptions.len()];
+        let mut kept = Vec::new();
+        for (number, subscription) in std::mem::take(&mut self.subscriptions).into_iter().enumerate() {
+            if subscription.key == Some(key) {
+                numbers[number] = kept.len() as u32;
+                kept.push(subscription);
+            }
+        }
+        self.subscriptions = kept;
+        self.watch_events.retain_mut(|event| {
+            event.subscription = numbers[event.subscription as usize];
+            event.subscription != NEVER
+        });
     }
 
     /// Whether the events have timestamps. Some histories of other tools only record the order.

@@ -1,4 +1,4 @@
-//! Deprecated aliases of renamed public items, for external callers.
+//! Deprecated aliases of renamed public methods, for external callers.
 
 use crate::fault::Link;
 use crate::timeline::FaultSpan;
@@ -39,46 +39,5 @@ impl Values {
     #[deprecated(note = "renamed to intern")]
     pub fn of(&mut self, json: &serde_json::Value) -> Value {
         self.intern(json)
-    }
-}
-
-/// Old names in [`crate::import`].
-pub mod import {
-    use crate::{History, ReadError};
-
-    /// Old name of [`sorted_by_time`](crate::import::sorted_by_time).
-    ///
-    /// # Errors
-    /// The same as for the new name.
-    #[deprecated(note = "renamed to sorted_by_time")]
-    pub fn in_order_of_time(history: &History) -> Result<History, ReadError> {
-        crate::import::sorted_by_time(history)
-    }
-}
-
-/// Old names in [`crate::operation`].
-pub mod operation {
-    /// Old name of [`OutOfOrderEvent`](crate::OutOfOrderEvent).
-    #[deprecated(note = "renamed to OutOfOrderEvent")]
-    pub type Backwards = crate::OutOfOrderEvent;
-}
-
-/// Old names in [`crate::text::fault`].
-pub mod text {
-    /// Old name of [`action`](crate::text::fault::action).
-    #[deprecated(note = "renamed to action")]
-    pub fn deed(fault: &crate::Fault) -> String {
-        crate::text::fault::action(fault)
-    }
-}
-
-/// Old names in [`crate::timeline`].
-pub mod timeline {
-    use crate::timeline::{FaultSpan, explain_exit};
-
-    /// Old name of [`explain_exit`].
-    #[deprecated(note = "renamed to explain_exit")]
-    pub fn excuse<'a>(faults: &'a [FaultSpan], node: &str, at_ns: u64) -> Option<&'a FaultSpan> {
-        explain_exit(faults, node, at_ns)
     }
 }

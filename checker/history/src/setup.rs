@@ -27,6 +27,9 @@ pub struct Setup {
     /// The consistency model that the run tests, such as `sequential`. Absent for linearizability.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
+    /// Not part of the header. `History` cannot get further fields, but this type can.
+    #[serde(skip)]
+    pub(crate) extension_notes: Vec<crate::ExtensionNote>,
 }
 
 /// A group of nodes that run the same program.
@@ -54,7 +57,12 @@ impl Role {
 impl Setup {
     /// Whether all nodes are alike, run from start to end, and promise linearizability.
     pub fn is_default(&self) -> bool {
-        *self == Setup::default()
+        let extension_notes = self.extension_notes.clone();
+        *self
+            == Setup {
+                extension_notes,
+                ..Setup::default()
+            }
     }
 
     /// Whether a key belongs to a stepped round.

@@ -8,12 +8,12 @@ mod range;
 
 pub use range::{KeyBound, KeyRange};
 
-use crate::{History, NEVER, Outcome, Value};
+use crate::{Outcome, Value};
 
 /// The function name in the invocation and the completion of a subscription.
 pub const WATCH: &str = "watch";
 
-/// One subscription of a client. Its number is its index in [`History::subscriptions`].
+/// One subscription of a client. Its number is its index in [`History::subscriptions`](crate::History).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
     /// The logical process.
@@ -22,7 +22,7 @@ pub struct Subscription {
     pub key: Option<Value>,
     /// The first revision that the client requested; `None` to start at the current revision.
     pub from: Option<u64>,
-    /// The node, as an index into [`History::nodes`]; `u16::MAX` if unknown.
+    /// The node, as an index into [`History::nodes`](crate::History); `u16::MAX` if unknown.
     pub node: u16,
     /// Time of the invocation, in nanoseconds on the run's clock.
     pub start_ns: u64,
@@ -30,7 +30,7 @@ pub struct Subscription {
     pub end_ns: u64,
     /// Event number of the invocation.
     pub invoke: u32,
-    /// Event number of the completion; [`NEVER`] if none was recorded.
+    /// Event number of the completion; [`NEVER`](crate::NEVER) if none was recorded.
     pub complete: u32,
     /// *Ok* if the client ended the subscription, *fail* if the system refused it, *info* if it was
     /// interrupted.
@@ -85,7 +85,7 @@ impl WatchEventKind {
 /// One event of a subscription.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WatchEvent {
-    /// Index in [`History::subscriptions`].
+    /// Index in [`History::subscriptions`](crate::History).
     pub subscription: u32,
     /// Event number.
     pub event: u32,
@@ -103,28 +103,4 @@ pub struct WatchEvent {
     pub previous: Value,
     /// The revision, offset or sequence number of the change; 0 if a subscription was confirmed without one.
     pub revision: u64,
-}
-
-impl History {
-    /// The client behind a subscription, like [`History::client`].
-    pub fn subscriber(&self, subscription: &Subscription) -> u64 {
-        self.client_of(subscription.process)
-    }
-
-    /// Keeps the subscriptions to one key, and renumbers them in their events.
-    pub(crate) fn keep_subscriptions(&mut self, key: Value) {
-        let mut numbers = vec![NEVER; self.subscriptions.len()];
-        let mut kept = Vec::new();
-        for (number, subscription) in std::mem::take(&mut self.subscriptions).into_iter().enumerate() {
-            if subscription.key == Some(key) {
-                numbers[number] = kept.len() as u32;
-                kept.push(subscription);
-            }
-        }
-        self.subscriptions = kept;
-        self.watch_events.retain_mut(|event| {
-            event.subscription = numbers[event.subscription as usize];
-            event.subscription != NEVER
-        });
-    }
 }

@@ -159,6 +159,18 @@ impl<W: Write> Writer<W> {
         }
     }
 
+    /// Appends an [`ExtensionNote`](crate::ExtensionNote). `time` is in nanoseconds on the run's clock.
+    ///
+    /// # Errors
+    /// When the line cannot be written, or a [`Note`] has this kind.
+    pub fn extension_note(&mut self, time: u64, kind: &str, value: &impl Serialize) -> io::Result<()> {
+        if ["phase", "stop", "client-end", "extra-answer"].contains(&kind) {
+            let problem = format!("`{kind}` is the kind of a built-in note");
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
+        }
+        self.write_note(time, "harness", kind, value)
+    }
+
     /// The underlying writer.
     pub fn get_ref(&self) -> &W {
         &self.out

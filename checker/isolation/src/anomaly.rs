@@ -65,6 +65,10 @@ pub enum EdgeKind {
 }
 
 impl EdgeKind {
+    // Adya's names. The names of the variants are public, and so cannot change.
+    pub(crate) const WW: EdgeKind = EdgeKind::Written;
+    pub(crate) const RW: EdgeKind = EdgeKind::Overwritten;
+
     /// Elle's name.
     pub fn name(self) -> &'static str {
         match self {

@@ -1,13 +1,8 @@
 //! The candidate order: a total order of the committed transactions that may explain the history.
 //!
-//! Reads reveal the order of most writes; the candidate order decides the rest. It begins as a guess: a
-//! transaction took effect before it completed, and before any of its known successors, such as its readers,
-//! completed. [`crate::solver`] corrects the order where it contradicts a level.
+//! Reads reveal the order of most writes; the candidate order decides the rest. [`crate::guess`] has the first
+//! candidate, and [`crate::solver`] corrects the order where it contradicts a level.
 
-use crate::Level;
-use crate::accesses::Accesses;
-use crate::components::Components;
-use crate::graph::{Graph, Writes};
 use crate::transactions::NONE;
 use std::ops::Range;
 
@@ -19,37 +14,7 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Guesses an order from the completion order of the transactions.
-    pub fn new(accesses: &Accesses<'_>) -> Candidate {
-        let by_number = Candidate::from_order(accesses.committed(Level::ReadCommitted));
-        let members = by_number.at.clone();
-        let known = Graph::new(
-            accesses,
-            &by_number,
-            Level::Serializable,
-            members,
-            Writes::Ordered,
-        );
-        let components = Components::new(&known.edges);
-        let end = |number: &u32| accesses.operation(*number).complete;
-        let mut deadlines: Vec<u32> = known.members.iter().map(end).collect();
-        // Components are in reverse topological order, so the deadlines of a transaction's successors are
-        // computed first.
-        let mut order: Vec<u32> = (0..deadlines.len() as u32).collect();
-        order.sort_by_key(|member| components.of[*member as usize]);
-        for member in &order {
-            let later = known.edges.targets(*member).iter();
-            let earliest = later.map(|later| deadlines[*later as usize]).min();
-            let deadline = &mut deadlines[*member as usize];
-            *deadline = earliest.map_or(*deadline, |earliest| earliest.min(*deadline));
-        }
-        order.reverse();
-        order.sort_by_key(|member| deadlines[*member as usize]);
-        let order = order.into_iter().map(|member| known.members[member as usize]);
-        Candidate::from_order(order.collect())
-    }
-
-    fn from_order(at: Vec<u32>) -> Candidate {
+    pub fn from_order(at: Vec<u32>) -> Candidate {
         let count = at.iter().max().map_or(0, |last| *last as usize + 1);
         let mut rank = vec![NONE; count];
         for (index, number) in (0u32..).zip(&at) {

@@ -165,7 +165,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
     /// Adds a link between two members, unless an equivalent link is at least as cheap.
     fn add(&mut self, from: usize, to: usize, link: Link<'h>) {
         let (tail, head) = match link.kind {
-            EdgeKind::Overwritten => (self.start(from), self.commit(to)),
+            EdgeKind::RW => (self.start(from), self.commit(to)),
             _ => (self.commit(from), self.start(to)),
         };
         let key = (from, to, link.kind, link.key);
@@ -225,7 +225,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
                     write.key == read.key && !read.values.contains(&write.values[0])
                 };
                 if let Some(write) = writer.writes(data).find(is_missed) {
-                    let mut link = self.link(one, other, EdgeKind::Overwritten);
+                    let mut link = self.link(one, other, EdgeKind::RW);
                     (link.key, link.value) = (read.key, write.values[0]);
                     links.push(link);
                 }
@@ -259,7 +259,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
                     // An element that is not in the longest list was appended after all elements in that
                     // list.
                     (Some(before), after) if after.is_none_or(|after| before < after) => {
-                        let mut link = self.link(one, other, EdgeKind::Written);
+                        let mut link = self.link(one, other, EdgeKind::WW);
                         (link.key, link.value, link.replaced) = (first.key, value, replaced);
                         link.witness = list.map_or(NONE, |list| list.reader);
                         links.push(link);
@@ -277,7 +277,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
     /// The orders of writes that follow from the paths found so far.
     fn conclusions(&self) -> Vec<(UnorderedPair<'h>, Link<'h>)> {
         let is_known = |pair: &UnorderedPair<'h>| {
-            let key = (pair.first.0, pair.second.0, EdgeKind::Written, pair.key);
+            let key = (pair.first.0, pair.second.0, EdgeKind::WW, pair.key);
             self.known.contains_key(&key)
         };
         let open = self.open.iter().filter(|pair| !is_known(pair));
@@ -290,7 +290,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
     /// forbidden cycle.
     fn conclusion(&self, pair: &UnorderedPair<'h>) -> Option<Link<'h>> {
         let ((one, replaced), (other, value)) = (pair.first, pair.second);
-        let mut link = self.link(one, other, EdgeKind::Written);
+        let mut link = self.link(one, other, EdgeKind::WW);
         (link.key, link.value, link.replaced) = (pair.key, value, replaced);
         let paths = self.paths(self.start(one));
         if let Some(path) = self.path(&paths, self.commit(other)) {
@@ -323,7 +323,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
         if self.has_rw_edges() && self.transactions.data == DataType::Registers {
             let readers: Vec<usize> = self.readers(pair.key, replaced).collect();
             for reader in readers.into_iter().filter(|reader| *reader != other) {
-                let mut missed = self.link(reader, other, EdgeKind::Overwritten);
+                let mut missed = self.link(reader, other, EdgeKind::RW);
                 (missed.key, missed.value, missed.replaced) = (pair.key, value, replaced);
                 missed.because = vec![link.clone()];
                 self.add(reader, other, missed);

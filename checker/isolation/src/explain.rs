@@ -144,16 +144,10 @@ impl Wording {
             (EdgeKind::Process, _) => "one process ran {from} and then {to}",
             (EdgeKind::Read, DataType::Lists) => "{to} saw {from}'s append of {value} to {key}",
             (EdgeKind::Read, DataType::Registers) => "{to} read {value} from {key}, which {from} wrote",
-            (EdgeKind::Overwritten, DataType::Lists) => {
-                "{from} did not see {to}'s append of {value} to {key}"
-            }
-            (EdgeKind::Overwritten, DataType::Registers) => {
-                "{from} read {replaced} from {key} and not {to}'s {value}"
-            }
-            (EdgeKind::Written, DataType::Lists) => {
-                "{from}'s {replaced} came before {to}'s {value} in list {key}"
-            }
-            (EdgeKind::Written, DataType::Registers) => {
+            (EdgeKind::RW, DataType::Lists) => "{from} did not see {to}'s append of {value} to {key}",
+            (EdgeKind::RW, DataType::Registers) => "{from} read {replaced} from {key} and not {to}'s {value}",
+            (EdgeKind::WW, DataType::Lists) => "{from}'s {replaced} came before {to}'s {value} in list {key}",
+            (EdgeKind::WW, DataType::Registers) => {
                 "{from}'s {replaced} came before {to}'s {value} in register {key}"
             }
         };
@@ -177,9 +171,9 @@ impl Wording {
     /// The whole cycle in a sentence that begins with the clearest edge.
     fn cycle(&self, cycle: &[Link<'_>]) -> Sentence {
         let ease = |link: &&Link<'_>| match link.kind {
-            EdgeKind::Overwritten => 0,
+            EdgeKind::RW => 0,
             EdgeKind::Read => 1,
-            EdgeKind::Written => 2,
+            EdgeKind::WW => 2,
             EdgeKind::Process | EdgeKind::RealTime => 3,
         };
         let Some(first) = cycle.iter().min_by_key(ease) else {

@@ -124,7 +124,7 @@ impl<'a, 'h> Builder<'a, 'h> {
     }
 
     /// Adds an rw edge: the reader read a version that the writer replaced.
-    fn overwritten(&mut self, reader: u32, writer: u32) {
+    fn anti_dependency(&mut self, reader: u32, writer: u32) {
         if reader != writer {
             self.edges.push((reader, writer + self.commits));
         }
@@ -165,7 +165,7 @@ impl<'a, 'h> Builder<'a, 'h> {
                     self.before(last.member, member);
                 }
                 if has_rw_edges && let Some(next) = versions.get(next).filter(of_key) {
-                    self.overwritten(member, next.member);
+                    self.anti_dependency(member, next.member);
                 }
             }
         }

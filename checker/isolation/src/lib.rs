@@ -40,6 +40,7 @@ mod direct;
 mod explain;
 mod explain_reads;
 mod graph;
+mod guess;
 mod level;
 mod link;
 mod losses;

@@ -15,7 +15,7 @@ pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: 
     if data == DataType::Registers && cyclic_versions(level, records, cycle).is_some() {
         return "cyclic-versions";
     }
-    if has(cycle, EdgeKind::Overwritten) && cycle.iter().any(|link| lost_update(records, link).is_some()) {
+    if has(cycle, EdgeKind::RW) && cycle.iter().any(|link| lost_update(records, link).is_some()) {
         return "lost-update";
     }
     let all: Vec<&Link<'_>> = cycle.iter().flat_map(Link::all).collect();
@@ -30,7 +30,7 @@ pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: 
 
 /// Names a violation of read atomic or causal consistency by the reason why the missed write was visible.
 fn visibility_name(level: Level, cycle: &[Link<'_>]) -> &'static str {
-    let is_missed_in_session = has(cycle, EdgeKind::Overwritten) && has(cycle, EdgeKind::Process)
+    let is_missed_in_session = has(cycle, EdgeKind::RW) && has(cycle, EdgeKind::Process)
         || cycle.iter().any(|link| has(&link.because, EdgeKind::Process));
     match level {
         Level::Causal => "causality-violation",
@@ -59,9 +59,8 @@ fn has(cycle: &[Link<'_>], kind: EdgeKind) -> bool {
 fn names(cycle: &[Link<'_>]) -> [&'static str; 3] {
     // An order of writes that was derived from a potentially missed read counts as an rw edge if the cycle
     // has no other.
-    let has_rw_edges = has(cycle, EdgeKind::Overwritten);
-    let is_overwritten =
-        |link: &Link<'_>| link.kind == EdgeKind::Overwritten || !has_rw_edges && link.is_missed_read;
+    let has_rw_edges = has(cycle, EdgeKind::RW);
+    let is_overwritten = |link: &Link<'_>| link.kind == EdgeKind::RW || !has_rw_edges && link.is_missed_read;
     let next = cycle.iter().cycle().skip(1);
     let are_adjacent = cycle
         .iter()

@@ -5,8 +5,7 @@
 
 use crate::DataType;
 use crate::transactions::{Step, Transactions, steps_text};
-use history::{Operation, Outcome};
-use serde_json::value::RawValue;
+use history::{Operation, Outcome, transaction};
 
 #[derive(Debug)]
 pub(crate) struct Record<'h> {
@@ -32,21 +31,19 @@ impl<'h> Record<'h> {
         let operation = transactions.operation(number);
         let is_ok = operation.outcome == Outcome::Ok;
         let text = steps_text(transactions.history, operation);
-        let raw: Vec<(&'h str, &'h RawValue, &'h RawValue)> = serde_json::from_str(text).ok()?;
         let mut known = transactions.steps(number).iter();
         let mut steps = Vec::new();
-        for (name, key, value) in raw {
-            let is_write = !matches!(name, "r" | "read");
+        for step in transaction::parse(text) {
+            let step = step.ok()?;
+            let (is_write, value) = (!step.is_read(), step.value);
             if !is_write && !is_ok {
                 // The reads of a transaction that did not succeed have no results.
                 continue;
             }
-            let value = value.get();
             let values = match (is_write, transactions.data, value) {
                 (false, _, "null") => Vec::new(),
                 (false, DataType::Lists, _) => {
-                    let elements: Vec<&'h RawValue> = serde_json::from_str(value).ok()?;
-                    elements.into_iter().map(RawValue::get).collect()
+                    transaction::elements(value.strip_prefix('[')?.strip_suffix(']')?).collect()
                 }
                 _ => vec![value],
             };
@@ -56,7 +53,7 @@ impl<'h> Record<'h> {
             };
             steps.push(RecordStep {
                 is_write,
-                key: key.get(),
+                key: step.key,
                 key_number,
                 values,
             });

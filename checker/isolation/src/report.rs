@@ -7,7 +7,7 @@ use crate::direct::{Direct, Kind};
 use crate::losses::losses;
 use crate::solver::{Decision, Solver};
 use crate::transactions::Transactions;
-use crate::visibility::{Outcome, Visibility};
+use crate::visibility::{LevelResult, Visibility};
 use crate::{Anomaly, DataType, IsLate, Level, Loss, ReadError, explain, explain_reads, strongest, weakest};
 use history::History;
 use rustc_hash::FxHashSet;
@@ -199,14 +199,14 @@ impl Check<'_, '_> {
                 return;
             }
             match visibility.decide(level) {
-                Outcome::Holds(order) => {
+                LevelResult::Holds(order) => {
                     self.held.push(level);
                     if level == self.level && visibility.is_explained(level, &order) {
                         self.order = Some(order);
                     }
                 }
-                Outcome::Broken(core) => return self.add_visibility_violation(level, core),
-                Outcome::Open => return,
+                LevelResult::Broken(core) => return self.add_visibility_violation(level, core),
+                LevelResult::Open => return,
             }
         }
     }

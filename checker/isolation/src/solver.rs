@@ -12,6 +12,7 @@ use crate::candidate::Candidate;
 use crate::components::Components;
 use crate::cycles::{self, Cycles};
 use crate::graph::{Graph, Writes};
+use crate::guess::first_candidate;
 use crate::level::Base;
 use crate::minimise::minimise;
 use crate::region::Region;
@@ -54,7 +55,7 @@ impl<'a, 'h> Solver<'a, 'h> {
     pub fn new(accesses: &'a Accesses<'h>, is_late: IsLate<'a>) -> Solver<'a, 'h> {
         Solver {
             accesses,
-            candidate: Candidate::new(accesses),
+            candidate: first_candidate(accesses),
             suspects: None,
             run: None,
             is_late,

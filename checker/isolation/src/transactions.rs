@@ -7,8 +7,8 @@
 //! Read next: [`crate::steps`] for the text of a transaction, [`crate::direct`] for the anomalies that single
 //! reads show.
 
-use crate::steps::{Action, Elements, RawStep, RawSteps};
-use crate::{DataType, ReadError};
+use crate::{DataType, ReadError, steps};
+use history::transaction;
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
@@ -175,10 +175,9 @@ pub fn data_type(history: &History) -> Option<DataType> {
 }
 
 fn is_typical(text: &str, data: DataType) -> bool {
-    let steps = RawSteps::new(text, data).into_iter().flatten();
-    steps.flatten().any(|step| {
+    steps::parse(text, data).map_while(Result::ok).any(|step| {
         let is_list = data == DataType::Lists && step.value.starts_with('[');
-        step.action == Action::Write || is_list
+        !step.is_read() || is_list
     })
 }
 
@@ -196,12 +195,12 @@ impl<'h> Reader<'h> {
         let history = self.transactions.history;
         for (number, operation) in (0u32..).zip(&history.operations) {
             let first = self.transactions.writes.len();
-            for step in self.raw_steps(operation)? {
+            for step in steps::parse(steps_text(history, operation), self.transactions.data) {
                 let step = step.map_err(|problem| malformed(history, operation, problem))?;
                 let key = self
                     .key(step.key)
                     .ok_or_else(|| not_scalar_error(history, operation))?;
-                if step.action == Action::Read {
+                if step.is_read() {
                     continue;
                 }
                 let value = self
@@ -226,7 +225,7 @@ impl<'h> Reader<'h> {
                 });
             }
             mark_last(&mut self.transactions.writes[first..]);
-            if operation.outcome == Outcome::Ok && !self.repeats_argument(operation)? {
+            if operation.outcome == Outcome::Ok && !self.repeats_argument(operation) {
                 return Err(malformed(history, operation, OTHER_STEPS));
             }
         }
@@ -235,27 +234,16 @@ impl<'h> Reader<'h> {
 
     /// Whether the response repeats the steps of the argument. Some recorders omit the argument, which is
     /// accepted.
-    fn repeats_argument(&self, operation: &Operation) -> Result<bool, ReadError> {
+    fn repeats_argument(&self, operation: &Operation) -> bool {
         if operation.input.is_null() || operation.input == operation.output {
-            return Ok(true);
+            return true;
         }
-        let invoked = Operation {
-            outcome: Outcome::Info,
-            ..*operation
-        };
-        let request = |step: Result<RawStep<'h>, &'static str>| {
-            step.map(|step| {
-                (
-                    step.action,
-                    step.key,
-                    (step.action == Action::Write).then_some(step.value),
-                )
-            })
-        };
-        let returned = self.raw_steps(operation)?.map(request);
-        Ok(self
-            .raw_steps(&invoked)
-            .is_ok_and(|steps| steps.map(request).eq(returned)))
+        let (history, data) = (self.transactions.history, self.transactions.data);
+        let argument = history.values.json(operation.input);
+        let mut invoked = steps::parse(&argument, data);
+        let mut returned = steps::parse(steps_text(history, operation), data).flatten();
+        returned.all(|step| matches!(invoked.next(), Some(Ok(first)) if step.repeats(&first)))
+            && invoked.next().is_none()
     }
 
     /// Parses the steps of all transactions. Skips the reads of transactions that did not end with `ok`.
@@ -263,9 +251,9 @@ impl<'h> Reader<'h> {
         let history = self.transactions.history;
         let mut write = 0;
         for (number, operation) in (0u32..).zip(&history.operations) {
-            for step in self.raw_steps(operation)? {
+            for step in steps::parse(steps_text(history, operation), self.transactions.data) {
                 let step = step.map_err(|problem| malformed(history, operation, problem))?;
-                if step.action == Action::Write {
+                if !step.is_read() {
                     self.transactions.steps.push(Step::Write(write));
                     write += 1;
                 } else if operation.outcome == Outcome::Ok {
@@ -284,12 +272,6 @@ impl<'h> Reader<'h> {
             self.transactions.starts.push(end);
         }
         Ok(())
-    }
-
-    fn raw_steps(&self, operation: &Operation) -> Result<RawSteps<'h>, ReadError> {
-        let history = self.transactions.history;
-        RawSteps::new(steps_text(history, operation), self.transactions.data)
-            .map_err(|problem| malformed(history, operation, problem))
     }
 
     /// The number of a key; `None` if its name is neither a string nor an integer.
@@ -337,7 +319,7 @@ impl<'h> Reader<'h> {
             && (longest.ends.is_empty() || more.starts_with(','))
         {
             let mut end = longest_text.len();
-            for element in Elements::new(more.strip_prefix(',').unwrap_or(more)) {
+            for element in transaction::elements(more.strip_prefix(',').unwrap_or(more)) {
                 is_scalar(element).then_some(())?;
                 // A comma precedes each element except the first.
                 end += element.len() + usize::from(end > 1);
@@ -386,7 +368,7 @@ impl<'h> Reader<'h> {
             Some(written.get(&(key, value)).copied().unwrap_or(NONE))
         };
         let inner = list.strip_prefix('[')?.strip_suffix(']')?;
-        Elements::new(inner).map(write).collect()
+        transaction::elements(inner).map(write).collect()
     }
 }
 

@@ -27,7 +27,7 @@ use sources::Sources;
 use std::ops::ControlFlow;
 
 /// The result for one level.
-pub(crate) enum Outcome {
+pub(crate) enum LevelResult {
     /// An order of the committed transactions that satisfies the level.
     Holds(Vec<u32>),
     /// Transactions that contradict each other, sorted.
@@ -93,7 +93,7 @@ impl<'a, 'h> Visibility<'a, 'h> {
         self.chains.count().saturating_mul(self.order.len())
     }
 
-    pub fn decide(&self, level: Level) -> Outcome {
+    pub fn decide(&self, level: Level) -> LevelResult {
         let mut implied = Implied::default();
         let mut add = |reader, read: &Read, writer| self.add(&mut implied, reader, read, writer);
         let flow = match level {
@@ -108,13 +108,13 @@ impl<'a, 'h> Visibility<'a, 'h> {
             _ => self.each_directly_visible_writer(&mut add),
         };
         let mut core = match flow {
-            ControlFlow::Break(Stop::Late) => return Outcome::Open,
+            ControlFlow::Break(Stop::Late) => return LevelResult::Open,
             ControlFlow::Break(Stop::Missed { writer, reader }) => self.sources.path(writer, reader),
             ControlFlow::Continue(()) => {
                 let mut edges = self.edges.clone();
                 edges.extend(implied.keys());
                 if let Some(order) = sorted(&self.sources, &edges) {
-                    return Outcome::Holds(order);
+                    return LevelResult::Holds(order);
                 }
                 let cycle = find_cycle(self.sources.transactions.count(), &edges);
                 self.core(&cycle.expect("a graph without an order has a cycle"), &implied)
@@ -122,7 +122,7 @@ impl<'a, 'h> Visibility<'a, 'h> {
         };
         core.sort_unstable();
         core.dedup();
-        Outcome::Broken(core)
+        LevelResult::Broken(core)
     }
 
     /// Whether replaying the transactions in `order` reproduces every read.

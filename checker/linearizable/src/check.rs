@@ -2,7 +2,6 @@
 //!
 //! Read next: `reduce` for how a few calls are chosen to explain a violation.
 
-use crate::recorder::Record;
 use crate::reduce::{self, Core};
 use crate::{Failure, Violation, drawing_file};
 use linearizable_core::{Budget, CallOf, Calls, Limits, SearchResult, SequentialSpec};
@@ -11,6 +10,18 @@ use std::time::{Duration, Instant};
 const MEMORY_MAX_BYTES: usize = 1 << 30;
 /// Minimum time for an explanation, even if the search used up the time limit.
 const EXPLANATION_TIME: Duration = Duration::from_secs(1);
+
+/// One call of one client.
+#[derive(Debug)]
+pub(crate) struct Record<S: SequentialSpec> {
+    /// Number of the client, from 1.
+    pub client: u32,
+    pub input: S::Input,
+    /// Ticket of the invocation.
+    pub invoked: u64,
+    /// Ticket of the completion, and the response; `None` if the outcome is unknown.
+    pub completed: Option<(u64, S::Output)>,
+}
 
 /// Checks whether the recorded calls are linearizable.
 pub(crate) fn check<S: SequentialSpec>(

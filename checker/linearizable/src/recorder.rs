@@ -5,7 +5,8 @@
 //!
 //! Read next: `check` for how the records are checked.
 
-use crate::{Failure, Operation, check};
+use crate::check::{self, Record};
+use crate::{Failure, Operation};
 use linearizable_core::SequentialSpec;
 use std::sync::atomic::Ordering::{AcqRel, Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicU32, AtomicU64};
@@ -29,17 +30,6 @@ pub struct Client<S: SequentialSpec> {
     log: Arc<Log<S>>,
     number: u32,
     records: Vec<Record<S>>,
-}
-
-#[derive(Debug)]
-pub(crate) struct Record<S: SequentialSpec> {
-    /// Number of the client, from 1.
-    pub client: u32,
-    pub input: S::Input,
-    /// Ticket of the invocation.
-    pub invoked: u64,
-    /// Ticket of the completion, and the response; `None` if the outcome is unknown.
-    pub completed: Option<(u64, S::Output)>,
 }
 
 /// The state that all clients share.

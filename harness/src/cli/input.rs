@@ -14,7 +14,7 @@ pub struct InputOptions {
     #[arg(long, default_value = "auto", value_name = "HOW")]
     pub independent: IndependentKeys,
 
-    /// Translate a name in the file: a function (write-set=add), a field (op=f) or an event type
+    /// Translate a name in the file: a function (write-set=add), a field (cmd=f) or an event type
     /// (call=invoke). Nested fields have dots (Input.Key=key). `time=ms` is the unit of times, `none`
     /// ignores a field, and `skip` skips the lines of a function. `state:lost=info` sets the outcome of the
     /// operations whose field `state` is `lost`.
@@ -90,13 +90,13 @@ impl InputOptions {
     /// The corresponding options of the importer.
     pub fn import(&self) -> anyhow::Result<history::Import> {
         let mut import = history::Import::default();
-        import.options.format = match self.input_format {
-            InputFormat::Auto | InputFormat::Csv => None,
-            InputFormat::Jsonl => Some(history::Format::JsonLines),
-            InputFormat::Edn => Some(history::Format::Edn),
-            InputFormat::JepsenLog => Some(history::Format::JepsenLog),
+        import.syntax = match self.input_format {
+            InputFormat::Auto => None,
+            InputFormat::Csv => Some(history::Syntax::Csv),
+            InputFormat::Jsonl => Some(history::Syntax::Json),
+            InputFormat::Edn => Some(history::Syntax::Edn),
+            InputFormat::JepsenLog => Some(history::Syntax::JepsenLog),
         };
-        import.is_csv = self.input_format == InputFormat::Csv;
         import.skips_other_lines = self.skip_other_lines;
         import.options.independent = match self.independent {
             IndependentKeys::Auto => history::Independent::Auto,

@@ -3,9 +3,10 @@
 
 use super::follower;
 use super::hints::{http_body, http_status};
-use super::oracle::{Expected, READS};
+use super::oracle::Expected;
 use super::session::Attempt;
 use crate::run::client::Exchange;
+use history::functions::is_read_only;
 use results::text::visible;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -122,7 +123,7 @@ fn outcome(exchange: &Exchange, f: &str, expected: &Expected, has_result: bool) 
     let may_be_empty =
         has_result && matches!(expected, Expected::Ok(values) if values.contains(&Value::Null));
     if error_values(exchange).is_some() {
-        let rest = match READS.contains(&f) {
+        let rest = match is_read_only(f) {
             true => "\"fail\" }".to_owned(),
             false => format!("\"fail\" }}{IF_NO_EFFECT}; otherwise \"info\""),
         };
@@ -150,7 +151,7 @@ fn outcome(exchange: &Exchange, f: &str, expected: &Expected, has_result: bool) 
         },
         Expected::Ok(_) if is_success && has_body => format!("\"ok\" }}{IF_ALWAYS_SUCCESS}"),
         Expected::Ok(_) if is_success => "\"ok\" }".to_owned(),
-        _ if READS.contains(&f) => "\"fail\" }".to_owned(),
+        _ if is_read_only(f) => "\"fail\" }".to_owned(),
         Expected::Fail => format!("\"fail\" }}{IF_NO_EFFECT}"),
         _ if is_refusal => format!("\"fail\" }}{IF_NO_EFFECT}"),
         _ => return None,

@@ -7,6 +7,8 @@
 
 use anyhow::{Context, Result};
 use checker::{AnyModel, Limits, Model, Options, Verdict};
+use history::functions::is_read_only;
+use history::transaction::Action;
 use history::{Event, EventType};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -17,8 +19,6 @@ const CHECK_TIME_MAX: Duration = Duration::from_secs(5);
 const EXPECTED_MAX: usize = 3;
 /// Candidates are built from this many most recent inputs.
 const INPUTS_MAX: usize = 16;
-/// Read-only functions. Their expected outcome is never a failure.
-pub const READS: [&str; 2] = ["read", "contains"];
 
 /// The operations on one object so far.
 #[derive(Clone, Debug)]
@@ -138,7 +138,7 @@ impl Oracle {
         }
         match results.is_empty() {
             false => Expected::Ok(results),
-            true if READS.contains(&last.f.as_str()) => Expected::Described(match self.model.variant() {
+            true if is_read_only(&last.f) => Expected::Described(match self.model.variant() {
                 Some(Model::Bank) => "the balance of each account",
                 _ => "another result",
             }),
@@ -270,9 +270,9 @@ impl Oracle {
         let steps = transaction.as_array().map_or(&[][..], Vec::as_slice);
         let mut candidates = vec![transaction.clone()];
         for (index, step) in steps.iter().enumerate() {
-            let results = match (step[0].as_str(), self.model.variant()) {
-                (Some("r"), Some(Model::ListAppend)) => self.lists(&step[1]),
-                (Some("r" | "read"), _) => inputs.iter().chain([&Value::Null]).cloned().collect(),
+            let results = match (Action::of(step), self.model.variant()) {
+                (Some(Action::Read), Some(Model::ListAppend)) => self.lists(&step[1]),
+                (Some(Action::Read), _) => inputs.iter().chain([&Value::Null]).cloned().collect(),
                 _ => continue,
             };
             let mut extended = Vec::new();
@@ -292,7 +292,7 @@ impl Oracle {
     fn lists(&self, key: &Value) -> Vec<Value> {
         let invocations = self.events.iter().filter(|event| event.kind == EventType::Invoke);
         let steps = invocations.filter_map(|event| event.value.as_array()).flatten();
-        let appends = steps.filter(|step| step[0] == "append" && step[1] == *key);
+        let appends = steps.filter(|step| Action::of(step) == Some(Action::Append) && step[1] == *key);
         let elements: Vec<&Value> = appends.map(|step| &step[2]).collect();
         let lengths = (0..=elements.len().min(INPUTS_MAX)).rev();
         lengths.map(|length| json!(elements[..length])).collect()

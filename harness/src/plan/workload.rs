@@ -109,9 +109,8 @@ impl PlannedOperation {
 /// Whether a function with this argument changes the state if it succeeds.
 pub fn is_update(f: &str, argument: &Value) -> bool {
     match (f, argument) {
-        ("read" | "contains" | "compact", _) => false,
-        ("txn", Value::Array(steps)) => steps.iter().any(|step| step[0] != "r" && step[0] != "read"),
-        _ => true,
+        ("txn", Value::Array(steps)) => !steps.iter().all(history::transaction::is_read),
+        _ => !history::functions::is_read_only(f) && f != "compact",
     }
 }
 

@@ -5,6 +5,7 @@
 use super::{Recorder, invocation};
 use crate::process::mutex::lock;
 use descriptor::ReceivedEvent;
+use history::transaction::Action;
 use history::{Event, EventType, WatchLine};
 use serde_json::{Value, json};
 use std::collections::HashMap;
@@ -61,7 +62,7 @@ impl Revisions {
         if event.f == "txn" {
             let steps = event.value.as_array().into_iter().flatten();
             let keys = steps
-                .filter(|step| step[0] == "w")
+                .filter(|step| Action::of(step) == Some(Action::Write))
                 .filter_map(|step| step[1].as_u64());
             keys.for_each(|key| self.changed(key, revision));
         } else if matches!(event.f.as_str(), "write" | "delete")

@@ -224,11 +224,11 @@ const CASES: &[Case] = &[
     },
     Case {
         about: "the field `value` has another name",
-        file: r#"{"process":0,"type":"invoke","f":"write","Value":7}
-{"process":0,"type":"ok","f":"write","Value":7}"#,
+        file: r#"{"process":0,"type":"invoke","f":"write","Val":7}
+{"process":0,"type":"ok","f":"write","Val":7}"#,
         options: "--model register",
         code: REFUSED,
-        output: "--map Value=value",
+        output: "--map Val=value",
     },
     Case {
         about: "a completed read without a value",

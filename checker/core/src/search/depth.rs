@@ -16,9 +16,9 @@
 
 mod linked_indices;
 
+use super::spec::{after, is_pure};
 use super::{Inconclusive, SearchResult};
-use crate::call::by_completion;
-use crate::spec::{after, is_pure};
+use crate::calls::by_completion;
 use crate::{Budget, CallOf, Limit, NEVER, SequentialSpec};
 use linked_indices::LinkedIndices;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};

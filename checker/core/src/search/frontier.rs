@@ -20,10 +20,10 @@ mod contradiction;
 pub use contradiction::{Contradiction, contradiction};
 
 use super::configuration::Configuration;
+use super::spec::{CallOf, SequentialSpec, after, is_pure};
 use super::trail::{START, Trail};
 use super::{Inconclusive, SearchResult};
-use crate::call::{CallOf, by_completion};
-use crate::spec::{SequentialSpec, after, is_pure};
+use crate::calls::by_completion;
 use crate::{Budget, Limit};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::cmp::Reverse;

@@ -219,12 +219,10 @@ fn fields_event_types_and_functions_are_renamed() {
                 {\"client\":\"b\",\"event\":\"call\",\"op\":\"put\",\"arg\":4}\n\
                 {\"client\":\"a\",\"event\":\"return\",\"op\":\"write-set\",\"arg\":3}\n";
     let refused = import(text, &Import::default()).unwrap_err();
-    assert!(refused.contains("--map client=process"), "{refused}");
+    assert!(refused.contains("--map event=type --map arg=value"), "{refused}");
     let mapped = import_with(|import| {
         for (theirs, ours) in [
-            ("client", "process"),
             ("event", "type"),
-            ("op", "f"),
             ("arg", "value"),
             ("call", "invoke"),
             ("return", "ok"),

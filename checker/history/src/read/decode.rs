@@ -3,10 +3,10 @@
 //! This is the minimum work that any reader has to do. `harness bench` uses it as a baseline for the time to
 //! read and check a history. Only invalid JSON is rejected; the real reader is `json_lines`.
 
-use super::chunks::Chunks;
 use super::scan::Scanner;
-use super::{Problem, ReadError};
 use crate::Values;
+use crate::error::{Problem, ReadError};
+use crate::syntax::chunks::Chunks;
 use std::path::Path;
 
 /// Amounts of decoded data.
@@ -70,8 +70,8 @@ fn decode_json(line: &[u8]) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::chunks;
     use super::*;
+    use crate::syntax::chunks;
 
     fn decode(text: &str) -> Result<Decoded, ReadError> {
         let directory = tempfile::tempdir().unwrap();

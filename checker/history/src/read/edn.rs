@@ -1,26 +1,14 @@
 //! Reads histories in EDN: a sequence of maps, either bare or all in one vector or list.
-//!
-//! [`extent`] finds the end of each top-level form, so that a file of any size is read form by form.
-//! [`operation`] extracts the fields of an event from a map, and [`value`] converts them to JSON. All other
-//! fields may be anything that Clojure prints.
-//!
-//! The parser is custom because EDN crates build the tree of a whole document, and a history in one vector
-//! can be larger than memory.
 
-pub mod extent;
-mod number;
-pub mod operation;
-pub mod value;
-
-use super::jepsen::{Independent, Operations};
-use super::mapping::Mapping;
-use super::{Parsed, Problem, ReadError, Reader};
-use extent::Extent;
-use serde_json::Value as Json;
+use super::Reader;
+use crate::builder::Parsed;
+use crate::error::{Problem, ReadError};
+use crate::events::jepsen::{Independent, Operations, map};
+use crate::fields::mapping::Mapping;
+use crate::syntax::edn::extent::{self, Extent};
 
 pub struct Edn {
     operations: Operations,
-    mapping: Mapping,
     /// Number of newlines so far.
     lines: usize,
     /// The expected closing bracket while the vector or list around all events is open.
@@ -36,7 +24,6 @@ impl Edn {
     pub fn new(size: usize, independent: Independent, mapping: &Mapping) -> Edn {
         Edn {
             operations: Operations::new(size, independent, mapping),
-            mapping: mapping.clone(),
             lines: 0,
             closing: None,
             is_closed: false,
@@ -89,7 +76,7 @@ impl Edn {
 
     fn form(&mut self, form: &[u8], line: usize) -> Result<(), ReadError> {
         let text = std::str::from_utf8(form).map_err(|_| Problem::syntax(form, "is not UTF-8").at(line))?;
-        let event = operation::parse(text, &self.mapping).map_err(|error| error.at(text, line))?;
+        let event = map::parse(text, self.operations.mapping()).map_err(|error| error.at(text, line))?;
         self.operations
             .event(event, line)
             .map_err(|problem| problem.at(line))
@@ -110,20 +97,9 @@ impl Reader for Edn {
         let inside = match self.closing {
             _ if consumed < rest.len() => "the form that begins here",
             Some(_) => "the vector of operations",
-            None => return Ok(self.operations.finish()),
+            None => return self.operations.finish(),
         };
         let problem = format!("the file ends inside {inside}; was it copied completely?");
         Err(ReadError::at(self.lines + 1, problem))
-    }
-}
-
-/// Parses a text that has to be exactly one value, as in a line of a log.
-pub fn parse_value(text: &str) -> Result<Json, Problem> {
-    let bytes = text.as_bytes();
-    match Extent::find(bytes, true).map_err(|error| error.problem(bytes))? {
-        Some(extent) if extent.length == text.trim_end().len() && !extent.is_discarded => {
-            value::parse(text).map_err(|error| error.problem(bytes))
-        }
-        _ => Err(Problem::syntax(bytes, "is not one EDN value")),
     }
 }

@@ -3,16 +3,13 @@
 //! Memory holds only the operations in flight and the names of objects, nodes and functions. A file may
 //! therefore be larger than memory.
 
-use super::builder::{Builder, Change, SubscriptionLine};
-use super::chunks::Chunks;
-use super::json_lines::{Decoder, Sink};
-use super::mapping::Mapping;
-use super::rows::{self, RowOptions};
-use super::scan::EventRef;
-use super::time::{Clock, Unit};
-use super::unused::{Line, OtherField};
-use super::{Format, Problem, ReadError, ReadOptions, detect_format};
-use crate::{Header, History, Note, Operation, Promises};
+use super::json_lines::JsonLines;
+use super::options::Import;
+use super::{Shape, detect};
+use crate::builder::{Builder, Change};
+use crate::error::{Problem, ReadError};
+use crate::syntax::chunks::Chunks;
+use crate::{History, Note, Operation};
 use std::ops::ControlFlow;
 use std::path::Path;
 
@@ -36,106 +33,61 @@ pub trait Follow {
 /// See [`ReadError`]; also when the file has another format.
 pub fn follow_file(path: &Path, follower: &mut impl Follow) -> Result<History, ReadError> {
     let mut chunks = Chunks::open(path)?;
-    let (options, head) = (ReadOptions::default(), chunks.bytes());
-    let has_rows = rows::detect(head, options, RowOptions::default(), &Mapping::default()).is_some();
-    if has_rows || detect_format(options, head)? != Format::JsonLines {
+    let import = Import::default();
+    if !matches!(detect(chunks.bytes(), &import)?, Shape::JsonLines) {
         let problem =
             "only JSON Lines can be followed, with one event per line; read other formats as a whole";
         return Err(ReadError::at(1, problem));
     }
-    let mut decoder = Decoder::new(&Mapping::default());
-    let mut sink = FollowSink {
-        builder: Builder::new(0, Clock::default()),
-        follower,
-        has_stopped: false,
-    };
+    let mut reader = JsonLines::new(0, &import.mapping);
     loop {
-        let consumed = decoder.feed(chunks.bytes(), &mut sink);
-        if sink.has_stopped {
-            sink.builder.set_summary(decoder.into_summary(None));
-            return Ok(sink.into_names());
-        }
-        let consumed = consumed?;
-        if chunks.is_last() {
-            let torn = decoder.finish(&chunks.bytes()[consumed..], &mut sink)?;
-            sink.builder.set_summary(decoder.into_summary(torn));
-            return Ok(sink.into_names());
-        }
-        chunks.advance(consumed)?;
-    }
-}
-
-struct FollowSink<'f, F> {
-    builder: Builder,
-    follower: &'f mut F,
-    has_stopped: bool,
-}
-
-impl<F> FollowSink<'_, F> {
-    fn into_names(self) -> History {
-        let mut history = self.builder.finish().history;
-        // Operations still in flight.
-        history.operations.clear();
-        history.errors.clear();
-        history.redelivered.clear();
-        history.revisions.clear();
-        history
-    }
-}
-
-impl<F: Follow> Sink for FollowSink<'_, F> {
-    fn header(&mut self, header: Header, promises: Promises, setup: crate::Setup) {
-        self.builder.header(header, promises, setup);
-    }
-
-    #[inline]
-    fn integer_time(&self, time: u64) -> Option<u64> {
-        self.builder.integer_time(time)
-    }
-
-    fn time(&mut self, text: &str, named: Option<Unit>) -> Result<u64, Problem> {
-        self.builder.read_time(text, named)
-    }
-
-    #[inline]
-    fn event(&mut self, event: &EventRef<'_>, _: usize) -> Result<(), Problem> {
-        let change = self.builder.event(event)?;
-        let history = &self.builder.history;
-        let flow = match change {
-            Change::Invoked(index) => self
-                .follower
-                .invoked(history, &history.operations[index as usize]),
-            Change::Completed(index) => {
-                let flow = self
-                    .follower
-                    .completed(history, &history.operations[index as usize]);
-                self.builder.release(index);
-                flow
-            }
-            Change::Deferred => ControlFlow::Continue(()),
-        };
-        match flow {
-            ControlFlow::Continue(()) => Ok(()),
-            ControlFlow::Break(()) => {
-                // An error is the only way to stop the decoder; `follow_file` ignores it.
-                self.has_stopped = true;
+        let mut has_stopped = false;
+        let consumed = reader.lines(chunks.bytes(), |builder, change| {
+            has_stopped = pass_on(builder, change, follower).is_break();
+            // An error is the only way to stop the reader.
+            if has_stopped {
                 Err(Problem::semantic("the follower has stopped"))
+            } else {
+                Ok(())
             }
+        });
+        if has_stopped {
+            break;
         }
+        if chunks.is_last() {
+            let change = reader.last_line(&chunks.bytes()[consumed?..])?;
+            _ = pass_on(&mut reader.decoder.builder, change, follower);
+            break;
+        }
+        chunks.advance(consumed?)?;
     }
+    let mut history = reader.decoder.builder.finish()?.history;
+    // Operations still in flight.
+    history.operations.clear();
+    history.errors.clear();
+    history.redelivered.clear();
+    history.revisions.clear();
+    Ok(history)
+}
 
-    fn other_fields(&mut self, line: &Line<'_>, fields: &[OtherField<'_>]) {
-        self.builder.other_fields(line, fields);
-    }
-
-    fn subscription(&mut self, _: u64, _: u64, _: SubscriptionLine, _: usize) -> Result<(), Problem> {
-        self.builder.skip_event()
-    }
-
-    fn note(&mut self, time_ns: u64, note: Option<Note>) -> Result<(), Problem> {
-        match note {
-            Some(Note::Exit { .. }) => self.builder.note(time_ns, note),
-            _ => self.builder.skip_event(),
+/// Passes the effect of a line to the follower, and forgets what later lines do not need.
+#[inline]
+fn pass_on(builder: &mut Builder, change: Option<Change>, follower: &mut impl Follow) -> ControlFlow<()> {
+    let history = &mut builder.history;
+    match change {
+        Some(Change::Invoked(index)) => follower.invoked(history, &history.operations[index as usize]),
+        Some(Change::Completed(index)) => {
+            let flow = follower.completed(history, &history.operations[index as usize]);
+            builder.release(index);
+            flow
+        }
+        Some(Change::Deferred) | None => {
+            history
+                .notes
+                .pop_if(|(_, note)| !matches!(note, Note::Exit { .. }));
+            history.setup.extension_notes.clear();
+            builder.release_subscriptions();
+            ControlFlow::Continue(())
         }
     }
 }

@@ -1,152 +1,159 @@
-//! Reads JSON events that are not one per line: an array of events, as `json.dump` writes it, or
-//! events that span several lines.
-//!
-//! The end of each object is found by counting brackets. Its content is then decoded like a line of
-//! JSON Lines, by [`super::general`].
+//! Reads JSON that is not one standard event per line: arrays, objects that span lines, records, nested fields,
+//! and logs with other lines.
 
-use super::builder::Builder;
-use super::general::{GeneralDecoder, LineContext};
-use super::json_lines::DecoderSummary;
-use super::mapping::Mapping;
-use super::time::Clock;
-use super::{Parsed, Problem, ReadError, Reader};
+use super::Reader;
+use super::options::Import;
+use crate::TornTail;
+use crate::builder::{Builder, Parsed};
+use crate::error::{Problem, ReadError};
+use crate::events::Decoder;
+use crate::events::rows::times::Notation;
+use crate::events::rows::{self, Rows, layout};
+use crate::fields::columns::Columns;
+use crate::syntax::json::first_object;
+use crate::syntax::json::splitter::{Part, Splitter, first_line};
+use memchr::memmem;
 
-/// Whether a JSON file that begins with `head` has events that are not one per line.
-pub fn is_match(head: &[u8]) -> bool {
+/// The first bytes of a JSON object on one line.
+const OBJECT: &[u8] = b"{\"";
+
+/// Whether a JSON file that begins with `head` has objects that are not one per line.
+pub fn spans_lines(head: &[u8]) -> bool {
     let head = head.trim_ascii_start();
-    let first_line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let continues = matches!(
-        head[first_line.len()..].trim_ascii_start().first(),
-        Some(b'"' | b'}')
-    );
-    head.starts_with(b"[") || head.starts_with(b"{") && continues && object_length(first_line).is_none()
+    let line = first_line(head);
+    let continues = matches!(head[line.len()..].trim_ascii_start().first(), Some(b'"' | b'}'));
+    head.starts_with(b"[") || head.starts_with(b"{") && continues && first_object(line).is_err()
 }
 
-pub struct JsonObjects {
-    general: GeneralDecoder,
-    builder: Builder,
-    /// Number of newlines so far.
-    lines: usize,
-    objects: usize,
-    /// Whether there is an array around all events.
-    has_array: bool,
-    is_closed: bool,
+/// Whether a JSON file that begins with `head` has something other than standard events.
+pub fn has_rows(head: &[u8], import: &Import) -> bool {
+    let (head, mapping) = (head.trim_ascii_start(), &import.mapping);
+    let first = first_object(head.strip_prefix(b"[").unwrap_or(head).trim_ascii_start());
+    let is_plain = |members| layout::is_plain_event(&Columns::new(mapping).row(members, head, true), mapping);
+    let is_row = first
+        .as_ref()
+        .is_ok_and(|(members, _)| !rows::is_header(members) && !is_plain(members));
+    import.skips_other_lines || mapping.needs_rows() || is_row
 }
 
-impl JsonObjects {
-    /// A reader for a file of about `size` bytes.
-    pub fn new(size: usize, mapping: &Mapping) -> JsonObjects {
-        JsonObjects {
-            general: GeneralDecoder::new(mapping),
-            builder: Builder::new(size, Clock::new(mapping)).with_mapping(mapping),
-            lines: 0,
-            objects: 0,
-            has_array: false,
-            is_closed: false,
+/// Whether a file that begins like EDN is a log with JSON objects.
+pub fn is_log(head: &[u8]) -> bool {
+    let contains = |text: &[u8]| memmem::find(head, text).is_some();
+    contains(OBJECT) && contains(b"\":") && !contains(b"{:") && !contains(b":process ")
+}
+
+/// Receives the parts of a file.
+pub trait Target {
+    /// Reads a part whose text is `source`, and returns the length that was read.
+    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError>;
+
+    fn into_parsed(self) -> Result<Parsed, ReadError>;
+}
+
+pub struct JsonObjects<T>(Splitter, T);
+
+impl JsonObjects<Decoder> {
+    /// A reader for standard events in a file of about `size` bytes.
+    pub fn of_events(size: usize, import: &Import) -> Self {
+        JsonObjects(
+            Splitter::default(),
+            Decoder::new(Builder::new(size, &import.mapping)),
+        )
+    }
+}
+
+impl<'i> JsonObjects<Rows<'i>> {
+    pub fn of_rows(import: &'i Import) -> Self {
+        JsonObjects(
+            Splitter::default(),
+            Rows::new(Notation::Json, &import.mapping, import.skips_other_lines),
+        )
+    }
+}
+
+impl<T: Target> JsonObjects<T> {
+    fn parts(&mut self, bytes: &[u8], is_last: bool) -> Result<usize, ReadError> {
+        let (JsonObjects(splitter, target), mut rest) = (self, bytes);
+        while let Some((part, length)) = splitter.next(rest, is_last)? {
+            let read = target.part(part, &rest[..length], splitter)?;
+            splitter.advance(&rest[..read]);
+            rest = &rest[read..];
         }
-    }
-
-    fn object(&mut self, object: &[u8]) -> Result<(), ReadError> {
-        let line = self.lines + 1;
-        let context = LineContext {
-            line,
-            is_first: self.objects == 0 && !self.has_array,
-            has_numbers: self.objects > 0 && !self.general.has_names(),
-        };
-        self.objects += 1;
-        self.general
-            .line(object, context, &mut self.builder)
-            .map_err(|problem| problem.at(line))?;
-        self.count_lines(object);
-        Ok(())
-    }
-
-    fn count_lines(&mut self, bytes: &[u8]) {
-        self.lines += memchr::memchr_iter(b'\n', bytes).count();
+        Ok(bytes.len() - rest.len())
     }
 }
 
-impl Reader for JsonObjects {
+impl<T: Target> Reader for JsonObjects<T> {
     fn feed(&mut self, bytes: &[u8]) -> Result<usize, ReadError> {
-        let mut consumed = 0;
-        loop {
-            let rest = &bytes[consumed..];
-            let Some(first) = rest.first() else {
-                return Ok(consumed);
-            };
-            let length = match first {
-                b'{' if !self.is_closed => match object_length(rest) {
-                    Some(length) => {
-                        self.object(&rest[..length])?;
-                        length
-                    }
-                    None => return Ok(consumed),
-                },
-                b'[' if self.objects == 0 && !self.has_array => {
-                    self.has_array = true;
-                    1
-                }
-                b']' if self.has_array && !self.is_closed => {
-                    self.is_closed = true;
-                    1
-                }
-                byte if byte.is_ascii_whitespace() || *byte == b',' => {
-                    self.count_lines(&rest[..1]);
-                    1
-                }
-                _ => {
-                    let text = if self.is_closed {
-                        "unexpected content after the end of the array; a file has one history"
-                    } else {
-                        "is not an event: a history is made of JSON objects"
-                    };
-                    return Err(Problem::syntax(rest, text).at(self.lines + 1));
-                }
-            };
-            consumed += length;
-        }
+        self.parts(bytes, false)
     }
 
     fn finish(mut self: Box<Self>, rest: &[u8]) -> Result<Parsed, ReadError> {
-        let consumed = self.feed(rest)?;
-        if consumed < rest.len() || self.has_array && !self.is_closed {
-            let problem = "the file is truncated; was it copied completely?";
-            return Err(ReadError::at(self.lines + 1, problem));
+        self.parts(rest, true)?;
+        if self.0.is_in_array {
+            return Err(self.0.truncated());
         }
-        self.builder.set_summary(DecoderSummary {
-            lines: self.lines,
-            values: self.general.values,
-            node_synonym: self.general.node_synonym,
-            torn: None,
-        });
-        self.builder.match_subscriptions()?;
-        Ok(self.builder.finish())
+        self.1.into_parsed()
     }
 }
 
-/// The length of the object at the beginning of `bytes`; `None` if its end is missing.
-fn object_length(bytes: &[u8]) -> Option<usize> {
-    let (mut depth, mut index) = (0usize, 0);
-    while let Some(byte) = bytes.get(index) {
-        match byte {
-            b'"' => {
-                index += 1;
-                while *bytes.get(index)? != b'"' {
-                    index += if bytes[index] == b'\\' { 2 } else { 1 };
-                }
+impl Target for Decoder {
+    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError> {
+        let is_first = self.builder.line == 0 && !position.is_in_array;
+        let decoded = match part {
+            Part::Punctuation => Ok(None),
+            _ if position.has_closed_array => Err(Problem::syntax(
+                source,
+                "unexpected content after the end of the array; a file has one history",
+            )),
+            Part::Object(members) => {
+                self.builder.line = position.line();
+                self.object(members, source, is_first)
             }
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' => {
-                depth = depth.checked_sub(1)?;
-                if depth == 0 {
-                    return Some(index + 1);
-                }
-            }
-            _ => {}
-        }
-        index += 1;
+            Part::Text => Err(Problem::syntax(
+                source,
+                "is not an event: a history is made of JSON objects",
+            )),
+            Part::Truncated => return Err(position.truncated()),
+        };
+        decoded
+            .map(|_| source.len())
+            .map_err(|problem| problem.at(position.line()))
     }
-    None
+
+    fn into_parsed(self) -> Result<Parsed, ReadError> {
+        self.builder.finish()
+    }
+}
+
+impl Target for Rows<'_> {
+    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError> {
+        let (line, bytes) = (position.line(), source.len());
+        match part {
+            Part::Punctuation => {}
+            Part::Object(members) => self.object(members, source, line)?,
+            Part::Truncated => self.truncated_line(TornTail { line, bytes })?,
+            Part::Text => {
+                // A logger may have put a prefix before an event.
+                if self.skips_other_lines
+                    && let Some(start) = memmem::find(source, OBJECT)
+                    && let Ok((members, _)) = first_object(&source[start..])
+                    && let row = self.columns.row(&members, source, true)
+                    && self.accepts(&row)
+                {
+                    return Ok(start);
+                }
+                self.other_line(line, || {
+                    Problem::syntax(source, "is not an event: expected a JSON object")
+                })?;
+            }
+        }
+        Ok(bytes)
+    }
+
+    fn into_parsed(self) -> Result<Parsed, ReadError> {
+        self.finish()
+    }
 }
 
 #[cfg(test)]

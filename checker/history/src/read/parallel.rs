@@ -5,12 +5,11 @@
 //! [`Builder::append`] matches these against the end of the previous section. If the sections are
 //! inconsistent, `json_lines` reads the file again from the beginning and produces the error message.
 
-use super::builder::Builder;
-use super::chunks::Chunks;
-use super::json_lines::Decoder;
-use super::mapping::Mapping;
-use super::time::Clock;
-use super::{Parsed, ReadError, chunks};
+use super::Reader;
+use super::json_lines::JsonLines;
+use crate::builder::{Builder, Parsed};
+use crate::syntax::chunks::{self, Chunks};
+use crate::{Mapping, ReadError};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::ops::Range;
@@ -71,8 +70,7 @@ fn join(sections: Vec<Builder>) -> Option<Parsed> {
     for next in sections {
         whole.append(next)?;
     }
-    whole.match_subscriptions().ok()?;
-    Some(whole.finish())
+    whole.finish().ok()
 }
 
 /// Splits a file at line boundaries. The last section is unbounded, because the file may still grow.
@@ -104,27 +102,19 @@ fn read_section(
     mapping: &Mapping,
 ) -> Result<Option<Builder>, ReadError> {
     let section_size = section.end.min(size) - section.start;
-    let clock = Clock::new(mapping);
-    let (mut decoder, builder) = match section.start {
+    let mut reader = match section.start {
         // Allocate for the whole file, because the other sections are appended to this one.
-        0 => (Decoder::new(mapping), Builder::new(size as usize, clock)),
-        _ => (
-            Decoder::mid_file(mapping),
-            Builder::mid_file(section_size as usize, clock),
-        ),
+        0 => JsonLines::new(size as usize, mapping),
+        _ => JsonLines::mid_file(section_size as usize, mapping),
     };
-    let mut builder = builder.with_mapping(mapping);
     let mut chunks = Chunks::open_range(path, section)?;
     loop {
-        let Ok(consumed) = decoder.feed(chunks.bytes(), &mut builder) else {
+        let Ok(consumed) = reader.feed(chunks.bytes()) else {
             return Ok(None);
         };
         if chunks.is_last() {
-            let Ok(torn) = decoder.finish(&chunks.bytes()[consumed..], &mut builder) else {
-                return Ok(None);
-            };
-            builder.set_summary(decoder.into_summary(torn));
-            return Ok(Some(builder));
+            let is_read = reader.last_line(&chunks.bytes()[consumed..]).is_ok();
+            return Ok(is_read.then_some(reader.decoder.builder));
         }
         chunks.advance(consumed)?;
     }

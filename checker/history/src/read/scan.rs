@@ -10,31 +10,15 @@
 //! the places where writers usually put one.
 //!
 //! The scanner either parses a line completely or returns `None`. Anything unusual (an escape, a fraction, an
-//! unknown field, a note, a subscription) falls back to [`super::general`], which accepts all JSON.
+//! unknown field, a note, a subscription) falls back to [`crate::events`], which accepts all JSON.
 
 mod cursor;
 
-use super::general::needs_result;
+use crate::builder::EventRef;
+use crate::events::needs_result;
 use crate::subscription::WATCH;
 use crate::{EventType, Value, Values};
 use cursor::Cursor;
-
-/// An event that borrows its texts from its line. Missing keys and values are null.
-#[derive(Debug)]
-pub struct EventRef<'a> {
-    pub time: u64,
-    pub process: u64,
-    pub kind: EventType,
-    pub f: &'a [u8],
-    pub key: Value,
-    pub value: Value,
-    pub node: Option<&'a [u8]>,
-    pub error: Option<&'a str>,
-    /// Whether the message of a dequeue was marked as redelivered.
-    pub redelivered: bool,
-    /// The revision that the operation created or saw.
-    pub revision: Option<u64>,
-}
 
 /// A field name with its closing quote, packed into eight bytes so that it can be compared as one integer.
 struct Name {
@@ -214,7 +198,10 @@ impl Scanner {
             cursor.take();
         }
         cursor.byte(b'\n')?;
-        if seen & 1 << VALUE == 0 && needs_result(event.kind, event.f) {
+        if seen & 1 << VALUE == 0
+            && event.kind == EventType::Ok
+            && needs_result(event.kind, &String::from_utf8_lossy(event.f))
+        {
             return None;
         }
         let is_plain = seen & REQUIRED == REQUIRED && event.f != WATCH.as_bytes();

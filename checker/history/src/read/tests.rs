@@ -436,7 +436,7 @@ fn transactions_need_no_function_and_may_continue_after_an_unknown_outcome() {
         assert_eq!(outcomes, [Outcome::Info, Outcome::Ok]);
     }
     let without_function = r#"{"process":0,"type":"invoke","value":[1,2]}"#;
-    let named_otherwise = r#"{"process":0,"type":"invoke","op":"x","value":[["r",1,null]]}"#;
+    let named_otherwise = r#"{"process":0,"type":"invoke","method":"x","value":[["r",1,null]]}"#;
     for text in [without_function, named_otherwise] {
         assert!(read_bytes(text.as_bytes()).is_err(), "{text}");
     }

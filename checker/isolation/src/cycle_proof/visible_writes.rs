@@ -76,7 +76,7 @@ impl<'h> CycleProof<'_, 'h> {
             let mut writes = self.members[writer].writes(data);
             writes.find(|write| write.key == read.key && !read.values.contains(&write.values[0]))
         })?;
-        let mut link = self.link(reader, writer, EdgeKind::Overwritten);
+        let mut link = self.link(reader, writer, EdgeKind::RW);
         (link.key, link.value) = (write.key, write.values[0]);
         Some(link)
     }
@@ -100,7 +100,7 @@ impl<'h> CycleProof<'_, 'h> {
             };
             for later in (0..self.members.len()).filter(|later| ![writer, reader].contains(later)) {
                 if let Some(returned) = self.read_link(later, reader, read) {
-                    let mut link = self.link(writer, later, EdgeKind::Written);
+                    let mut link = self.link(writer, later, EdgeKind::WW);
                     (link.key, link.value, link.replaced) = (read.key, returned.value, write.values[0]);
                     link.because = [path, &[returned]].concat();
                     links.push((writer, later, link));

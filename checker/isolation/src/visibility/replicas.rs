@@ -74,7 +74,7 @@ pub(super) fn is_explained(
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Outcome, Visibility};
+    use super::super::{LevelResult, Visibility};
     use crate::accesses::Accesses;
     use crate::direct::Direct;
     use crate::transactions::Transactions;
@@ -124,8 +124,13 @@ mod tests {
         with_visibility(&transactions, |visibility| {
             assert!(visibility.is_explained(Level::ReadAtomic, &[0, 1, 2, 3, 4]));
             assert!(!visibility.is_explained(Level::Causal, &[0, 1, 2, 3, 4]));
-            assert!(matches!(visibility.decide(Level::ReadAtomic), Outcome::Holds(_)));
-            assert!(matches!(visibility.decide(Level::Causal), Outcome::Broken(core) if core == [2, 3, 4]));
+            assert!(matches!(
+                visibility.decide(Level::ReadAtomic),
+                LevelResult::Holds(_)
+            ));
+            assert!(
+                matches!(visibility.decide(Level::Causal), LevelResult::Broken(core) if core == [2, 3, 4])
+            );
         });
     }
 }

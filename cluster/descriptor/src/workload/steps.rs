@@ -6,6 +6,7 @@
 use crate::secret::Captured;
 use crate::template::{Template, json_escaped, variables};
 use crate::workload::http_operation::{KeyPlace, RequestVariables};
+use history::transaction::Action;
 use protocols::sql::Dialect;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -45,11 +46,6 @@ variables! {
 
 /// The error for `steps` without a template for updates.
 pub(crate) const NO_WRITE: &str = "`steps` has no template for updates; add `write`, or `append` for lists";
-
-/// Whether a step of a transaction reads.
-pub(crate) fn is_read(step: &Value) -> bool {
-    step[0] == "r" || step[0] == "read"
-}
 
 impl StepTemplates {
     pub fn with_captured(mut self, captured: &Captured) -> StepTemplates {
@@ -112,14 +108,12 @@ impl StepTemplates {
     /// The template for a step. A workload has only one kind of update, so `write` and `append` are
     /// interchangeable.
     fn template(&self, step: &Value) -> &StepTemplate {
-        let update = match step[0] == "append" {
-            true => self.append.as_ref().or(self.write.as_ref()),
-            false => self.write.as_ref().or(self.append.as_ref()),
+        let update = match Action::of(step) {
+            Some(Action::Read) => return &self.read,
+            Some(Action::Append) => self.append.as_ref().or(self.write.as_ref()),
+            _ => self.write.as_ref().or(self.append.as_ref()),
         };
-        match is_read(step) {
-            true => &self.read,
-            false => update.expect("operations without an update template are rejected"),
-        }
+        update.expect("operations without an update template are rejected")
     }
 }
 

@@ -5,6 +5,7 @@
 use super::{Topology, is_definite, object};
 use crate::{Completion, CompletionKind, ParseError, parse_error};
 use history::text::visible;
+use history::transaction::Action;
 use serde_json::{Map, Value, json};
 use std::str::FromStr;
 
@@ -167,8 +168,8 @@ impl Workload {
             (Workload::Echo, _) => {
                 return Completion::ok(Some(body.get("echo").cloned().unwrap_or_default()));
             }
-            (Workload::TxnRwRegister(_), _) => ("txn", |txn| is_transaction(txn, "w"), TRANSACTION),
-            (Workload::TxnListAppend, _) => ("txn", |txn| is_transaction(txn, "append"), TRANSACTION),
+            (Workload::TxnRwRegister(_), _) => ("txn", |txn| is_transaction(txn, Action::Write), TRANSACTION),
+            (Workload::TxnListAppend, _) => ("txn", |txn| is_transaction(txn, Action::Append), TRANSACTION),
             (Workload::LinKv, "read") => ("value", |_| true, "value"),
             (Workload::UniqueIds, _) => ("id", |id| !id.is_null(), "id"),
             (Workload::Broadcast, "read") => ("messages", Value::is_array, "list"),
@@ -201,12 +202,9 @@ impl Workload {
     }
 }
 
-/// Whether a value is a list of steps that are all reads or updates named `update`.
-fn is_transaction(value: &Value, update: &str) -> bool {
-    let is_step = |step: &Value| match step.as_array().map(Vec::as_slice) {
-        Some([f, _, _]) => f == "r" || f == update,
-        _ => false,
-    };
+/// Whether a value is a list of steps that are all reads or this update.
+fn is_transaction(value: &Value, update: Action) -> bool {
+    let is_step = |step| Action::of(step).is_some_and(|action| action == Action::Read || action == update);
     value.as_array().is_some_and(|steps| steps.iter().all(is_step))
 }
 

@@ -105,7 +105,7 @@ fn http(name: &str, port: &str) -> String {
 
 fn request(kind: &Kind, function: &str, port: &str) -> String {
     let body = match function {
-        "read" | "dequeue" | "generate" => "",
+        _ if history::functions::has_no_argument(function) => "",
         "cas" => "body = '{\"old\": {old}, \"new\": {new}}'\n",
         _ => "body = '{\"value\": {value}}'\n",
     };

@@ -5,6 +5,7 @@
 
 use super::Outcome;
 use history::EventType;
+use history::transaction::is_read;
 use serde_json::Value;
 
 /// Returns the outcome of a transaction, which is unknown if the result does not fit the argument.
@@ -20,10 +21,6 @@ pub(super) fn checked(argument: &Value, outcome: Outcome) -> Outcome {
         _ => return outcome,
     };
     Outcome::unknown(problem)
-}
-
-fn is_read(step: &Value) -> bool {
-    step[0] == "r" || step[0] == "read"
 }
 
 fn has_reads(transaction: &Value) -> bool {

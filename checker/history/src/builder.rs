@@ -1,0 +1,409 @@
+//! Pairs each completion with its invocation, and rejects events that contradict each other.
+
+mod append;
+mod extra_answers;
+mod other_fields;
+mod processes;
+mod source_lines;
+mod subscriptions;
+mod time_order;
+mod times;
+
+use crate::error::{Problem, ReadError, printable};
+use crate::fields::mapping::{Mapping, map_option};
+use crate::fields::unused::UnusedFields;
+use crate::time::Clock;
+use crate::{EventType, History, NEVER, Operation, Outcome, Value};
+use processes::{FREE, Processes, RETIRED, UNSEEN};
+use rustc_hash::FxHashMap;
+pub use source_lines::SourceLines;
+pub use subscriptions::Line as SubscriptionLine;
+use subscriptions::Unmatched;
+use time_order::TimeOrder;
+
+/// Maximum number of events: they are numbered with 32 bits, and [`NEVER`] is reserved.
+const EVENTS_MAX: usize = (u32::MAX - 2) as usize;
+
+/// An event that borrows its texts from its line. Missing keys and values are null.
+#[derive(Debug)]
+pub struct EventRef<'a> {
+    pub time: u64,
+    pub process: u64,
+    pub kind: EventType,
+    pub f: &'a [u8],
+    pub key: Value,
+    pub value: Value,
+    pub node: Option<&'a [u8]>,
+    pub error: Option<&'a str>,
+    /// Whether the message of a dequeue was marked as redelivered.
+    pub redelivered: bool,
+    /// The revision that the operation created or saw.
+    pub revision: Option<u64>,
+}
+
+/// A history, and further facts about its file.
+pub struct Parsed {
+    pub history: History,
+    pub lines: SourceLines,
+    pub unused: UnusedFields,
+    /// Whether the reader has moved the keys out of `[key value]` pairs, if there were any.
+    pub has_split_pairs: bool,
+}
+
+/// The part of the history that has been read so far.
+pub struct Builder {
+    pub history: History,
+    keys: FxHashMap<Value, u32>,
+    /// The most recent key and its index, to save a lookup: the next event often has the same key.
+    last_key: Option<(Value, u32)>,
+    processes: Processes,
+    /// Indices of released operations, to be reused.
+    released: Vec<u32>,
+    /// Processes that begin this section with an invocation.
+    first_invocations: Vec<u32>,
+    /// Completions of operations that were invoked in an earlier section.
+    deferred: Vec<append::Completion>,
+    /// Lines about subscriptions.
+    unmatched: Unmatched,
+    /// The line that is being read, from 1.
+    pub line: usize,
+    times: TimeOrder,
+    /// The unit of timestamps, if known yet.
+    pub clock: Clock,
+    /// A field that may name the node, for a remark if the events have no `node` field.
+    pub node_synonym: Option<String>,
+    /// Events are paired by the new names of their functions. The history keeps the old names.
+    pub mapping: Mapping,
+    unused: UnusedFields,
+    /// The outcomes from `--map FIELD:CONTENT=OUTCOME`, by the event number of the completion.
+    mapped_outcomes: FxHashMap<u32, Outcome>,
+}
+
+/// The state of a process after a completion of this type.
+fn state_after(kind: EventType) -> u32 {
+    match kind {
+        EventType::Info => RETIRED,
+        EventType::Ok | EventType::Fail | EventType::Invoke => FREE,
+    }
+}
+
+/// Whether the key of a completion contradicts its invocation. A completion need not repeat the key, and
+/// may have "7" for 7.
+#[inline]
+fn is_other_key(invoked: Value, completed: Value) -> bool {
+    let is_same_type = || invoked.as_integer().is_some() == completed.as_integer().is_some();
+    invoked != completed && !completed.is_null() && (invoked.is_null() || is_same_type())
+}
+
+/// Checks that an invocation and a completion with different functions have the same function after `--map`.
+#[cold]
+fn check_same_function(
+    mapping: &Mapping,
+    process: u32,
+    invoked: &str,
+    completed: &[u8],
+) -> Result<(), Problem> {
+    let completed = String::from_utf8_lossy(completed);
+    if mapping.function(invoked) == mapping.function(&completed) {
+        return Ok(());
+    }
+    Err(Problem::semantic(format!(
+        "process {process} completes a `{}` that it invoked as `{}`; pass {} if they are the same function",
+        printable(&completed),
+        printable(invoked),
+        map_option(&completed, mapping.function(invoked))
+    )))
+}
+
+fn process_number(process: u64) -> Result<u32, Problem> {
+    u32::try_from(process).map_err(|_| {
+        Problem::semantic(format!(
+            "process number {process} is too large; the maximum is {}",
+            u32::MAX
+        ))
+    })
+}
+
+/// The effect of an event on the operation with this index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    Invoked(u32),
+    Completed(u32),
+    /// The invocation is in an earlier section of the file, so the operation is not known yet.
+    Deferred,
+}
+
+impl Builder {
+    /// A builder for a file of about `size` bytes.
+    pub fn new(size: usize, mapping: &Mapping) -> Builder {
+        let mut history = History::default();
+        // An operation has two lines of about a hundred bytes. A wrong guess only costs a reallocation.
+        history.operations.reserve(size / 200);
+        Builder {
+            history,
+            keys: FxHashMap::default(),
+            last_key: None,
+            processes: Processes::new(FREE),
+            released: Vec::new(),
+            first_invocations: Vec::new(),
+            deferred: Vec::new(),
+            unmatched: Unmatched::default(),
+            line: 0,
+            times: TimeOrder::default(),
+            clock: Clock::with_unit(mapping.time_unit()),
+            node_synonym: None,
+            mapping: mapping.clone(),
+            unused: UnusedFields::default(),
+            mapped_outcomes: FxHashMap::default(),
+        }
+    }
+
+    /// A builder for a section of about `size` bytes in the middle of a file, to be
+    /// [appended](Builder::append) to the section before it.
+    pub fn mid_file(size: usize, mapping: &Mapping) -> Builder {
+        Builder {
+            processes: Processes::new(UNSEEN),
+            ..Builder::new(size, mapping)
+        }
+    }
+
+    /// Forgets a completed operation. Its index is reused.
+    pub fn release(&mut self, index: u32) {
+        self.history.errors.remove(&index);
+        self.history.redelivered.remove(&index);
+        self.history.revisions.remove(&index);
+        self.released.push(index);
+    }
+
+    /// Adds an operation's event.
+    #[inline]
+    pub fn event(&mut self, event: &EventRef<'_>) -> Result<Change, Problem> {
+        let number = self.next_event()?;
+        self.times.event(event.time, number, self.line);
+        let process = process_number(event.process)?;
+        let mut state = self.processes.get(process);
+        if state == UNSEEN {
+            if event.kind != EventType::Invoke {
+                return self.defer_completion(event, process, number);
+            }
+            self.first_invocations.push(process);
+            state = FREE;
+        }
+        if event.kind == EventType::Invoke {
+            return match state {
+                FREE => self.invoke(event, process, number).map(Change::Invoked),
+                // Isolation checks do not need a new process after an `info`, and some files written for Elle
+                // reuse the process.
+                RETIRED if self.mapping.function(&String::from_utf8_lossy(event.f)) == "txn" => {
+                    self.invoke(event, process, number).map(Change::Invoked)
+                }
+                RETIRED => Err(Problem::semantic(format!(
+                    "process {process} continues after an `info`; its client must take a new process number"
+                ))),
+                _ => Err(Problem::semantic(format!(
+                    "process {process} invokes an operation before its previous one has completed"
+                ))),
+            };
+        }
+        if state >= RETIRED {
+            return Err(Problem::semantic(format!(
+                "process {process} completes an operation that it has not invoked"
+            )));
+        }
+        self.complete(event, process, state, number)?;
+        Ok(Change::Completed(state))
+    }
+
+    /// Counts an event that belongs to no operation.
+    pub fn skip_event(&mut self) -> Result<(), Problem> {
+        self.next_event().map(drop)
+    }
+
+    /// Checks that a completion has the same key as its invocation.
+    pub fn check_key(&self, process: u64, key: Value) -> Result<(), Problem> {
+        let state = u32::try_from(process).map_or(FREE, |process| self.processes.get(process));
+        // States other than an open operation are larger than any index.
+        let Some(operation) = self.history.operations.get(state as usize) else {
+            return Ok(());
+        };
+        let invoked_key = self.history.keys[operation.key as usize];
+        if invoked_key == key {
+            return Ok(());
+        }
+        let name = |key: Value| printable(&self.history.values.json(key));
+        Err(Problem::semantic(format!(
+            "process {process} completes an operation on key {} that it invoked on key {}",
+            name(key),
+            name(invoked_key)
+        )))
+    }
+
+    fn invoke(&mut self, event: &EventRef<'_>, process: u32, number: u32) -> Result<u32, Problem> {
+        let operation = Operation {
+            input: event.value,
+            output: Value::NULL,
+            start_ns: event.time,
+            end_ns: u64::MAX,
+            invoke: number,
+            complete: NEVER,
+            process,
+            key: self.key(event.key),
+            node: self.node(event.node)?,
+            f: self.function(event.f)?,
+            outcome: Outcome::Info,
+        };
+        let index = match self.released.pop() {
+            Some(index) => {
+                self.history.operations[index as usize] = operation;
+                index
+            }
+            None => {
+                self.history.operations.push(operation);
+                self.history.operations.len() as u32 - 1
+            }
+        };
+        self.processes.set(process, index);
+        Ok(index)
+    }
+
+    /// Stores the completion of an operation that was invoked in an earlier section of the file.
+    fn defer_completion(
+        &mut self,
+        event: &EventRef<'_>,
+        process: u32,
+        number: u32,
+    ) -> Result<Change, Problem> {
+        let f = self.function(event.f)?;
+        self.deferred
+            .push(append::Completion::new(event, process, f, number));
+        self.processes.set(process, state_after(event.kind));
+        Ok(Change::Deferred)
+    }
+
+    fn complete(
+        &mut self,
+        event: &EventRef<'_>,
+        process: u32,
+        index: u32,
+        number: u32,
+    ) -> Result<(), Problem> {
+        let operation = &mut self.history.operations[index as usize];
+        if is_other_key(self.history.keys[operation.key as usize], event.key) {
+            return Err(Problem::semantic(format!(
+                "process {process} completes an operation on a different key from its invocation; record the \
+                 key with the invocation"
+            )));
+        }
+        let f = &self.history.functions[operation.f as usize];
+        if f.as_bytes() != event.f {
+            check_same_function(&self.mapping, process, f, event.f)?;
+        }
+        operation.end_ns = event.time;
+        match event.kind {
+            EventType::Ok => {
+                operation.outcome = Outcome::Ok;
+                operation.output = event.value;
+                operation.complete = number;
+                if event.redelivered {
+                    self.history.redelivered.insert(index);
+                }
+                if let Some(revision) = event.revision {
+                    self.history.revisions.insert(index, revision);
+                }
+            }
+            EventType::Fail => {
+                operation.outcome = Outcome::Fail;
+                operation.complete = number;
+            }
+            EventType::Info | EventType::Invoke => {}
+        }
+        if let Some(error) = event.error {
+            self.history.errors.insert(index, error.into());
+        }
+        self.processes.set(process, state_after(event.kind));
+        Ok(())
+    }
+
+    fn next_event(&mut self) -> Result<u32, Problem> {
+        let number = self.history.events;
+        if number >= EVENTS_MAX {
+            return Err(Problem::semantic(
+                "more than four billion events; split the history by key",
+            ));
+        }
+        self.history.events += 1;
+        Ok(number as u32)
+    }
+
+    fn key(&mut self, key: Value) -> u32 {
+        if let Some((last_key, index)) = self.last_key
+            && last_key == key
+        {
+            return index;
+        }
+        let next = self.history.keys.len() as u32;
+        let index = *self.keys.entry(key).or_insert(next);
+        if index == next {
+            self.history.keys.push(key);
+        }
+        self.last_key = Some((key, index));
+        index
+    }
+
+    fn function(&mut self, name: &[u8]) -> Result<u8, Problem> {
+        let functions = &mut self.history.functions;
+        if let Some(index) = functions.iter().position(|f| f.as_bytes() == name) {
+            return Ok(index as u8);
+        }
+        let name =
+            std::str::from_utf8(name).map_err(|_| Problem::syntax(name, "the field `f` is not UTF-8"))?;
+        if functions.len() == usize::from(u8::MAX) {
+            return Err(Problem::semantic(
+                "the field `f` has more than 255 different values; put arguments into `value`",
+            ));
+        }
+        functions.push(name.to_owned());
+        Ok(functions.len() as u8 - 1)
+    }
+
+    fn node(&mut self, name: Option<&[u8]>) -> Result<u16, Problem> {
+        let Some(name) = name else { return Ok(u16::MAX) };
+        let nodes = &mut self.history.nodes;
+        if let Some(index) = nodes.iter().position(|node| node.as_bytes() == name) {
+            return Ok(index as u16);
+        }
+        let name =
+            std::str::from_utf8(name).map_err(|_| Problem::syntax(name, "the field `node` is not UTF-8"))?;
+        if nodes.len() >= 1000 {
+            return Err(Problem::semantic(
+                "the field `node` has more than 1000 different values; it must be the name of a node",
+            ));
+        }
+        nodes.push(name.to_owned());
+        Ok(nodes.len() as u16 - 1)
+    }
+
+    pub fn last_ns(&self) -> u64 {
+        self.times.last_ns()
+    }
+
+    pub fn finish(mut self) -> Result<Parsed, ReadError> {
+        self.match_subscriptions()?;
+        self.apply_mapped_outcomes();
+        self.history.remarks.extend(self.unused.remark());
+        self.detect_unix_times();
+        if let (Some(field), true) = (&self.node_synonym, self.history.nodes.is_empty()) {
+            self.history.remarks.push(format!(
+                "The events do not name their nodes; pass --map {field}=node if `{field}` is the node that the client called."
+            ));
+        }
+        self.history.backwards = self.times.out_of_order;
+        extra_answers::apply(&mut self.history);
+        Ok(Parsed {
+            has_split_pairs: false,
+            history: self.history,
+            lines: SourceLines::default(),
+            unused: self.unused,
+        })
+    }
+}

@@ -1,0 +1,46 @@
+//! Records the fields of a line that have no standard meaning, and applies `--map FIELD:CONTENT=OUTCOME`.
+
+use super::Builder;
+use crate::fields::unused::Line;
+use crate::syntax::json::Member;
+use crate::{EventType, Outcome, Value};
+use rustc_hash::FxHashMap;
+
+impl Builder {
+    /// Adds the other fields of the line with the last event.
+    pub fn other_fields(&mut self, line: &Line<'_>, fields: &[Member<'_>]) {
+        self.unused.add(line, fields, &self.mapping);
+        if matches!(line.kind, EventType::Ok | EventType::Fail)
+            && let Some(outcome) = self.mapping.outcome(fields)
+        {
+            self.mapped_outcomes
+                .insert(self.history.events as u32 - 1, outcome);
+        }
+    }
+
+    /// Changes the outcomes after all events are paired, because the recorder did not know that a process ends
+    /// at these events.
+    pub(super) fn apply_mapped_outcomes(&mut self) {
+        if self.mapped_outcomes.is_empty() {
+            return;
+        }
+        let history = &mut self.history;
+        let processes = history.operations.iter().map(|operation| operation.process);
+        let mut last_process = processes.max().unwrap_or(0);
+        let mut successors: FxHashMap<u32, u32> = FxHashMap::default();
+        for number in 0..history.operations.len() {
+            let operation = &mut history.operations[number];
+            let recorded = operation.process;
+            operation.process = successors.get(&recorded).copied().unwrap_or(recorded);
+            match self.mapped_outcomes.get(&operation.complete) {
+                Some(Outcome::Fail) => (operation.outcome, operation.output) = (Outcome::Fail, Value::NULL),
+                Some(Outcome::Info) => {
+                    history.set_unknown(number as u32, "unknown according to --map");
+                    last_process = last_process.wrapping_add(1);
+                    successors.insert(recorded, last_process);
+                }
+                Some(Outcome::Ok) | None => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! Applies Jepsen's conventions to events, for both the EDN reader and the log reader.
+//!
+//! Each convention has a module: [`keys`] for `[key value]` pairs as values, [`clients`] for named processes,
+//! [`final_reads`] for reads marked as final, [`drain`] for the operation that empties a queue, and
+//! [`nemesis`] for faults. [`map`] makes an [`Event`] from a map in EDN.
+
+mod clients;
+pub mod drain;
+mod final_reads;
+mod keys;
+pub mod map;
+mod nemesis;
+
+pub use keys::Independent;
+
+use super::skipped::Skipped;
+use crate::builder::{Builder, EventRef, Parsed};
+use crate::error::{Problem, ReadError};
+use crate::fields::unused::{self, Line};
+use crate::time::{Clock, Unit};
+use crate::{EventType, Mapping};
+use clients::Clients;
+use final_reads::FinalReads;
+use keys::Keys;
+use nemesis::Nemesis;
+use serde_json::Value as Json;
+use std::borrow::Cow;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProcessId<'a> {
+    Number(u64),
+    /// The nemesis, or a client in a test that names its clients.
+    Name(Cow<'a, str>),
+}
+
+impl ProcessId<'_> {
+    pub fn is_nemesis(&self) -> bool {
+        matches!(self, ProcessId::Name(name) if name == "nemesis")
+    }
+}
+
+#[derive(Clone, Debug)]
+pub enum Time<'a> {
+    /// Nanoseconds, from the clock of a log.
+    Nanoseconds(u64),
+    /// A number or date, and the unit in the name of its field.
+    Text(Cow<'a, str>, Option<Unit>),
+}
+
+#[derive(Debug)]
+pub struct Event<'a> {
+    pub process: ProcessId<'a>,
+    pub kind: EventType,
+    pub f: Cow<'a, str>,
+    /// The key, if the file has a separate field for it.
+    pub key: Option<Json>,
+    pub value: Json,
+    pub error: Option<Cow<'a, str>>,
+    pub node: Option<Cow<'a, str>>,
+    /// A field that may name the node, if `node` is missing.
+    pub node_synonym: Option<String>,
+    pub time: Option<Time<'a>>,
+    /// Whether the operation is marked as a final read.
+    pub is_final: bool,
+    /// Whether values are `[key value]` pairs, if the event has the field `:independent?`.
+    pub independent: Option<bool>,
+    /// Whether the message of a dequeue was marked as redelivered.
+    pub redelivered: bool,
+    pub revision: Option<u64>,
+    /// The names of the other fields, and their contents as JSON.
+    pub others: Vec<(Cow<'a, str>, String)>,
+}
+
+pub struct Operations {
+    builder: Builder,
+    keys: Keys,
+    clients: Clients,
+    final_reads: FinalReads,
+    nemesis: Nemesis,
+    ignores_time: bool,
+    skipped: Skipped,
+}
+
+impl Operations {
+    /// Expects a file of about `size` bytes.
+    pub fn new(size: usize, independent: Independent, mapping: &Mapping) -> Operations {
+        Operations {
+            builder: Builder::new(size, mapping),
+            keys: Keys::new(independent),
+            clients: Clients::default(),
+            final_reads: FinalReads::default(),
+            nemesis: Nemesis::default(),
+            ignores_time: mapping.ignores_time(),
+            skipped: Skipped::default(),
+        }
+    }
+
+    pub fn event(&mut self, event: Event<'_>, line: usize) -> Result<(), Problem> {
+        let Some(process) = self.clients.number(&event.process, event.kind) else {
+            self.builder.skip_event()?;
+            if event.process.is_nemesis() {
+                let time_ns = self.time_ns(&event)?;
+                let notes = self.nemesis.event(&event, time_ns);
+                self.builder.history.notes.extend(notes);
+            }
+            return Ok(());
+        };
+        if self.builder.mapping.skips(&event.f) {
+            self.skipped.add(line);
+            return self.builder.skip_event();
+        }
+        // An event without a timestamp inherits the timestamp of the previous event.
+        let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.last_ns());
+        if event.is_final && event.kind == EventType::Invoke {
+            self.final_reads.mark(self.builder.history.events);
+        }
+        if let Some(independent) = event.independent {
+            self.keys.set_independent(independent);
+        }
+        let (key, value) = match event.key {
+            Some(key) => (key, event.value),
+            None => {
+                let f = self.builder.mapping.function(&event.f);
+                self.keys.split(event.kind, f, event.value, line)?
+            }
+        };
+        let values = &mut self.builder.history.values;
+        let event_ref = EventRef {
+            time: time_ns,
+            process,
+            kind: event.kind,
+            f: event.f.as_bytes(),
+            key: values.intern(&key),
+            value: values.intern(&value),
+            node: event.node.as_deref().map(str::as_bytes),
+            error: event.error.as_deref(),
+            redelivered: event.redelivered,
+            revision: event.revision,
+        };
+        if self.builder.node_synonym.is_none() {
+            self.builder.node_synonym = event.node_synonym;
+        }
+        if event.kind == EventType::Ok {
+            self.builder.check_key(process, event_ref.key)?;
+        }
+        self.builder.line = line;
+        self.builder.event(&event_ref)?;
+        if !event.others.is_empty() {
+            let line = Line {
+                function: &event.f,
+                kind: event.kind,
+                is_record: false,
+                has_key: !key.is_null(),
+                has_client: true,
+                value: &value.to_string(),
+            };
+            let others = event
+                .others
+                .iter()
+                .map(|(name, json)| (name.clone(), json.as_str()));
+            let others = unused::flatten(others, &self.builder.mapping);
+            self.builder.other_fields(&line, &others);
+        }
+        Ok(())
+    }
+
+    /// The time of an event; `None` if it has none.
+    fn time_ns(&mut self, event: &Event<'_>) -> Result<Option<u64>, Problem> {
+        let time_ns = match &event.time {
+            None => return Ok(None),
+            _ if self.ignores_time => return Ok(None),
+            Some(Time::Nanoseconds(time_ns)) => {
+                self.builder.clock = Clock::with_unit(Some(Unit::Nanoseconds));
+                return Ok(Some(*time_ns));
+            }
+            Some(Time::Text(text, unit)) => {
+                let was_undecided = self.builder.clock.is_undecided();
+                let time_ns = self.builder.read_time(text, *unit)?;
+                if was_undecided {
+                    self.nemesis.convert_time(self.builder.clock);
+                }
+                time_ns
+            }
+        };
+        // 0 means a missing timestamp, except at the start of the test.
+        Ok(Some(time_ns).filter(|time_ns| *time_ns > 0 || self.builder.last_ns() == 0))
+    }
+
+    pub fn mapping(&self) -> &Mapping {
+        &self.builder.mapping
+    }
+
+    pub fn events(&self) -> usize {
+        self.builder.history.events
+    }
+
+    pub fn finish(self) -> Result<Parsed, ReadError> {
+        let mut parsed = self.builder.finish()?;
+        parsed.has_split_pairs = true;
+        self.final_reads.finish(&mut parsed.history);
+        drain::expand(&mut parsed.history);
+        parsed.history.remarks.extend(self.skipped.remark());
+        Ok(parsed)
+    }
+}

@@ -1,0 +1,176 @@
+//! Parses one event: a map with `:process`, `:type`, `:f`, `:value`, and any other fields that a
+//! test adds.
+
+use super::{Event, ProcessId, Time};
+use crate::error::{Problem, ReadError, printable};
+use crate::events::subscriptions::revision;
+use crate::fields::Fields;
+use crate::fields::vocabulary::Role;
+use crate::syntax::edn::extent::SyntaxError;
+use crate::syntax::edn::{self, Entries, value};
+use crate::time::Unit;
+use crate::{EventType, Mapping};
+use serde_json::Value as Json;
+use std::borrow::Cow;
+
+const EXAMPLE: &str = "an operation is a map such as {:process 0, :type :invoke, :f :read, :value nil}";
+
+/// Why a form is not an event.
+pub enum EventError {
+    /// The form is not valid EDN.
+    Syntax(SyntaxError),
+    /// The form is valid EDN, but a field is missing or invalid.
+    Invalid(String),
+}
+
+impl EventError {
+    /// The error to report for a form that begins on `line`.
+    pub fn at(self, form: &str, line: usize) -> ReadError {
+        let bytes = form.as_bytes();
+        match self {
+            EventError::Syntax(error) => error.problem(bytes).at(line + error.lines_before(bytes)),
+            EventError::Invalid(text) => Problem::syntax(bytes, text).at(line),
+        }
+    }
+}
+
+/// Parses a complete form, and renames its fields and type.
+pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventError> {
+    let mut fields = fields(form, mapping)?;
+    let is_final = fields.take_other("final?").or(fields.take_other("final")) == Some("true");
+    let independent = fields
+        .take_other("independent?")
+        .and_then(|flag| flag.parse().ok());
+    // In some files written for Elle, the events of transactions have no function.
+    let is_nameless = fields.get(Role::Function).is_none() && fields.is_nameless_transaction(b':');
+    let process = match fields.get(Role::Process) {
+        // Without processes, a single client runs the transactions sequentially.
+        None if is_nameless && fields.synonym(Role::Process).is_none() => ProcessId::Number(0),
+        _ => parse_process(required(&fields, Role::Process)?)?,
+    };
+    let kind = mapping.event_type(&value::text(required(&fields, Role::Type)?));
+    let kind = kind.ok_or_else(|| {
+        let problem = "has an unknown type; expected :invoke, :ok, :fail or :info (rename others with --map, such as \
+                       --map call=invoke)";
+        EventError::Invalid(problem.to_owned())
+    })?;
+    let f = if is_nameless {
+        Cow::Borrowed("txn")
+    } else {
+        value::text(required(&fields, Role::Function)?)
+    };
+    let to_json = |content| {
+        value::parse(content)
+            .map_err(|error| syntax(error.message, edn::offset(form, content) + error.offset))
+    };
+    let key = fields.get(Role::Key).map(to_json).transpose()?;
+    let value = fields.value(kind).map(to_json).transpose();
+    // The value of a failure or of the nemesis is not needed, and may be something that only
+    // Clojure understands.
+    let needs_value = matches!(kind, EventType::Invoke | EventType::Ok) && !process.is_nemesis();
+    let value = if needs_value {
+        fields.refuse_synonym(Role::Value).map_err(EventError::Invalid)?;
+        fields.refuse_synonym(Role::Key).map_err(EventError::Invalid)?;
+        value?
+    } else {
+        value.unwrap_or_default()
+    };
+    if needs_value && kind == EventType::Ok {
+        let refusal = fields.refuse_second_result(&f, mapping, |content| value::parse(content).ok());
+        refusal.map_err(EventError::Invalid)?;
+    }
+    let node = fields.non_null(Role::Node).map(value::text);
+    Ok(Event {
+        process,
+        kind,
+        f,
+        key,
+        value: value.unwrap_or(Json::Null),
+        error: fields.non_null(Role::Error).map(value::text),
+        node_synonym: fields
+            .synonym(Role::Node)
+            .filter(|_| node.is_none())
+            .map(printable),
+        node,
+        time: fields
+            .non_null(Role::Time)
+            .map(|time| parse_time(time, fields.time_unit)),
+        is_final,
+        independent,
+        redelivered: fields
+            .is_redelivered()
+            .map_err(|problem| EventError::Invalid(problem.to_owned()))?,
+        revision: revision(&fields),
+        others: fields
+            .others()
+            .map(|(name, content)| (name.clone(), unused_json(content)))
+            .collect(),
+    })
+}
+
+fn syntax(message: &'static str, offset: usize) -> EventError {
+    EventError::Syntax(SyntaxError::new(message, offset))
+}
+
+fn fields<'a>(form: &'a str, mapping: &Mapping) -> Result<Fields<'a>, EventError> {
+    let no_map = || EventError::Invalid(format!("is not an operation; {EXAMPLE}"));
+    let mut entries = Entries::new(form).ok_or_else(no_map)?;
+    let mut fields = Fields::new(form.as_bytes());
+    while let Some((name, content)) = entries.next().map_err(EventError::Syntax)? {
+        let inserted = fields.insert(value::text(name), content, mapping);
+        inserted.map_err(|_| syntax("a map has the same key twice", edn::offset(form, name)))?;
+    }
+    fields.resolve_aliases(mapping);
+    Ok(fields)
+}
+
+fn required<'a>(fields: &Fields<'a>, role: Role) -> Result<&'a str, EventError> {
+    fields.get(role).ok_or_else(|| {
+        let missing = || format!("has no :{}; {EXAMPLE}", role.name());
+        EventError::Invalid(fields.refuse_synonym(role).err().unwrap_or_else(missing))
+    })
+}
+
+fn unused_json(content: &str) -> String {
+    /// A longer content, such as a stack trace, is not worth parsing.
+    const PARSED_BYTES_MAX: usize = 300;
+    let parsed = (content.len() <= PARSED_BYTES_MAX).then(|| value::parse(content).ok());
+    parsed.flatten().unwrap_or_else(|| content.into()).to_string()
+}
+
+fn parse_process(text: &str) -> Result<ProcessId<'_>, EventError> {
+    let number = value::text(text);
+    if let Ok(number) = number.parse() {
+        return Ok(ProcessId::Number(number));
+    }
+    if number.parse::<i128>().is_ok() {
+        let problem = format!("has the process {number}; process numbers start at 0");
+        return Err(EventError::Invalid(problem));
+    }
+    match parse_name(text) {
+        Some(name) => Ok(ProcessId::Name(name)),
+        None => Err(EventError::Invalid(
+            "has a process that is neither a number nor a name such as :nemesis".to_owned(),
+        )),
+    }
+}
+
+/// A keyword, symbol or string, without its colon or quotes.
+fn parse_name(text: &str) -> Option<Cow<'_, str>> {
+    let is_name = match text.as_bytes() {
+        b"nil" | b"true" | b"false" => false,
+        [b'"' | b':', ..] => true,
+        [first, ..] => first.is_ascii_alphabetic(),
+        [] => false,
+    };
+    is_name.then(|| value::text(text))
+}
+
+/// The text of a timestamp. `#inst` contains a date, and `5N` is a number.
+fn parse_time(edn: &str, unit: Option<Unit>) -> Time<'_> {
+    let text = match edn.strip_suffix(['N', 'M']) {
+        Some(number) if number.starts_with(|first: char| first.is_ascii_digit()) => number.into(),
+        _ => value::text(edn),
+    };
+    Time::Text(text, unit)
+}

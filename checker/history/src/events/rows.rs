@@ -1,0 +1,147 @@
+//! Translates the rows that need more than a renaming of fields: records of whole operations, tables, nested
+//! fields, and logs with other lines.
+//!
+//! `layout` decides whether a row is an event, a record, or neither. `events` and `records` choose the fields of
+//! each event for the [`Decoder`], so all rules for standard events apply to these files too.
+
+mod advice;
+mod events;
+pub mod layout;
+mod outcome;
+mod records;
+pub mod times;
+
+use super::skipped::Skipped;
+use super::{Decoder, notes};
+use crate::builder::{Builder, Parsed, SourceLines};
+use crate::error::{Problem, ReadError};
+use crate::fields::columns::Columns;
+use crate::fields::row::Row;
+use crate::fields::vocabulary::Role;
+use crate::syntax::json::Members;
+use crate::{Mapping, TornTail};
+use events::Events;
+use layout::Layout;
+use records::Records;
+use times::Notation;
+
+/// Whether an object is the header of a harness run.
+pub fn is_header(members: &Members<'_>) -> bool {
+    notes::schema(members).is_some_and(|schema| schema.starts_with("harness."))
+}
+
+/// Receives the rows of a file.
+pub struct Rows<'m> {
+    pub columns: Columns<'m>,
+    /// Whether lines that are not events are skipped instead of refused.
+    pub skips_other_lines: bool,
+    /// The layout of the first row that has one. All rows of a file have the same layout.
+    layout: Option<Layout>,
+    events: Events,
+    records: Records,
+    decoder: Decoder,
+    /// The line of each event.
+    lines: Vec<usize>,
+    skipped: Skipped,
+    /// The error for a file that consists of other lines only.
+    first_other_line: Option<ReadError>,
+}
+
+impl<'m> Rows<'m> {
+    pub fn new(notation: Notation, mapping: &'m Mapping, skips_other_lines: bool) -> Rows<'m> {
+        Rows {
+            columns: Columns::new(mapping),
+            skips_other_lines,
+            layout: None,
+            events: Events::new(notation),
+            records: Records::new(notation),
+            decoder: Decoder::new(Builder::new(0, mapping)),
+            lines: Vec::new(),
+            skipped: Skipped::default(),
+            first_other_line: None,
+        }
+    }
+
+    /// Whether a row is an event or a record.
+    pub fn accepts(&self, row: &Row<'_>) -> bool {
+        match self.layout {
+            Some(layout) => layout.includes(row, self.columns.mapping),
+            None => Layout::detect(row, self.columns.mapping).is_some(),
+        }
+    }
+
+    /// Reads a JSON object that begins on `line`.
+    pub fn object(&mut self, members: Members<'_>, source: &[u8], line: usize) -> Result<(), ReadError> {
+        if self.layout.is_none() && is_header(&members) {
+            let header = self.decoder.object(members, source, true);
+            return header.map(drop).map_err(|problem| problem.at(line));
+        }
+        let row = self.columns.row(&members, source, true);
+        self.row(row, line)
+    }
+
+    /// Reads a row that begins on `line`.
+    pub fn row(&mut self, mut row: Row<'_>, line: usize) -> Result<(), ReadError> {
+        let mapping = self.columns.mapping;
+        let is_skipped = |role| row.text(role).is_some_and(|name| mapping.skips(&name));
+        if is_skipped(Role::Function) || is_skipped(Role::Type) {
+            self.skipped.add(line);
+            return Ok(());
+        }
+        self.layout = self.layout.or_else(|| Layout::detect(&row, mapping));
+        let Some(layout) = self.layout.filter(|layout| layout.includes(&row, mapping)) else {
+            let layout = self.layout.unwrap_or(Layout::Events);
+            return self.other_line(line, || Problem::syntax(row.source, layout.mismatch(&row)));
+        };
+        let (columns, decoder) = (&self.columns, &mut self.decoder);
+        decoder.builder.line = line;
+        let read = match layout {
+            Layout::Events => self.events.row(&mut row, columns, decoder),
+            Layout::Records => self.records.row(&mut row, columns, decoder),
+            Layout::Export => self.records.exported_row(&row, mapping, decoder),
+        };
+        self.lines.resize(decoder.builder.history.events, line);
+        read.map_err(|problem| problem.at(line))
+    }
+
+    /// Skips or refuses a line that is neither an event nor a record.
+    pub fn other_line(&mut self, line: usize, problem: impl FnOnce() -> Problem) -> Result<(), ReadError> {
+        if !self.skips_other_lines {
+            return Err(problem().with_skip_advice().at(line));
+        }
+        self.skipped.add(line);
+        if self.first_other_line.is_none() {
+            let problem = format!(
+                "{}; no other line is an event either. Name the fields with --map: an event needs `process`, `type` \
+                 and `f`, and the record of a whole operation needs `f`, `start` and `end`",
+                problem().text
+            );
+            self.first_other_line = Some(ReadError::at(line, problem));
+        }
+        Ok(())
+    }
+
+    /// Accepts a truncated last line of events. A truncated record is refused, because the operation's
+    /// invocation is lost with it.
+    pub fn truncated_line(&mut self, torn: TornTail) -> Result<(), ReadError> {
+        if self.layout != Some(Layout::Events) {
+            let problem = "the file is truncated; copy it again, or complete its last line";
+            return Err(ReadError::at(torn.line, problem));
+        }
+        self.decoder.builder.history.torn = Some(torn);
+        Ok(())
+    }
+
+    pub fn finish(self) -> Result<Parsed, ReadError> {
+        if let (None, Some(error)) = (self.layout, self.first_other_line) {
+            return Err(error);
+        }
+        let (mut parsed, mut lines) = (self.decoder.builder.finish()?, self.lines);
+        if matches!(self.layout, Some(Layout::Records | Layout::Export)) {
+            lines = self.records.finish(&mut parsed, self.columns.mapping)?;
+        }
+        parsed.history.remarks.extend(self.skipped.remark());
+        parsed.lines = SourceLines::new(lines);
+        Ok(parsed)
+    }
+}

@@ -1,0 +1,122 @@
+//! The function, the outcome and the other fields of a row, which events and records share.
+
+use crate::error::{Problem, printable};
+use crate::events::Decoder;
+use crate::fields::Fields;
+use crate::fields::outcomes::{self, is_success_word};
+use crate::fields::row::{Field, Row};
+use crate::fields::unused::Line;
+use crate::fields::vocabulary::Role;
+use crate::{EventType, Mapping, functions};
+
+/// The name of a row's function, in lower case unless `--map` names it. A number or a boolean is a name too.
+pub fn function(row: &Row<'_>, mapping: &Mapping) -> Option<String> {
+    let name = row.text(Role::Function).filter(|name| !name.is_empty())?;
+    Some(match mapping.function(&name) == name {
+        true => name.trim().to_lowercase(),
+        false => name.into_owned(),
+    })
+}
+
+/// The field with the error of a row. Go writes most errors as `{}`, and some systems write `OK` for none.
+pub fn error<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
+    let is_error =
+        |field: &&Field<'_>| field.json == "{}" || !field.is_zero() && !is_success_word(&field.text());
+    row.all(Role::Error).find(is_error)
+}
+
+/// The type that a row states; `None` if it states none. If several fields do, the least certain type counts.
+///
+/// # Errors
+/// When a type has no clear meaning.
+pub fn stated_type(row: &Row<'_>, mapping: &Mapping) -> Result<Option<EventType>, Problem> {
+    let fields = || {
+        row.all(Role::Type)
+            .filter(|field| !field.is_null() && field.json != "\"\"")
+    };
+    if fields().any(|field| mapping.event_type(&field.text()) == Some(EventType::Invoke)) {
+        return Ok(Some(EventType::Invoke));
+    }
+    let mut stated = None;
+    for field in fields() {
+        let name = field.text();
+        let kind = mapping
+            .event_type(&name)
+            .or_else(|| match name.trim().to_lowercase().as_str() {
+                "true" => Some(EventType::Ok),
+                // After an error, a false flag may only be the default of its type.
+                "false" if error(row).is_some() => Some(EventType::Info),
+                "false" => Some(EventType::Fail),
+                other if outcomes::is_unknown_word(other) => Some(EventType::Info),
+                other => is_success_word(other).then_some(EventType::Ok),
+            });
+        let kind = kind.ok_or_else(|| {
+            let (path, advice) = (printable(&field.column.path), outcomes::type_advice(&name));
+            Problem::semantic(format!(
+                "the field `{path}` has the unknown type `{}`; {advice}",
+                printable(&name)
+            ))
+        })?;
+        stated = match (stated, kind) {
+            (Some(EventType::Info), _) | (Some(EventType::Fail), EventType::Ok) => stated,
+            _ => Some(kind),
+        };
+    }
+    Ok(match row.all(Role::Unknown).any(|field| !field.is_zero()) {
+        true => Some(EventType::Info),
+        false => stated,
+    })
+}
+
+/// Whether a flag says that a read found nothing.
+pub fn found_nothing(row: &Row<'_>, function: &str) -> bool {
+    functions::retrieves(function) && row.non_null(Role::Found).is_some_and(Field::is_zero)
+}
+
+/// The fields that every event of a row has.
+pub fn common_fields<'r>(row: &'r Row<'_>) -> Fields<'r> {
+    let mut fields = Fields::new(row.source);
+    fields.set(Role::Key, row.json(Role::Key));
+    fields.set(Role::Node, row.json(Role::Node));
+    fields
+}
+
+/// The fields of the last event of a row, without its function, its value and its time.
+pub fn last_fields<'r>(row: &'r Row<'_>) -> Fields<'r> {
+    let mut fields = common_fields(row);
+    fields.set(Role::Error, error(row).map(|field| &*field.json));
+    for field in row.fields.iter().filter(|field| !field.is_null()) {
+        match field.role {
+            Some(role @ (Role::Revision | Role::Previous | Role::More | Role::Redelivered)) => {
+                fields.set(role, Some(&field.json))
+            }
+            None if !field.column.is_nested => {
+                fields.add_other(field.column.path.as_str().into(), &field.json)
+            }
+            _ => {}
+        }
+    }
+    fields
+}
+
+/// Reports the unused fields of the row with the last event.
+pub fn report_unused(
+    row: &Row<'_>,
+    function: &str,
+    kind: EventType,
+    value: &str,
+    is_record: bool,
+    decoder: &mut Decoder,
+) {
+    let line = Line {
+        function,
+        kind,
+        is_record,
+        has_key: row.has(Role::Key),
+        has_client: row.has(Role::Process),
+        value,
+    };
+    if !decoder.has_header() {
+        decoder.builder.other_fields(&line, &row.unused());
+    }
+}

@@ -1,0 +1,261 @@
+//! Translates records, which have the call and the return of an operation in one row.
+//!
+//! Records may be in any order. Each record first becomes an invocation that completes at once, and
+//! [`Records::finish`] sorts the events by time. Times are closed intervals, as in Porcupine: an operation
+//! that returns at the call time of another client's operation is concurrent with it.
+
+mod clients;
+mod export;
+
+use super::times::{self, Notation, Times};
+use super::{advice, outcome};
+use crate::builder::Parsed;
+use crate::error::{Problem, ReadError};
+use crate::events::{Decoder, needs_result};
+use crate::fields::columns::Columns;
+use crate::fields::mapping::{Mapping, map_option};
+use crate::fields::row::Row;
+use crate::fields::vocabulary::Role;
+use crate::functions::{self, Argument, Returns};
+use crate::subscription::WATCH;
+use crate::text::counted;
+use crate::{EventType, History, NEVER, Outcome, Value};
+use clients::Clients;
+use export::Export;
+
+const UNIQUE_ROLES: [Role; 8] = [
+    Role::Process,
+    Role::Function,
+    Role::Key,
+    Role::Input,
+    Role::Output,
+    Role::Value,
+    Role::Start,
+    Role::End,
+];
+
+pub struct Records {
+    times: Times,
+    clients: Clients,
+    export: Export,
+    /// The line of each record.
+    lines: Vec<usize>,
+    /// The process of the events until `clients` assigns the real ones. It changes after each `info`.
+    process: u64,
+    ends: Presence,
+    inputs: Presence,
+    outputs: Presence,
+    /// Whether outputs are members of a structure, which Go fills with zeros.
+    has_nested_outputs: bool,
+    /// The number of records whose outcome is unknown because they have an error or no return time.
+    inferred_unknown: usize,
+}
+
+/// Whether a field occurs in the records that need it. A single record may omit an empty value, as Go's
+/// `omitempty` does, but if all records do, the field has another name.
+#[derive(Default)]
+struct Presence {
+    is_seen: bool,
+    first_missing: Option<ReadError>,
+}
+
+impl Presence {
+    fn add(&mut self, is_present: bool, error: impl FnOnce() -> ReadError) {
+        self.is_seen |= is_present;
+        if !self.is_seen && self.first_missing.is_none() {
+            self.first_missing = Some(error());
+        }
+    }
+
+    fn check(self) -> Result<(), ReadError> {
+        self.first_missing.filter(|_| !self.is_seen).map_or(Ok(()), Err)
+    }
+}
+
+/// The parts of an operation that depend on the layout of its record.
+struct Call<'r> {
+    function: &'r str,
+    kind: EventType,
+    input: &'r str,
+    output: &'r str,
+}
+
+impl Records {
+    pub fn new(notation: Notation) -> Records {
+        Records {
+            times: Times::new(notation),
+            clients: Clients::default(),
+            export: Export::default(),
+            lines: Vec::new(),
+            process: 0,
+            ends: Presence::default(),
+            inputs: Presence::default(),
+            outputs: Presence::default(),
+            has_nested_outputs: false,
+            inferred_unknown: 0,
+        }
+    }
+
+    pub fn row(
+        &mut self,
+        row: &mut Row<'_>,
+        columns: &Columns<'_>,
+        decoder: &mut Decoder,
+    ) -> Result<(), Problem> {
+        let mapping = columns.mapping;
+        let name = outcome::function(row, mapping).ok_or_else(|| advice::missing(row, Role::Function))?;
+        let function = mapping.function(&name);
+        columns.specialize(row, function);
+        advice::refuse_conflicts(row, &UNIQUE_ROLES)?;
+        let stated = outcome::stated_type(row, mapping)?;
+        let unusable = match times::start(row) {
+            _ if function == WATCH => Err("a record cannot describe the events of a subscription"),
+            _ if stated == Some(EventType::Invoke) => {
+                Err("this is an event, but earlier lines are whole operations")
+            }
+            None => Err("the record has no call time"),
+            Some(start) => Ok(start),
+        };
+        let start = unusable.map_err(|problem| {
+            let skip = map_option(&name, "skip");
+            Problem::semantic(format!(
+                "{problem}; correct it, or pass {skip} to skip all lines of its function"
+            ))
+        })?;
+        let end = times::end(row);
+        let kind = match stated {
+            Some(kind) if end.is_some() || kind == EventType::Info => kind,
+            None if end.is_some() && outcome::error(row).is_none() => EventType::Ok,
+            _ => {
+                self.inferred_unknown += 1;
+                EventType::Info
+            }
+        };
+        let has_end_field = row.get(Role::End).or(row.get(Role::Duration)).is_some();
+        self.ends.add(has_end_field, || {
+            advice::missing(row, Role::End).at(decoder.builder.line)
+        });
+        advice::refuse_unused(row, function, true, kind)?;
+        let (input, result) = self.values(row, function, kind, mapping, decoder.builder.line);
+        let call = Call {
+            function: &name,
+            kind,
+            input,
+            output: result,
+        };
+        self.add(row, &call, decoder)?;
+        outcome::report_unused(row, &name, kind, result, true, decoder);
+        self.times.read(start, end, mapping, &mut decoder.builder)
+    }
+
+    /// The argument and the result of a record, as JSON.
+    fn values<'r>(
+        &mut self,
+        row: &'r Row<'_>,
+        function: &str,
+        kind: EventType,
+        mapping: &Mapping,
+        line: usize,
+    ) -> (&'r str, &'r str) {
+        let (input, output, value) = (row.get(Role::Input), row.get(Role::Output), row.get(Role::Value));
+        let (input, output) = match input {
+            _ if functions::has_no_argument(function) => {
+                let result = value.filter(|_| function != "delete");
+                (input.filter(|field| !field.is_zero()), output.or(result))
+            }
+            Some(_) => (input, output.or(value)),
+            // The steps of a transaction contain its results.
+            None if function == "txn" => (value, output.or(value)),
+            None => (value, output),
+        };
+        if functions::find(function).is_some_and(|known| known.argument == Argument::Required) {
+            self.inputs
+                .add(input.is_some(), || advice::missing(row, Role::Input).at(line));
+        }
+        let has_meaning = mapping
+            .meaning(function, "result")
+            .is_some_and(|meaning| meaning != "none");
+        let found_nothing = outcome::found_nothing(row, function);
+        if needs_result(kind, function) || kind == EventType::Ok && has_meaning {
+            let is_present = output.is_some() || found_nothing;
+            self.outputs
+                .add(is_present, || advice::missing(row, Role::Output).at(line));
+        }
+        self.has_nested_outputs |= output.is_some_and(|field| field.column.is_nested);
+        let input = input.map_or("null", |field| &field.json);
+        let output = match output.filter(|field| !field.is_null() && !found_nothing) {
+            Some(field) => &field.json,
+            None if functions::returns(function) == Returns::Argument => input,
+            None => "null",
+        };
+        (input, output)
+    }
+
+    /// Adds the two events of a record, without their times.
+    fn add(&mut self, row: &Row<'_>, call: &Call<'_>, decoder: &mut Decoder) -> Result<(), Problem> {
+        let (mut invocation, mut completion) = (outcome::common_fields(row), outcome::last_fields(row));
+        invocation.set(Role::Value, Some(call.input));
+        completion.set(Role::Value, Some(call.output));
+        decoder.operation(self.process, EventType::Invoke, call.function, &invocation)?;
+        decoder.operation(self.process, call.kind, call.function, &completion)?;
+        self.process += u64::from(call.kind == EventType::Info);
+        self.lines.push(decoder.builder.line);
+        self.clients.add(row);
+        Ok(())
+    }
+
+    /// Sorts the events, and assigns the processes. Returns the line of each event.
+    pub fn finish(self, parsed: &mut Parsed, mapping: &Mapping) -> Result<Vec<usize>, ReadError> {
+        let history = &mut parsed.history;
+        self.ends.check()?;
+        self.inputs.check()?;
+        self.outputs.check()?;
+        if self.has_nested_outputs {
+            remove_zero_results(history, mapping);
+        }
+        let positions = self.export.positions();
+        let assigned = self.clients.assign(history, !positions.is_empty());
+        parsed.unused.has_overlapping_records = assigned.has_overlaps;
+        self.times.finish(history, &assigned.next_calls_ns);
+        let new_indices = crate::order::sort_intervals(history, |index, operation| {
+            positions
+                .get(index)
+                .copied()
+                .unwrap_or((operation.start_ns, operation.end_ns))
+        });
+        let mut lines = vec![0; history.events];
+        for (index, line) in new_indices.iter().zip(self.lines) {
+            let operation = &history.operations[*index as usize];
+            lines[operation.invoke as usize] = line;
+            if operation.complete != NEVER {
+                lines[operation.complete as usize] = line;
+            }
+        }
+        self.export.finish(history);
+        if self.inferred_unknown > 0 {
+            history.remarks.push(format!(
+                "The outcome counts as unknown in {} with an error or without a return time.",
+                counted(self.inferred_unknown, "record")
+            ));
+        }
+        Ok(lines)
+    }
+}
+
+/// Removes the results of an update if all of them are 0 or all are `""`: they are an unused member of the
+/// output.
+fn remove_zero_results(history: &mut History, mapping: &Mapping) {
+    for (f, name) in history.functions.iter().enumerate() {
+        let function = mapping.function(name);
+        if functions::returns(function) != Returns::Nothing || mapping.meaning(function, "result").is_some() {
+            continue;
+        }
+        let has_result =
+            |operation: &crate::Operation| usize::from(operation.f) == f && operation.outcome == Outcome::Ok;
+        let mut results = history.operations.iter().filter(|it| has_result(it));
+        if results.all(|operation| matches!(&*history.values.json(operation.output), "0" | "\"\"")) {
+            let results = history.operations.iter_mut().filter(|it| has_result(it));
+            results.for_each(|operation| operation.output = Value::NULL);
+        }
+    }
+}

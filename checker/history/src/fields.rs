@@ -1,0 +1,288 @@
+//! The second stage of reading: gives each field its role.
+//!
+//! [`vocabulary`] has the names of the roles, and [`mapping`] the names that options add. [`Fields`] holds one
+//! event, in JSON or EDN. Tables, records and nested fields first become a [`row::Row`], which can have several
+//! fields of one role. [`unused`] collects the fields that get no role. Read next: [`crate::events`].
+
+pub mod columns;
+pub mod mapping;
+pub mod outcomes;
+pub mod row;
+pub mod unused;
+pub mod vocabulary;
+
+use crate::error::printable;
+use crate::time::Unit;
+use crate::{EventType, functions};
+use mapping::{Mapping, map_option};
+use serde_json::Value as Json;
+use std::borrow::Cow;
+use vocabulary::{Certainty, Role};
+
+/// The roles whose synonyms are refused, because the reader would otherwise ignore them silently.
+const ESSENTIAL: [Role; 5] = [Role::Process, Role::Type, Role::Function, Role::Key, Role::Value];
+
+/// The fields of one event by their roles. Contents stay text, so a missing field differs from a null field.
+#[derive(Debug, Default)]
+pub struct Fields<'a> {
+    /// The line, row or form of the event, for error messages.
+    pub source: &'a [u8],
+    by_role: [Option<&'a str>; Role::Ignored as usize],
+    /// A field that `--map` renames to `value`, in an event that also has a `value` field.
+    second_value: Option<&'a str>,
+    /// The unit in the name of the time field.
+    pub time_unit: Option<Unit>,
+    others: Vec<Other<'a>>,
+}
+
+/// A field without a role.
+#[derive(Debug)]
+struct Other<'a> {
+    name: Cow<'a, str>,
+    content: &'a str,
+    suggested: Option<(Role, Certainty)>,
+}
+
+impl<'a> Fields<'a> {
+    pub fn new(source: &'a [u8]) -> Fields<'a> {
+        Fields {
+            source,
+            ..Fields::default()
+        }
+    }
+
+    /// Adds a field under its name in the file. [`Fields::resolve_aliases`] must follow the last field.
+    ///
+    /// # Errors
+    /// The role, if another field has it already.
+    pub fn insert(&mut self, name: Cow<'a, str>, content: &'a str, mapping: &Mapping) -> Result<(), Role> {
+        let Some(role) = Role::of_event(mapping.field(&name)) else {
+            self.add_other(name, content);
+            return Ok(());
+        };
+        if role == Role::Time && name != "time" {
+            self.time_unit = vocabulary::unit(&name);
+        }
+        let slot = match role {
+            Role::Ignored => return Ok(()),
+            Role::Value if name != "value" => &mut self.second_value,
+            _ => &mut self.by_role[role as usize],
+        };
+        // A mapped field such as `mod_revision` may replace a `revision`.
+        match slot.replace(content) {
+            Some(_) if role < Role::Revision => Err(role),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn add_other(&mut self, name: Cow<'a, str>, content: &'a str) {
+        let suggested = vocabulary::lookup(&name);
+        self.others.push(Other {
+            name,
+            content,
+            suggested,
+        });
+    }
+
+    /// Gives the roles that are still missing to the fields with other certain names, such as `client`.
+    pub fn resolve_aliases(&mut self, mapping: &Mapping) {
+        if self.get(Role::Value).is_none() {
+            self.by_role[Role::Value as usize] = self.second_value.take();
+        }
+        if !self.others.is_empty() {
+            self.resolve_others(mapping);
+        }
+        if mapping.ignores_time() {
+            self.set(Role::Time, None);
+        }
+    }
+
+    fn resolve_others(&mut self, mapping: &Mapping) {
+        for role in [Role::Process, Role::Type, Role::Function, Role::Key, Role::Node] {
+            self.by_role[role as usize] = self.get(role).or_else(|| self.take_alias(role, &[], mapping));
+        }
+        if self.get(Role::Value).is_none() {
+            let name = self.get(Role::Type).unwrap_or_default();
+            let kind = mapping.event_type(name.trim_matches(['"', ':']));
+            // An object may have the key among its members, and the text of a failure may say that the
+            // outcome is unknown.
+            let doubtful: &[char] = if kind == Some(EventType::Fail) {
+                &['{', '"', ':']
+            } else {
+                &['{']
+            };
+            let input = self.take_alias(Role::Input, &['{'], mapping);
+            let output = self.take_alias(Role::Output, doubtful, mapping);
+            let side = if kind == Some(EventType::Invoke) {
+                input
+            } else {
+                output
+            };
+            let value = side.or(self.take_alias(Role::Value, &[], mapping));
+            self.set(Role::Value, value);
+        }
+        // The lines give the order of events anyway, so the first of several times will do.
+        let is_time = |other: &Other<'_>| matches!(other.suggested, Some((Role::Time, _)));
+        if let (None, Some(time)) = (
+            self.non_null(Role::Time),
+            self.others.iter().find(|it| is_time(it)),
+        ) {
+            self.time_unit = vocabulary::unit(&time.name);
+            self.by_role[Role::Time as usize] = Some(time.content);
+        }
+        self.others.retain(|other| !is_time(other));
+    }
+
+    /// Removes the field with the most certain name for a role. `None` if two names are equally certain, or
+    /// the content begins with a `doubtful` character.
+    fn take_alias(&mut self, role: Role, doubtful: &[char], mapping: &Mapping) -> Option<&'a str> {
+        let with = |certainty| {
+            let others = self.others.iter().enumerate();
+            others
+                .filter(move |(_, it)| it.suggested == Some((role, certainty)) && !mapping.mentions(&it.name))
+        };
+        let mut candidates = with(Certainty::Standard).chain(with(Certainty::Alias));
+        let (index, best) = candidates.next()?;
+        let is_tied = candidates
+            .next()
+            .is_some_and(|(_, next)| next.suggested == best.suggested);
+        (!is_tied && !best.content.starts_with(doubtful)).then(|| self.others.remove(index).content)
+    }
+
+    /// Removes a field without a role that only one syntax knows.
+    pub fn take_other(&mut self, name: &str) -> Option<&'a str> {
+        let index = self.others.iter().position(|other| other.name == name)?;
+        Some(self.others.remove(index).content)
+    }
+
+    /// `role` must be a role of standard events.
+    pub fn set(&mut self, role: Role, content: Option<&'a str>) {
+        self.by_role[role as usize] = content;
+    }
+
+    pub fn get(&self, role: Role) -> Option<&'a str> {
+        self.by_role[role as usize]
+    }
+
+    pub fn non_null(&self, role: Role) -> Option<&'a str> {
+        self.get(role)
+            .filter(|content| !matches!(*content, "null" | "nil"))
+    }
+
+    /// The value of an event. In an `ok`, a field that was renamed to `value` takes precedence.
+    pub fn value(&self, kind: EventType) -> Option<&'a str> {
+        let result = self.second_value.filter(|_| kind == EventType::Ok);
+        result.or(self.get(Role::Value))
+    }
+
+    /// Whether no field could be the function, and the value is a list of steps whose names begin with `quote`.
+    pub fn is_nameless_transaction(&self, quote: u8) -> bool {
+        let start = self.get(Role::Value).unwrap_or_default().bytes();
+        let start = start.filter(|byte| !byte.is_ascii_whitespace() && *byte != b',');
+        start.take(3).eq([b'[', b'[', quote]) && self.synonym(Role::Function).is_none()
+    }
+
+    pub fn is_redelivered(&self) -> Result<bool, &'static str> {
+        match self.non_null(Role::Redelivered) {
+            Some("true" | "1") => Ok(true),
+            Some("false" | "0") | None => Ok(false),
+            Some(_) => {
+                Err("the field `redelivered` must be true or false; --map redelivered=none ignores it")
+            }
+        }
+    }
+
+    /// The names and contents of the fields without a role.
+    pub fn others(&self) -> impl ExactSizeIterator<Item = (&Cow<'a, str>, &'a str)> {
+        self.others.iter().map(|other| (&other.name, other.content))
+    }
+
+    /// The name of a field without a role that probably has this role.
+    pub fn synonym(&self, role: Role) -> Option<&str> {
+        let is_match = |other: &&Other<'_>| match other.suggested {
+            None | Some((_, Certainty::Possible)) => false,
+            Some((Role::Input | Role::Output, _)) => role == Role::Value,
+            Some((suggested, _)) => suggested == role,
+        };
+        self.others.iter().find(is_match).map(|other| &*other.name)
+    }
+
+    /// Refuses an event that lacks a role, but seems to have it under another name. The message proposes the
+    /// options for all such roles.
+    pub fn refuse_synonym(&self, role: Role) -> Result<(), String> {
+        let synonym = |role| {
+            self.get(role)
+                .is_none()
+                .then(|| self.synonym(role))
+                .flatten()
+                .map(printable)
+        };
+        let Some(theirs) = synonym(role) else {
+            return Ok(());
+        };
+        let option = |role: Role| Some(map_option(&synonym(role)?, role.name()));
+        let options: Vec<String> = ESSENTIAL.into_iter().filter_map(option).collect();
+        Err(match options.as_slice() {
+            [option] => format!(
+                "there is no field `{}`, but a field `{theirs}`; pass {option} if it means the same, or --map {theirs}=none to \
+                 ignore it",
+                role.name()
+            ),
+            _ => format!(
+                "several fields seem to have other names; pass {} if they mean the same, or --map NAME=none to ignore one",
+                options.join(" ")
+            ),
+        })
+    }
+
+    /// Refuses an `ok` with a further field that holds another result than `value`, or reports a failure. `parse`
+    /// converts a content from the syntax of the file.
+    pub fn refuse_second_result(
+        &self,
+        f: &str,
+        mapping: &Mapping,
+        parse: fn(&str) -> Option<Json>,
+    ) -> Result<(), String> {
+        let others = self.others().map(|(name, content)| (&**name, content));
+        let previous = self.non_null(Role::Previous).map(|content| ("previous", content));
+        let value = || self.value(EventType::Ok).map_or(Some(Json::Null), parse);
+        let mut all = others.chain(previous).filter(|(name, _)| !mapping.mentions(name));
+        let problem = all.find_map(|(name, content)| {
+            second_result(mapping.function(f), name, || parse(content).zip(value()))
+        });
+        problem.map_or(Ok(()), Err)
+    }
+}
+
+/// `parse` returns the contents of the field and of `value`.
+fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, Json)>) -> Option<String> {
+    let is_result = vocabulary::is_result(name);
+    let is_status = vocabulary::lookup(name) == Some((Role::Type, Certainty::Alias));
+    // A read may use a false success flag to report that it found nothing.
+    let is_flag = outcomes::is_success_word(name) && !functions::retrieves(f);
+    if !is_result && !is_status && !is_flag {
+        return None;
+    }
+    let (content, value) = parse()?;
+    let is_failure =
+        |word: &str| ["fail", "failed", "error", "timeout"].contains(&word.to_lowercase().as_str());
+    let (name, f) = (printable(name), printable(f));
+    let remedy = if is_result
+        && !content.is_null()
+        && content != value
+        && outcomes::is_applied(&content) != Some(true)
+    {
+        format!("pass --map {name}=value if it is the result")
+    } else if is_flag && (content == false || content == 0) {
+        format!("pass --map {name}=value --map {f}.result=applied if it says whether the update took effect")
+    } else if let Some(word) = content.as_str().filter(|word| is_status && is_failure(word)) {
+        format!(
+            "record `fail` or `info` if the operation did not succeed, pass --map {name}:{word}=info if it may have"
+        )
+    } else {
+        return None;
+    };
+    Some(format!(
+        "the field `{name}` of this `ok` could change the verdict; {remedy}, or --map {name}=none to ignore it"
+    ))
+}

@@ -1,0 +1,118 @@
+//! The words and codes with which recorders report the type of an event, success or failure.
+
+use super::mapping::map_option;
+use super::vocabulary::normalized;
+use crate::EventType;
+use serde_json::Value as Json;
+
+/// Words that report success, as results and as names of boolean fields.
+const SUCCESS_WORDS: [&str; 13] = [
+    "ok",
+    "ack",
+    "acknowledged",
+    "acquired",
+    "applied",
+    "committed",
+    "done",
+    "queued",
+    "released",
+    "stored",
+    "succeeded",
+    "success",
+    "swapped",
+];
+
+/// Whether a word reports success, ignoring case: `OK`, `applied?`, `[applied]`, `write_ok`.
+pub fn is_success_word(word: &str) -> bool {
+    let word = word.trim_matches(['+', '?', '[', ']']).to_ascii_lowercase();
+    SUCCESS_WORDS.contains(&word.as_str()) || word.ends_with("_ok")
+}
+
+/// Whether an update was applied, for results that only report success or failure: `true`, `"OK"`,
+/// `{"applied": false}`. `None` for all other results.
+pub fn is_applied(result: &Json) -> Option<bool> {
+    let of_scalar = |scalar: &Json| match scalar {
+        Json::Bool(flag) => Some(*flag),
+        Json::String(word) => is_success_word(word).then_some(true),
+        _ => None,
+    };
+    let Json::Object(fields) = result else {
+        return of_scalar(result);
+    };
+    fields.iter().try_fold(true, |all, (name, value)| {
+        // A true flag means success only under a success word, unlike `{"failed": true}`.
+        let is_known = !value.is_boolean() || is_success_word(name);
+        Some(of_scalar(value).filter(|_| is_known)? && all)
+    })
+}
+
+/// The event type that another recorder probably means by a name.
+pub fn likely_type(name: &str) -> Option<EventType> {
+    match normalized(name).as_str() {
+        "call" | "invocation" | "invoked" | "start" | "begin" | "request" => Some(EventType::Invoke),
+        "return" | "ret" | "response" | "end" | "complete" | "completed" | "completion" => {
+            Some(EventType::Ok)
+        }
+        "error" | "err" | "failed" | "failure" | "timeout" | "unknown" => Some(EventType::Info),
+        _ => is_success_word(name).then_some(EventType::Ok),
+    }
+}
+
+/// Whether a type says that the outcome is unknown.
+pub fn is_unknown_word(name: &str) -> bool {
+    let mut words = ["unknown", "timeout", "indeterminate", "pending"].into_iter();
+    words.any(|word| name.trim().eq_ignore_ascii_case(word))
+}
+
+/// Whether a type says that an operation did not succeed, or may not have succeeded.
+pub fn is_failure_word(name: &str) -> bool {
+    is_unknown_word(name) || name.eq_ignore_ascii_case("fail") || likely_type(name) == Some(EventType::Info)
+}
+
+/// Whether a type is a status code of HTTP or of OpenTelemetry that reports success.
+pub fn is_success_code(name: &str) -> bool {
+    matches!(
+        normalized(name).as_str(),
+        "0" | "200" | "201" | "204" | "unset" | "statuscodeok" | "statuscodeunset"
+    )
+}
+
+/// The options for an unknown event type, with the most likely option first.
+pub fn type_advice(name: &str) -> String {
+    let option = |ours| map_option(name, ours);
+    match likely_type(name).or(is_success_code(name).then_some(EventType::Ok)) {
+        Some(EventType::Invoke) => format!("pass {} if it begins an operation", option("invoke")),
+        Some(EventType::Ok) => format!("pass {} if the operation took effect", option("ok")),
+        _ => format!(
+            "pass {} if the operation may have taken effect, {} if it certainly did not, {} if it did, or {} to skip \
+             such lines",
+            option("info"),
+            option("fail"),
+            option("ok"),
+            option("skip")
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn is_applied_accepts_only_plain_success_or_failure() {
+        for (result, expected) in [
+            (json!(true), Some(true)),
+            (json!("OK"), Some(true)),
+            (json!({"type": "write_ok"}), Some(true)),
+            (json!({"[applied]": false}), Some(false)),
+            (json!({"status": "ok", "swapped": false}), Some(false)),
+            (json!({"failed": true}), None),
+            (json!({"applied": true, "previous": 4}), None),
+            (json!("timeout"), None),
+            (json!(""), None),
+        ] {
+            assert_eq!(is_applied(&result), expected, "{result}");
+        }
+    }
+}

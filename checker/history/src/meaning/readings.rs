@@ -1,0 +1,251 @@
+//! Other ways to read a file, in which an unused field is the key, the client or the outcome.
+//!
+//! The contents of a field decide what it could be. A name matters only if the reader knows it in another role.
+//! The caller checks each [`Reading`], and
+//! refuses the file if a verdict differs.
+
+use crate::fields::mapping::{ANY_CONTENT, Mapping, map_option};
+use crate::fields::outcomes::{self, is_failure_word, is_unknown_word, likely_type};
+use crate::fields::unused::{FieldStatistics, Occurrences, UnusedFields};
+use crate::fields::vocabulary::{self, Role, is_synonym};
+use crate::text::{listed, visible};
+use crate::{EventType, History, Outcome};
+use rustc_hash::FxHashMap;
+
+/// Meanings for some unused fields of a file. [`crate::Alternatives::read`] applies them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reading {
+    /// The path of each field, and `key`, `client` or `outcome`.
+    roles: Vec<(String, &'static str)>,
+    /// The pairs for `--map`.
+    pairs: Vec<(String, String)>,
+}
+
+impl Reading {
+    fn new(path: &str, role: &'static str, theirs: &str, ours: &str) -> Reading {
+        Reading {
+            roles: vec![(path.to_owned(), role)],
+            pairs: vec![(theirs.to_owned(), ours.to_owned())],
+        }
+    }
+
+    fn of_outcome(path: &str, content: &str, outcome: Outcome) -> Reading {
+        Reading::new(path, "outcome", &format!("{path}:{content}"), outcome.name())
+    }
+
+    fn joined<'a>(parts: impl IntoIterator<Item = &'a Reading>) -> Reading {
+        let mut joined = Reading::default();
+        for part in parts {
+            joined.roles.extend_from_slice(&part.roles);
+            joined.pairs.extend_from_slice(&part.pairs);
+        }
+        joined.roles.dedup();
+        joined
+    }
+
+    /// The options that select this reading, quoted for a shell: `--map path=key`.
+    pub fn options(&self) -> String {
+        let options = self.pairs.iter().map(|(theirs, ours)| map_option(theirs, ours));
+        options.collect::<Vec<_>>().join(" ")
+    }
+
+    /// For each field of this reading, the option that ignores the field: `--map path=none`.
+    pub fn ignoring_options(&self) -> impl Iterator<Item = String> {
+        self.roles.iter().map(|(path, _)| map_option(path, "none"))
+    }
+
+    /// The assumption as a clause: "`path` is the key".
+    pub fn assumption(&self) -> String {
+        let clause = |(path, role): &(String, &str)| format!("`{}` is the {role}", visible(path, 60));
+        listed(&self.roles.iter().map(clause).collect::<Vec<_>>(), "and")
+    }
+
+    /// Whether this reading makes all assumptions of another reading.
+    pub fn includes(&self, other: &Reading) -> bool {
+        other.pairs.iter().all(|pair| self.pairs.contains(pair))
+    }
+
+    /// The field that this reading takes for the client.
+    pub(crate) fn client(&self) -> Option<&str> {
+        let client = self.roles.iter().find(|(_, role)| *role == "client");
+        client.map(|(path, _)| path.as_str())
+    }
+
+    /// `None` if the reading contradicts `mapping`.
+    pub(crate) fn added_to(&self, mut mapping: Mapping) -> Option<Mapping> {
+        for (theirs, ours) in &self.pairs {
+            mapping.add(theirs, ours).ok()?;
+        }
+        Some(mapping)
+    }
+}
+
+/// The readings of single fields.
+#[derive(Debug, Default)]
+pub(crate) struct Candidates {
+    /// Each with whether the field looks like a key, as opposed to an identifier or a measurement.
+    keys: Vec<(Reading, bool)>,
+    clients: Vec<Reading>,
+    /// Some completed operations have an unknown outcome.
+    unknown: Vec<Reading>,
+    /// Some successful operations failed.
+    failed: Vec<Reading>,
+}
+
+/// The number of successful operations by function.
+struct Successes<'h>(FxHashMap<&'h str, usize>);
+
+impl Successes<'_> {
+    /// Whether a content belongs to all operations of its functions, like a constant or a category. Up to two
+    /// operations may all have timed out by chance.
+    fn are_covered_by(&self, content: &Occurrences) -> bool {
+        let of_functions = content.functions.iter().filter_map(|f| self.0.get(f.as_str()));
+        content.ok == self.0.values().sum::<usize>()
+            || content.ok > 2 && content.ok == of_functions.sum::<usize>()
+    }
+
+    /// Whether a content could say that an operation got no response.
+    fn allow_failure(&self, content: &Occurrences) -> bool {
+        content.ok > 0 && !content.is_in_invocation && !content.has_result && !self.are_covered_by(content)
+    }
+}
+
+impl Candidates {
+    /// `history` still has the names of the file.
+    pub fn new(unused: &UnusedFields, history: &History) -> Candidates {
+        let mut candidates = Candidates::default();
+        if unused.by_path.is_empty() {
+            return candidates;
+        }
+        let (mut successes, mut without_key) = (Successes(FxHashMap::default()), 0);
+        for operation in &history.operations {
+            without_key += usize::from(history.keys[operation.key as usize].is_null());
+            if operation.outcome == Outcome::Ok {
+                *successes.0.entry(history.function_name(operation)).or_default() += 1;
+            }
+        }
+        let mut widest = Vec::new();
+        for (path, field) in &unused.by_path {
+            let (keys, clients) = (&field.without_key, &field.without_client);
+            let is_client_or_time =
+                is_synonym(Role::Process, name(path)) || vocabulary::unit(name(path)).is_some();
+            let has_others = keys.distinct() > 1 || without_key < history.operations.len();
+            // Most lines without a key have the field. The others may be operations on no object.
+            if has_others && 2 * keys.lines > without_key && !is_client_or_time {
+                let is_repeated = keys.lines - keys.distinct() >= keys.lines / 3;
+                let is_typical = is_repeated
+                    && [Role::Node, Role::Type]
+                        .iter()
+                        .all(|role| !is_synonym(*role, name(path)));
+                candidates
+                    .keys
+                    .push((Reading::new(path, "key", path, "key"), is_typical));
+            }
+            if 2 * clients.lines > unused.records_without_client && clients.distinct() < clients.lines {
+                candidates
+                    .clients
+                    .push(Reading::new(path, "client", path, "process"));
+            }
+            if !is_client_or_time {
+                widest.extend(candidates.add_outcomes(path, field, &successes));
+            }
+        }
+        if widest.len() > 1 {
+            candidates.unknown.push(Reading::joined(&widest));
+        }
+        candidates
+    }
+
+    /// Adds the readings of a field as the outcome, and returns the reading with the most contents.
+    fn add_outcomes(
+        &mut self,
+        path: &str,
+        field: &FieldStatistics,
+        successes: &Successes<'_>,
+    ) -> Option<Reading> {
+        // 0 is a success as an exit code, a failure as a flag, and most often just a number.
+        let is_success_code = |text: &String| outcomes::is_success_code(text) && text != "0";
+        let is_type = |text: &String| likely_type(text).is_some() || is_success_code(text) || text == "false";
+        let has_types = field.words.keys().any(is_type);
+        let in_successes = || field.words.values().filter(|content| content.ok > 0);
+        let is_identifier = !has_types
+            && !field.words.contains_key("0")
+            && in_successes().all(|content| content.ok == 1)
+            && in_successes().count() == successes.0.values().sum::<usize>();
+        // If all reads with data have one content, that content may mean success.
+        let mut with_results = field.words.values().filter(|content| content.has_result);
+        let success = with_results.next().filter(|_| with_results.next().is_none());
+        let (first, mut together) = (self.unknown.len(), Occurrences::default());
+        for (text, content) in &field.words {
+            let is_success = likely_type(text) == Some(EventType::Ok) || is_success_code(text);
+            let doubts_failure = content.is_in_failure && content.ok == 0 && !content.is_in_invocation;
+            let doubts_success = !is_identifier && successes.allow_failure(content);
+            let is_possible = !is_success && !field.has_free_text && (doubts_failure || doubts_success);
+            let is_stated =
+                is_failure_word(text) && content.ok > 0 || is_unknown_word(text) && content.is_in_failure;
+            if !is_possible && !is_stated {
+                continue;
+            }
+            self.unknown.push(Reading::of_outcome(path, text, Outcome::Info));
+            together.append(content);
+            // Any content could doubt a success, but only a field that also confirms successes could deny it.
+            let has_opposite =
+                success.is_some_and(|success| !success.functions.is_disjoint(&content.functions));
+            let is_status = has_types || has_opposite || is_synonym(Role::Type, path);
+            if is_status && content.ok > 0 && !is_unknown_word(text) && text != "true" {
+                self.failed.push(Reading::of_outcome(path, text, Outcome::Fail));
+            }
+        }
+        if self.unknown.len() > first + 1 && !successes.are_covered_by(&together) {
+            self.unknown.push(Reading::joined(&self.unknown[first..]));
+        }
+        if field.has_free_text && successes.allow_failure(&field.any) {
+            self.unknown
+                .push(Reading::of_outcome(path, ANY_CONTENT, Outcome::Info));
+        }
+        self.unknown[first..].last().cloned()
+    }
+
+    /// The readings that could change a verdict, those with the fewest assumptions first.
+    pub fn readings(&self, is_valid: bool) -> impl Iterator<Item = Reading> {
+        // Nearly every history is invalid if each operation has a separate object.
+        let keys = self
+            .keys
+            .iter()
+            .filter(move |(_, is_typical)| *is_typical || !is_valid);
+        let keys = keys.map(|(reading, _)| reading);
+        let outcomes = if is_valid { &self.failed } else { &self.unknown };
+        let roles: [Vec<&Reading>; 3] = [
+            keys.collect(),
+            self.clients.iter().collect(),
+            outcomes.iter().collect(),
+        ];
+        // Each bit selects a role.
+        [0b001, 0b010, 0b100, 0b011, 0b101, 0b110, 0b111]
+            .into_iter()
+            .flat_map(move |selected| {
+                let mut readings = vec![Reading::default()];
+                for (_, role) in roles
+                    .iter()
+                    .enumerate()
+                    .filter(|(bit, _)| selected >> bit & 1 == 1)
+                {
+                    let pairs = readings
+                        .iter()
+                        .flat_map(|first| role.iter().map(move |second| [first, *second]));
+                    let pairs = pairs
+                        .filter(|[first, second]| first.roles.iter().all(|it| it.0 != second.roles[0].0));
+                    readings = pairs.take(COMBINATIONS_MAX).map(Reading::joined).collect();
+                }
+                readings
+            })
+    }
+}
+
+/// Bounds the memory for a file with hundreds of unused fields. No caller checks as many readings.
+const COMBINATIONS_MAX: usize = 10_000;
+
+/// The last part of a path.
+fn name(path: &str) -> &str {
+    path.rsplit('.').next().unwrap_or(path)
+}

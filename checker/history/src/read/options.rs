@@ -1,0 +1,55 @@
+//! The options for reading a file.
+
+use crate::meaning::types::Types;
+use crate::order::Order;
+use crate::{Format, Independent, Mapping, Syntax};
+
+/// Properties of a file that cannot be detected reliably from its content.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ReadOptions {
+    /// File format; detected from the first bytes by default.
+    pub format: Option<Format>,
+    /// Whether the values of a Jepsen history are `[key value]` pairs.
+    pub independent: Independent,
+}
+
+/// How to read the history file of another program.
+///
+/// ```no_run
+/// let mut import = history::Import::default();
+/// import.mapping.add("write-set", "add").unwrap();
+/// let history = import.read("recorded.jsonl".as_ref())?.history;
+/// # Ok::<(), history::ReadError>(())
+/// ```
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Import {
+    /// The file format, and whether values are `[key value]` pairs.
+    pub options: ReadOptions,
+    /// Renames fields, event types and functions.
+    pub mapping: Mapping,
+    /// Whether a string such as `"7"` equals the number.
+    pub types: Types,
+    /// Which order of events to use if line order and timestamps disagree.
+    pub order: Order,
+    /// The syntax of the file; detected by default. Overrides `is_csv` and the format in `options`.
+    pub syntax: Option<Syntax>,
+    /// The same as [`Syntax::Csv`] in `syntax`.
+    pub is_csv: bool,
+    /// Whether lines of JSON or CSV that are not events are skipped. A remark counts them.
+    pub skips_other_lines: bool,
+}
+
+impl Import {
+    pub(crate) fn with_options(options: ReadOptions) -> Import {
+        Import {
+            options,
+            ..Import::default()
+        }
+    }
+
+    pub(crate) fn stated_syntax(&self) -> Option<Syntax> {
+        let csv = self.is_csv.then_some(Syntax::Csv);
+        self.syntax.or(csv).or(self.options.format.map(Syntax::from))
+    }
+}

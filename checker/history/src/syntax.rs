@@ -1,0 +1,129 @@
+//! The first stage of reading: splits a file into lines, objects, rows or forms, and these into fields. No
+//! name has a meaning yet.
+//!
+//! The syntax is detected from the first bytes of a file, never from its name. Read next: [`crate::fields`].
+
+pub mod chunks;
+pub mod csv;
+pub mod edn;
+pub mod json;
+pub mod log;
+
+/// The syntax of a history file. Unlike [`Format`], this type gets a variant for every new format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Syntax {
+    /// JSON objects, each an event or a whole operation, one per line or in an array.
+    Json,
+    /// A table with column names, each row an event or a whole operation.
+    Csv,
+    /// See [`Format::Edn`].
+    Edn,
+    /// See [`Format::JepsenLog`].
+    JepsenLog,
+}
+
+impl From<Format> for Syntax {
+    fn from(format: Format) -> Syntax {
+        match format {
+            Format::JsonLines => Syntax::Json,
+            Format::Edn => Syntax::Edn,
+            Format::JepsenLog => Syntax::JepsenLog,
+        }
+    }
+}
+
+/// The format of a history file. `docs/reference/history-format.md` has examples of each. [`Syntax`] also
+/// has the newer formats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Format {
+    /// One event per line in JSON, with or without a header, or an array of events. Runs of this
+    /// project write this format.
+    JsonLines,
+    /// Events as EDN maps, one after the other or in one vector: `history.edn` of Jepsen and
+    /// Maelstrom, test data of Knossos and Porcupine.
+    Edn,
+    /// Lines with process, type, function and value, separated by tabs: Jepsen's `history.txt` and logs. All
+    /// other lines of a log are ignored.
+    JepsenLog,
+}
+
+/// Magic numbers of files that users mistake for a history, each with a hint.
+const UNSUPPORTED: [(&[u8], &str); 5] = [
+    (
+        b"JEPSEN",
+        "this is Jepsen's binary test.jepsen; pass history.edn or history.txt from the same directory",
+    ),
+    (b"\x1f\x8b", "the file is compressed; run gunzip first"),
+    (b"\x28\xb5\x2f\xfd", "the file is compressed; run unzstd first"),
+    (b"PK\x03\x04", "the file is a zip archive; unpack it first"),
+    (
+        b"\xff\xfe",
+        "the file is UTF-16; convert it to UTF-8 first, for example with iconv",
+    ),
+];
+
+impl Format {
+    /// Detects the format of a file that begins with `head`. Unknown content counts as JSON Lines, whose
+    /// reader then reports the syntax error.
+    ///
+    /// # Errors
+    /// When the file has a known format that is not supported. The message suggests a fix.
+    pub fn detect(head: &[u8]) -> Result<Format, String> {
+        if let Some((_, hint)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
+            return Err((*hint).to_owned());
+        }
+        // EDN treats commas as white space.
+        let mut visible = head
+            .iter()
+            .filter(|byte| !byte.is_ascii_whitespace() && **byte != b',');
+        let mut next = || visible.next().copied().unwrap_or(b' ');
+        Ok(match (next(), next(), next()) {
+            // An array of JSON objects, or an empty array.
+            (b'[', b'{', b'"') | (b'[', b']', _) => Format::JsonLines,
+            // With `--logging-json`, Jepsen's events are inside the messages of JSON objects.
+            (b'{', b'"', _) if memchr::memmem::find(head, b"\"logger").is_none() => Format::JsonLines,
+            (b'[' | b'(' | b';' | b'#', ..) | (b'{', b':' | b'#' | b';', _) => Format::Edn,
+            _ if log::is_match(head) => Format::JepsenLog,
+            _ => Format::JsonLines,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_format_is_detected_from_its_first_bytes() {
+        for (head, format) in [
+            (r#"{"process":0,"type":"invoke"}"#, Format::JsonLines),
+            ("  {\n \"process\": 0", Format::JsonLines),
+            (r#"{"process":0,"f":"jepsen.util - 2"}"#, Format::JsonLines),
+            ("hello", Format::JsonLines),
+            ("", Format::JsonLines),
+            ("[\n  {\n \"process\": 0", Format::JsonLines),
+            ("{:process 0, :type :invoke}", Format::Edn),
+            ("[{:process 0}]", Format::Edn),
+            ("({:process 0})", Format::Edn),
+            ("; who wrote this\n[]", Format::Edn),
+            ("#jepsen.history.Op{:index 0}", Format::Edn),
+            ("INFO  jepsen.util - 0\t:invoke\t:read\tnil\n", Format::JepsenLog),
+            (
+                "2026-01-02 03:04:05,678{GMT}\tINFO\t[main] jepsen.cli: Test options:\n {:a 1}\n2026-01-02 03:04:05,999{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:invoke\t:read\tnil\n",
+                Format::JepsenLog,
+            ),
+            ("0\t:invoke\t:read\tnil\n", Format::JepsenLog),
+            (":nemesis\t:info\t:start\tnil\n", Format::JepsenLog),
+        ] {
+            assert_eq!(Format::detect(head.as_bytes()), Ok(format), "{head}");
+        }
+    }
+
+    #[test]
+    fn unsupported_formats_are_refused_with_a_hint() {
+        let refused = |head: &[u8]| Format::detect(head).unwrap_err();
+        assert!(refused(b"JEPSEN\0\0").contains("history.edn"));
+        assert!(refused(b"\x1f\x8b\x08\0").contains("gunzip"));
+    }
+}

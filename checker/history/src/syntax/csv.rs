@@ -1,0 +1,195 @@
+//! Splits a table into rows. The table may be saved by a spreadsheet: with any common separator, with title
+//! rows above the column names, with empty rows and columns, and in a legacy encoding.
+
+use crate::error::{Problem, ReadError};
+use csv::{ByteRecord, Reader, ReaderBuilder};
+use memchr::memmem;
+use serde::de::IgnoredAny;
+use std::borrow::Cow;
+
+const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+/// The column names must be within this many rows, and this many bytes.
+const HEADER_WITHIN_ROWS: usize = 30;
+const HEADER_WITHIN_BYTES: usize = 16 << 10;
+/// A row with this many known names is the row of column names.
+const KNOWN_NAMES_MIN: usize = 3;
+/// A file without known names is a table if its first rows all have at least this many cells.
+const COLUMNS_MIN: usize = 4;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Table {
+    separator: u8,
+    /// The index of the row with the column names. Empty lines do not count.
+    header_row: usize,
+}
+
+/// A row of a table.
+pub struct Cells<'a> {
+    pub names: &'a [String],
+    pub cells: &'a [&'a str],
+    /// The row as the file has it, and its first line.
+    pub source: &'a [u8],
+    pub line: usize,
+}
+
+/// A row that may have the column names.
+struct Candidate {
+    table: Table,
+    known_names: usize,
+    cells: usize,
+    /// Whether all rows after this row have as many cells, and there is such a row.
+    is_regular: bool,
+}
+
+impl Table {
+    /// The table in a file that begins with `head`. A table without known names counts only if
+    /// the file `is_unrecognised` otherwise.
+    pub fn detect(head: &[u8], is_unrecognised: bool, is_known: impl FnMut(&str) -> bool) -> Option<Table> {
+        let head = &head[..head.len().min(HEADER_WITHIN_BYTES)];
+        let is_object = |line: &[u8]| {
+            let line = line.trim_ascii_start();
+            [&b"{"[..], b"[{", b"({", b"#jepsen"]
+                .iter()
+                .any(|start| line.starts_with(start))
+        };
+        if head
+            .split(|byte| *byte == b'\n')
+            .take(HEADER_WITHIN_ROWS)
+            .any(is_object)
+        {
+            return None;
+        }
+        let best = best_candidate(head, is_known)?;
+        let is_unnamed_table = || {
+            let has_json = memmem::find(head, b"{\"").is_some();
+            is_unrecognised && best.is_regular && best.cells >= COLUMNS_MIN && !has_json
+        };
+        (best.known_names >= KNOWN_NAMES_MIN || is_unnamed_table()).then_some(best.table)
+    }
+
+    /// The most plausible table in a file that is known to be one.
+    pub fn assume(head: &[u8], is_known: impl FnMut(&str) -> bool) -> Table {
+        let best = best_candidate(&head[..head.len().min(HEADER_WITHIN_BYTES)], is_known);
+        let plain = Table {
+            separator: b',',
+            header_row: 0,
+        };
+        best.map_or(plain, |best| best.table)
+    }
+
+    /// Spreadsheets use semicolons where the comma is the decimal separator.
+    pub fn has_decimal_comma(self) -> bool {
+        self.separator == b';'
+    }
+
+    /// Passes each row below the column names to `receive`.
+    pub fn read(
+        self,
+        bytes: &[u8],
+        mut receive: impl FnMut(&Cells<'_>) -> Result<(), ReadError>,
+    ) -> Result<(), ReadError> {
+        // Latin-1 keeps different bytes different, which is all that the checker needs of a legacy encoding.
+        let text: Cow<'_, str> = match std::str::from_utf8(bytes) {
+            Ok(text) => Cow::Borrowed(text),
+            Err(_) => bytes.iter().copied().map(char::from).collect(),
+        };
+        let bytes = text.as_bytes();
+        let newline = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
+        let mut reader = reader(bytes, self.separator);
+        let mut record = ByteRecord::new();
+        let mut names: Vec<String> = Vec::new();
+        let (mut index, mut line, mut counted, mut end) = (0, 1, 0, 0);
+        while reader
+            .read_byte_record(&mut record)
+            .map_err(|error| ReadError::at(line, error.to_string()))?
+        {
+            let start = end
+                + bytes[end..]
+                    .iter()
+                    .take_while(|byte| matches!(byte, b'\r' | b'\n'))
+                    .count();
+            end = (reader.position().byte() as usize).max(start);
+            line += memchr::memchr_iter(newline, &bytes[counted..start]).count();
+            counted = start;
+            let source = bytes[start..end].trim_ascii_end();
+            if source.contains(&newline) && memchr::memchr_iter(b'"', source).count() % 2 == 1 {
+                return Err(Problem::syntax(source, "has a quote that is not closed, so repair it").at(line));
+            }
+            let cells: Vec<Cow<'_, str>> = record.iter().map(String::from_utf8_lossy).collect();
+            let cells: Vec<&str> = cells.iter().map(|cell| trim(cell)).collect();
+            if index == self.header_row {
+                names = cells.iter().map(|cell| (*cell).to_owned()).collect();
+            } else if index > self.header_row && cells.iter().any(|cell| !cell.is_empty()) && cells != names {
+                receive(&Cells {
+                    names: &names,
+                    cells: &cells,
+                    source,
+                    line,
+                })?;
+            }
+            index += 1;
+        }
+        Ok(())
+    }
+}
+
+fn reader(bytes: &[u8], separator: u8) -> Reader<&[u8]> {
+    let mut builder = ReaderBuilder::new();
+    builder
+        .delimiter(separator)
+        .has_headers(false)
+        .flexible(true)
+        .from_reader(bytes)
+}
+
+/// Removes white space, and the byte-order mark of a concatenated file.
+fn trim(cell: &str) -> &str {
+    cell.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
+}
+
+/// The row with the most known names, or else the first row with the most cells.
+fn best_candidate(head: &[u8], mut is_known: impl FnMut(&str) -> bool) -> Option<Candidate> {
+    let mut candidates = Vec::new();
+    for separator in SEPARATORS {
+        let records = reader(head, separator).into_byte_records();
+        let records: Vec<ByteRecord> = records.take(HEADER_WITHIN_ROWS).flatten().collect();
+        for (header_row, record) in records.iter().enumerate() {
+            let cells = record.iter().map(String::from_utf8_lossy);
+            // Jepsen's logs have keywords such as `:invoke` between tabs.
+            let is_known = |cell: &Cow<'_, str>| !cell.starts_with(':') && is_known(trim(cell));
+            let later = &records[header_row + 1..];
+            let known_names = cells.filter(is_known).count();
+            candidates.push(Candidate {
+                table: Table {
+                    separator,
+                    header_row,
+                },
+                known_names: if known_names < KNOWN_NAMES_MIN {
+                    0
+                } else {
+                    known_names
+                },
+                cells: record.iter().filter(|cell| !cell.is_empty()).count(),
+                is_regular: !later.is_empty() && later.iter().all(|other| other.len() == record.len()),
+            });
+        }
+    }
+    let candidates = candidates.into_iter().rev();
+    candidates.max_by_key(|candidate| (candidate.known_names, candidate.cells))
+}
+
+/// The content of a cell as JSON. A cell that is not JSON is a string.
+pub fn to_json(cell: &str) -> Cow<'_, str> {
+    let is_one_of = |words: &[&str]| words.iter().any(|word| cell.eq_ignore_ascii_case(word));
+    if is_one_of(&["", "null", "nil", "<nil>", "none", "n/a", "\\N"]) {
+        Cow::Borrowed("null")
+    } else if is_one_of(&["true", "false"]) {
+        Cow::Owned(cell.to_ascii_lowercase())
+    } else if cell.starts_with(|first: char| "-\"[{".contains(first) || first.is_ascii_digit())
+        && serde_json::from_str::<IgnoredAny>(cell).is_ok()
+    {
+        Cow::Borrowed(cell)
+    } else {
+        Cow::Owned(serde_json::Value::from(cell).to_string())
+    }
+}

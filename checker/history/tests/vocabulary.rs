@@ -1,0 +1,177 @@
+//! The same names of fields work in every syntax, and new formats and notes have a way in.
+
+use history::{History, Import, ReadError, Syntax, Writer, read_bytes, read_file};
+
+/// The events of a write and a read, as process, type, function, key and value.
+const EVENTS: [[&str; 5]; 4] = [
+    ["0", "invoke", "write", "4", "7"],
+    ["0", "ok", "write", "4", "7"],
+    ["1", "invoke", "read", "4", "0"],
+    ["1", "ok", "read", "4", "8"],
+];
+
+/// The events as JSON Lines, a JSON array, EDN and CSV.
+fn files(names: [&str; 5]) -> [String; 4] {
+    let lines = |field: &dyn Fn(&str, &str) -> String| {
+        EVENTS.map(|event| {
+            let fields: Vec<String> = names
+                .iter()
+                .zip(event)
+                .map(|(name, it)| field(name, it))
+                .collect();
+            format!("{{{}}}", fields.join(","))
+        })
+    };
+    let quote = |content: &str| {
+        if content.len() > 1 {
+            format!("{content:?}")
+        } else {
+            content.to_owned()
+        }
+    };
+    let json = lines(&|name, content| format!("\"{name}\":{}", quote(content)));
+    [
+        json.join("\n"),
+        format!("[{}]", json.join(",")),
+        lines(&|name, content| format!(":{name} {}", quote(content))).join("\n"),
+        format!(
+            "{}\n{}",
+            names.join(","),
+            EVENTS.map(|event| event.join(",")).join("\n")
+        ),
+    ]
+}
+
+fn read(text: &str) -> Result<History, String> {
+    read_bytes(text.as_bytes()).map_err(|error| error.to_string())
+}
+
+#[test]
+fn certain_names_need_no_option_in_any_syntax() {
+    let expected = read(&files(["process", "type", "f", "key", "value"])[0]).unwrap();
+    for names in [
+        ["client", "type", "op", "key", "value"],
+        ["ClientId", "Status", "Operation", "Key", "Value"],
+        ["process_id", "outcome", "function", "KEY", "value"],
+    ] {
+        for text in files(names) {
+            let history = read(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
+            assert_eq!(history.operations, expected.operations, "{text}");
+            assert_eq!(
+                (&history.keys, &history.functions),
+                (&expected.keys, &expected.functions)
+            );
+            assert_eq!(history.remarks, [""; 0], "{text}");
+        }
+    }
+}
+
+#[test]
+fn uncertain_names_are_refused_with_the_same_option_in_every_syntax() {
+    for (names, option) in [
+        (["worker", "type", "f", "key", "value"], "--map worker=process"),
+        (["client", "type", "method", "key", "value"], "--map method=f"),
+        (["client", "type", "op", "k", "value"], "--map k=key"),
+        (["client", "type", "op", "key", "val"], "--map val=value"),
+    ] {
+        for text in files(names) {
+            assert!(read(&text).unwrap_err().contains(option), "{text}");
+        }
+    }
+}
+
+#[test]
+fn input_and_output_are_the_value_only_without_doubt() {
+    let file = |invocation: &str, completion: &str| {
+        read(&format!(
+            "{{\"client\":0,\"op\":\"propose\",\"type\":\"invoke\",{invocation}}}\n\
+             {{\"client\":0,\"op\":\"propose\",{completion}}}\n"
+        ))
+    };
+    let history = file(r#""input":1,"output":0"#, r#""type":"ok","input":1,"output":2"#).unwrap();
+    let operation = history.operations[0];
+    assert_eq!(
+        [operation.input, operation.output].map(|it| it.as_integer()),
+        [Some(1), Some(2)]
+    );
+    let failed = file(r#""input":1"#, r#""type":"fail","output":"timeout""#).unwrap();
+    assert_eq!(failed.remarks, ["The field `output` was not used."]);
+    for (invocation, completion, message) in [
+        (r#""input":1"#, r#""type":"ok","input":1"#, "has no field `value`"),
+        (
+            r#""input":{"key":"x","value":1}"#,
+            r#""type":"info""#,
+            "--map input=value",
+        ),
+        (
+            r#""input":1,"client_id":5"#,
+            r#""type":"info""#,
+            "--map client=process",
+        ),
+    ] {
+        let error = file(invocation, completion).unwrap_err();
+        assert!(error.contains(message), "{error}");
+    }
+}
+
+#[test]
+fn a_named_process_never_merges_with_a_numbered_one() {
+    let error = read(
+        "{\"client\":0,\"type\":\"invoke\",\"f\":\"read\"}\n{\"client\":\"a\",\"type\":\"ok\",\"f\":\"read\",\"value\":1}\n",
+    );
+    assert!(error.unwrap_err().contains("has a name, but others have numbers"));
+}
+
+#[test]
+fn objects_and_other_lines_may_cross_the_end_of_a_chunk() {
+    const CHUNK_BYTES: usize = 256 << 10;
+    let record = "log line\n[{\"op\":\"write\",\n\"key\":\"ä\",\"value\":-7.5e3,\"start\":1,\"end\":2}]\n";
+    let mut import = Import::default();
+    import.skips_other_lines = true;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for cut in 0..record.len() {
+        let long_line = "x".repeat(CHUNK_BYTES - 1 - cut);
+        std::fs::write(&file, format!("{long_line}\n{record}")).unwrap();
+        let imported = import
+            .read(file.path())
+            .unwrap_or_else(|error| panic!("{cut}: {error}"));
+        assert_eq!(imported.lines.line(&imported.history, 0), 3, "{cut}");
+        assert_eq!(imported.remarks[1], "2 lines were skipped (the first is line 1).");
+    }
+}
+
+#[test]
+fn the_stated_syntax_overrides_the_detected_syntax() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, &files(["process", "type", "f", "key", "value"])[3]).unwrap();
+    let read_as = |syntax| {
+        let mut import = Import::default();
+        import.syntax = Some(syntax);
+        import
+            .read(file.path())
+            .map(|imported| imported.history.operations)
+    };
+    assert_eq!(
+        read_as(Syntax::Csv).unwrap(),
+        read_file(file.path()).unwrap().operations
+    );
+    assert!(matches!(
+        read_as(Syntax::Json),
+        Err(ReadError::Line { line: 1, .. })
+    ));
+}
+
+#[test]
+fn extension_notes_are_read_as_they_were_written() {
+    let header = r#"{"schema":"harness.history/v1","run":"r","system":"s","workload":"w","model":"m","seed":1,"nodes":[],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":""}"#;
+    let mut writer = Writer::new(Vec::new(), &serde_json::from_str(header).unwrap()).unwrap();
+    writer.extension_note(5, "throttle", &("n1", 30)).unwrap();
+    assert!(writer.extension_note(6, "phase", &"run").is_err());
+    let history = read_bytes(writer.get_ref()).unwrap();
+    let [note] = history.extension_notes() else {
+        panic!("one note was written")
+    };
+    assert_eq!((note.time_ns, note.kind.as_str()), (5, "throttle"));
+    assert_eq!(note.value::<(String, u8)>().unwrap(), ("n1".to_owned(), 30));
+    assert!(history.notes.is_empty() && history.setup.is_default());
+}
