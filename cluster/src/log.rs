@@ -6,17 +6,18 @@
 //! read share a timestamp.
 //!
 //! All starts of a node append to the same files, separated by notes from the harness. [`LogWatch`] waits for
-//! a line.
+//! a line, and `tail` reads the last lines.
 
+mod tail;
 mod watch;
 
+pub use tail::{last_lines, last_output};
 pub(crate) use watch::Watches;
 pub use watch::{LogMatch, LogStream, LogWatch};
 
-use history::text::visible;
 use protocols::secret;
 use std::fs::File;
-use std::io::{self, PipeReader, Read, Seek, SeekFrom, Write};
+use std::io::{self, PipeReader, Read, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
@@ -29,11 +30,6 @@ pub const FILE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// Prefix of the harness's own notes.
 const NOTE_MARK: &str = "[harness]";
-
-/// Number of bytes at the end of a file that are searched for the last lines, and the maximum length of each
-/// line.
-const TAIL_BYTES: u64 = 64 * 1024;
-const TAIL_LINE_CHARS: usize = 300;
 
 /// Opens a log for appending, creating it if necessary.
 ///
@@ -236,79 +232,6 @@ impl std::fmt::Display for Stamp {
     }
 }
 
-/// Substrings that identify an error line. Such a line may be followed by a long stack trace.
-const ERROR_MARKS: [&str; 7] = [
-    "FATAL",
-    "PANIC",
-    "ERROR",
-    "Error",
-    "error:",
-    "Exception",
-    "panicked at",
-];
-
-/// Returns the last lines that a node wrote after byte `after` of a log, without timestamps and harness
-/// notes, and safe to print on a terminal. If none of them is an error line, up to half of them are replaced
-/// by earlier error lines.
-pub fn last_lines(path: &Path, after: u64, count: usize) -> Vec<String> {
-    let Ok(bytes) = read_tail(path, after) else {
-        return Vec::new();
-    };
-    let text = String::from_utf8_lossy(&bytes);
-    let node_lines = text.lines().filter_map(|line| Some(line.split_once(' ')?.1));
-    let node_lines = node_lines.filter(|line| !line.starts_with(NOTE_MARK) && !line.trim().is_empty());
-    let lines: Vec<&str> = node_lines.collect();
-    let (before, tail) = lines.split_at(lines.len().saturating_sub(count));
-    let errors = match tail.iter().any(|line| is_error_line(line)) {
-        true => Vec::new(),
-        false => last_errors(before, (count / 2).max(1)),
-    };
-    let tail = tail.get(errors.len()..).unwrap_or_default();
-    let selected = errors.iter().chain(tail);
-    // Tabs indent the stack traces of Java and Go.
-    selected
-        .map(|line| visible(&line.replace('\t', "    "), TAIL_LINE_CHARS))
-        .collect()
-}
-
-/// The last error lines, in order. Lines that differ only in their digits, such as a timestamp, are reported
-/// once.
-fn last_errors<'a>(lines: &[&'a str], max: usize) -> Vec<&'a str> {
-    let without_digits = |line: &str| line.replace(|c: char| c.is_ascii_digit(), "");
-    let mut errors: Vec<&str> = Vec::new();
-    for &line in lines.iter().rev().filter(|line| is_error_line(line)) {
-        let is_new = errors
-            .iter()
-            .all(|other| without_digits(other) != without_digits(line));
-        if is_new && errors.len() < max {
-            errors.push(line);
-        }
-    }
-    errors.reverse();
-    errors
-}
-
-fn is_error_line(line: &str) -> bool {
-    ERROR_MARKS.iter().any(|mark| line.contains(mark))
-}
-
-/// Reads the end of a file, starting at a line boundary.
-fn read_tail(path: &Path, after: u64) -> io::Result<Vec<u8>> {
-    let mut file = File::open(path)?;
-    let start = file.metadata()?.len().saturating_sub(TAIL_BYTES).max(after);
-    file.seek(SeekFrom::Start(start))?;
-    let mut bytes = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
-    if start > after {
-        let first_whole = bytes
-            .iter()
-            .position(|byte| *byte == b'\n')
-            .map_or(bytes.len(), |end| end + 1);
-        bytes.drain(..first_whole);
-    }
-    Ok(bytes)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -354,44 +277,5 @@ mod tests {
         stamper.finish(&mut out, &mut on_line);
         stamper.finish(&mut out, &mut on_line);
         assert_eq!(lines, ["one", "two", "", "en"]);
-    }
-
-    #[test]
-    fn the_last_lines_exclude_notes_and_earlier_starts() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("stderr.log");
-        std::fs::write(&path, "0.1 of an earlier start\n").unwrap();
-        let after = std::fs::metadata(&path).unwrap().len();
-        let file = open(&path).unwrap();
-        note(&file, Duration::from_micros(31_655_000), "started, pid 12").unwrap();
-        (&file)
-            .write_all(b"31.7 first\n31.8 \x1b[31msecond\n31.9 \tthird\n")
-            .unwrap();
-        assert_eq!(last_lines(&path, after, 2), ["\\u{1b}[31msecond", "    third"]);
-        assert_eq!(last_lines(&path, after, 9).len(), 3);
-        assert!(
-            std::fs::read_to_string(&path)
-                .unwrap()
-                .contains("\n31.655000 [harness] started, pid 12\n")
-        );
-        assert!(last_lines(&dir.path().join("none"), 0, 3).is_empty());
-    }
-
-    #[test]
-    fn an_error_is_among_the_last_lines_although_a_trace_follows_it() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("stderr.log");
-        std::fs::write(&path, "1 ERROR old\n2 FATAL: no disk\n3 at a\n4 at b\n5 at c\n").unwrap();
-        assert_eq!(last_lines(&path, 0, 3), ["FATAL: no disk", "at b", "at c"]);
-        assert_eq!(
-            last_lines(&path, 0, 4),
-            ["FATAL: no disk", "at a", "at b", "at c"]
-        );
-        let log = "1 ERROR 7: full\n1 FATAL: no disk\n2 FATAL: no disk\n3 a\n4 b\n5 c\n6 d\n";
-        std::fs::write(&path, log).unwrap();
-        assert_eq!(
-            last_lines(&path, 0, 4),
-            ["ERROR 7: full", "FATAL: no disk", "c", "d"]
-        );
     }
 }

@@ -264,6 +264,10 @@ async fn check_workloads(
         if workload.is_keyless {
             report.note("no request contains {key}, so all operations use one object");
         }
+        if let Err(error) = testbed.cluster.check_access(&workload.operations).await {
+            report.fail(&error.to_string(), &Evidence::default());
+            continue;
+        }
         let mut session = Session::new(workload.clone(), number, testbed, target)?;
         let rating = operations::check(testbed, &mut session, report).await?;
         testbed.report_exits(report);

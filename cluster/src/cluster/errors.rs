@@ -40,25 +40,25 @@ pub enum StartError {
     /// The node exited before it was ready, or before the other nodes of its start group were ready.
     #[error(
         "{node} ended during the start: {} after {} ms{}",
-        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.stderr)
+        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.output)
     )]
     Exited {
         /// The node.
         node: String,
         /// The `[[node.also]]` program that exited, if it was not the node's main program. `status` and
-        /// `stderr` then refer to that program.
+        /// `output` then refer to that program.
         companion: Option<String>,
         /// The exit status, such as `exit status 1` or `signal 6 (SIGABRT)`.
         status: String,
         /// How long the node ran.
         after: Duration,
-        /// The last lines of stderr, or of stdout if stderr is empty, without control characters.
-        stderr: Vec<String>,
+        /// The last lines of stdout and stderr in time order, without control characters.
+        output: Vec<String>,
     },
     /// The node did not become ready in time and was killed.
     #[error(
         "{node} was not ready after {} ms; last probe: {probe}: {last_try}{}{}",
-        .after.as_millis(), listeners(.listening), quote(.stderr)
+        .after.as_millis(), listeners(.listening), quote(.output)
     )]
     NotReady {
         /// The node.
@@ -71,8 +71,8 @@ pub enum StartError {
         last_try: Box<ReadinessError>,
         /// The TCP addresses on which the node listened at the timeout, as reported by the kernel.
         listening: Box<BTreeSet<SocketAddr>>,
-        /// The last lines of stderr, or of stdout if stderr is empty, without control characters.
-        stderr: Vec<String>,
+        /// The last lines of stdout and stderr in time order, without control characters.
+        output: Vec<String>,
     },
     /// The node's certificate is wrong, or the node refused the client's certificate or login. The node was
     /// killed, unless it is an attached service.
@@ -99,7 +99,7 @@ impl StartError {
     /// The last lines that the node wrote, if it ran.
     pub fn output(&self) -> &[String] {
         match self {
-            StartError::Exited { stderr, .. } | StartError::NotReady { stderr, .. } => stderr,
+            StartError::Exited { output, .. } | StartError::NotReady { output, .. } => output,
             _ => &[],
         }
     }
@@ -174,7 +174,7 @@ fn listeners(listening: &BTreeSet<SocketAddr>) -> String {
 /// Formats the last lines of a node's output as an indented quotation below the error.
 fn quote(lines: &[String]) -> String {
     if lines.is_empty() {
-        return "; it wrote nothing to stderr".to_owned();
+        return "; it printed nothing".to_owned();
     }
     let lines = lines.iter().map(|line| format!("\n  | {line}"));
     format!("\nits last lines:{}", lines.collect::<String>())
@@ -194,17 +194,16 @@ mod tests {
                 probe: "GET http://10.0.0.1:7000/health".to_owned(),
                 last_try: Box::new(ReadinessError::Refused),
                 listening: Box::new(addresses.collect()),
-                stderr: Vec::new(),
+                output: Vec::new(),
             };
             error.to_string()
         };
         let elsewhere = message(&["10.0.0.1:8000", "[::]:9000"]);
         assert!(
-            elsewhere.ends_with(
-                "Connection refused; it listens at 10.0.0.1:8000, [::]:9000; it wrote nothing to stderr"
-            ),
+            elsewhere
+                .ends_with("Connection refused; it listens at 10.0.0.1:8000, [::]:9000; it printed nothing"),
             "{elsewhere}"
         );
-        assert!(message(&[]).ends_with("Connection refused; it wrote nothing to stderr"));
+        assert!(message(&[]).ends_with("Connection refused; it printed nothing"));
     }
 }

@@ -211,10 +211,10 @@ impl Node {
     /// The error for a node that exited before it was ready.
     pub fn exit_error(&self, exit: &Exit, after: Duration) -> StartError {
         let (companion, exit) = self.lock().cause_of(exit);
-        let mut stderr = exit.stderr.clone();
-        stderr.extend(
+        let mut output = exit.output.clone();
+        output.extend(
             self.machine
-                .explain_exit(&stderr)
+                .explain_exit(&exit.stderr)
                 .map(|hint| format!("[harness] {hint}")),
         );
         StartError::Exited {
@@ -225,7 +225,7 @@ impl Node {
                 _ => exit.ending().to_string(),
             },
             after,
-            stderr,
+            output,
         }
     }
 

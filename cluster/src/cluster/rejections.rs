@@ -4,17 +4,20 @@
 use super::node::Node;
 use super::{Cluster, Shared};
 use crate::error::{Error, failure};
-use descriptor::{HttpRequest, Operations, RequestVariables};
+use descriptor::{HttpRequest, Operations, RequestVariables, TextRequest, Transport};
 use futures_util::future::try_join_all;
 use protocols::connector::{Rejected, Rejection};
 use protocols::{resp, sql};
 use serde_json::Value;
 use std::time::{Duration, Instant};
+use tokio::io::AsyncReadExt;
 
 /// Pause after a refused login. Servers may lock an account after many attempts.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Time limit of one attempt in [`Cluster::check_access`].
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time for a node to reject the client's certificate, which TLS 1.3 does after the handshake.
+const ALERT_WAIT: Duration = Duration::from_millis(200);
 
 /// Tracks the rejections of one node during its start.
 pub struct Rejections<'a> {
@@ -70,17 +73,17 @@ impl Shared {
     /// Connects as a client does, and sends a request without an effect.
     async fn try_access(&self, node: &Node, operations: &Operations) -> Option<Rejection> {
         let (connector, ip) = (&node.access.connector, self.network.ip(&node.name).to_string());
+        let variables = RequestVariables {
+            node: &node.info,
+            ip: &ip,
+            key: "0",
+            value: &Value::Null,
+            client: 0,
+            request: 0,
+            has_bare_strings: false,
+        };
         match operations {
             Operations::Http(operations) => {
-                let variables = RequestVariables {
-                    node: &node.info,
-                    ip: &ip,
-                    key: "0",
-                    value: &Value::Null,
-                    client: 0,
-                    request: 0,
-                    has_bare_strings: false,
-                };
                 let request = operations.values().next()?.request(&variables);
                 let request = HttpRequest {
                     method: "HEAD".to_owned(),
@@ -101,6 +104,23 @@ impl Shared {
                     Ok(reply) => reply.rejection(),
                     Err(error) => Rejection::of(&error).cloned(),
                 }
+            }
+            // No request is known to be without an effect, so only the handshake is tried.
+            Operations::Text(operations) if self.spec.system.node.tls.is_some() => {
+                let port = operations
+                    .values()
+                    .find_map(|operation| match operation.request(&variables) {
+                        TextRequest::Send(Transport::Tcp, port, _) => Some(port),
+                        _ => None,
+                    })?;
+                let error = match connector.connect(&ip, port).await {
+                    Ok(mut stream) => tokio::time::timeout(ALERT_WAIT, stream.read_u8())
+                        .await
+                        .ok()?
+                        .err()?,
+                    Err(error) => error,
+                };
+                Rejection::of(&error).cloned()
             }
             Operations::Sql(database, _) => sql::Connection::open(connector, &database.url(&node.info, &ip))
                 .await

@@ -200,7 +200,7 @@ impl Shared {
                 probe: failed_hook.unwrap_or_else(|| probe.to_string()),
                 last_try: Box::new(last_try),
                 listening: Box::new(listening),
-                stderr: exit.stderr,
+                output: exit.output,
             });
         }
         let took = begin.elapsed();

@@ -15,6 +15,7 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
+use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -31,6 +32,8 @@ pub struct HostProcess {
 pub struct ProcessSink {
     epoch: Instant,
     logs: [OpenLog; 2],
+    /// The paths of the logs, and their lengths at the start.
+    tails: [(PathBuf, u64); 2],
     on_exit: OnExit,
     exit: watch::Sender<Option<Exit>>,
 }
@@ -60,10 +63,15 @@ impl HostProcess {
             open(LogStream::Stderr, "stderr")?,
         ];
         let note_log = logs[1].file.try_clone()?;
+        let tails = [
+            (spec.log_path("stderr"), logs[1].file.metadata()?.len()),
+            (spec.log_path("stdout"), logs[0].file.metadata()?.len()),
+        ];
         let (exit, exited) = watch::channel(None);
         let number = host.register(ProcessSink {
             epoch: spec.epoch,
             logs,
+            tails,
             on_exit,
             exit,
         });
@@ -160,6 +168,7 @@ impl ProcessSink {
             end,
             at,
             out_of_memory: exit.as_ref().is_some_and(|exit| exit.out_of_memory),
+            output: log::last_output(&self.tails, Exit::LAST_LINES),
             stderr: exit.map(|exit| exit.stderr).unwrap_or_default(),
         };
         // A failure to write the note does not affect the run.

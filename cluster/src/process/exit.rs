@@ -31,9 +31,14 @@ pub struct Exit {
     pub out_of_memory: bool,
     /// The last lines of stderr, or of stdout if stderr is empty. Safe to print on a terminal.
     pub stderr: Vec<String>,
+    /// The last lines of both streams, in the order of their arrival. Safe to print on a terminal.
+    pub output: Vec<String>,
 }
 
 impl Exit {
+    /// Number of lines that are kept of each stream.
+    pub(crate) const LAST_LINES: usize = 5;
+
     /// Whether the process died of a signal that indicates a bug, such as SIGSEGV. Also recognises a shell's
     /// exit code of 128 plus the signal that killed its child.
     pub(crate) fn is_bug(&self) -> bool {
@@ -105,6 +110,7 @@ mod tests {
             at: Duration::ZERO,
             out_of_memory: true,
             stderr: Vec::new(),
+            output: Vec::new(),
         };
         assert_eq!(
             exit.ending().to_string(),

@@ -9,9 +9,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// Number of stderr lines kept in [`Exit`].
-const LAST_LINES: usize = 5;
-
 /// How long to wait for the end of a log that another process still has open.
 const LOGS_MAX: Duration = Duration::from_secs(1);
 
@@ -24,7 +21,7 @@ pub(super) struct Supervisor {
     pub note_log: File,
     pub stderr_path: PathBuf,
     pub tail_from: u64,
-    /// The stdout log and its length at the start. Used if the program writes nothing to stderr.
+    /// The stdout log and its length at the start. `None` if stdout is not a log.
     pub other_log: Option<(PathBuf, u64)>,
     pub epoch: Instant,
     /// [`oom_kills`] at the start.
@@ -56,12 +53,15 @@ impl Supervisor {
             tracing::warn!("{}: {error}", self.stderr_path.display());
         }
         let out_of_memory = status.signal() == Some(nix::libc::SIGKILL) && oom_kills() > self.oom_kills;
-        let stderr = log::last_lines(&self.stderr_path, self.tail_from, LAST_LINES);
+        let stderr = log::last_lines(&self.stderr_path, self.tail_from, Exit::LAST_LINES);
         let stderr = match (&self.other_log, stderr.is_empty()) {
-            (Some((path, from)), true) => log::last_lines(path, *from, LAST_LINES),
+            (Some((path, from)), true) => log::last_lines(path, *from, Exit::LAST_LINES),
             _ => stderr,
         };
+        let logs = [Some((self.stderr_path, self.tail_from)), self.other_log];
+        let logs: Vec<_> = logs.into_iter().flatten().collect();
         Exit {
+            output: log::last_output(&logs, Exit::LAST_LINES),
             status,
             end: End::Seen,
             at,

@@ -258,7 +258,12 @@ fn an_exit_during_startup_is_reported_with_its_output() {
         let cluster = cluster(dir, 1, system("refuse", "timeout_ms = 10000"));
         let mut exits = cluster.exits();
         let failed = cluster.start("n1").await.unwrap_err();
-        let StartError::Exited { status, stderr, .. } = &failed else {
+        let StartError::Exited {
+            status,
+            output: stderr,
+            ..
+        } = &failed
+        else {
             panic!("{failed}")
         };
         assert_eq!(status, "exit status 3");

@@ -110,6 +110,7 @@ pub enum Listing {
     /// Workloads with their operations
     Workloads,
     /// Kinds of fault and their forms
+    #[value(alias = "faults")]
     Nemeses,
     /// Checks and evidence rules
     Checks,

@@ -48,7 +48,7 @@ pub fn for_start(error: &StartError) -> Vec<String> {
         StartError::Spawn { program, source, .. } if source.kind() == ErrorKind::NotFound => format!(
             "program {program} not found: install it, or set its path in `command` of [node] or with --program"
         ),
-        StartError::Exited { stderr, .. } if stderr.iter().any(|line| refuses_root(line)) => {
+        StartError::Exited { output, .. } if output.iter().any(|line| refuses_root(line)) => {
             "the program refuses to run as root: set `user` in [node] to an account of this machine, such as user = \
              \"postgres\""
                 .to_owned()

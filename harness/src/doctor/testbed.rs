@@ -94,11 +94,10 @@ impl Testbed {
         !self.exits.is_empty()
     }
 
-    /// The last lines that a node wrote to stderr, or to stdout if it writes its log there.
+    /// The last lines of both streams of a node, in time order.
     pub fn log(&self, node: &str) -> Vec<String> {
-        let logs = ["stderr.log", "stdout.log"].map(|name| self.dir.join("nodes").join(node).join(name));
-        let mut tails = logs.iter().map(|log| log_tail(log));
-        tails.find(|lines| !lines.is_empty()).unwrap_or_default()
+        let logs = ["stderr.log", "stdout.log"].map(|name| (self.dir.join("nodes").join(node).join(name), 0));
+        cluster::log::last_output(&logs, LOG_LINES)
     }
 
     pub fn report_exits(&mut self, report: &mut Report) {
@@ -155,7 +154,7 @@ impl Testbed {
                 .text("sent", probe)
                 .text("received", &last_try.to_string());
         }
-        let stderr = error.output();
+        let output = error.output();
         let is_of_companion = matches!(
             error,
             StartError::Exited {
@@ -163,9 +162,9 @@ impl Testbed {
                 ..
             }
         );
-        let evidence = match stderr.is_empty() && !is_of_companion {
+        let evidence = match output.is_empty() && !is_of_companion {
             true => evidence.log("log", &self.log(node)),
-            false => evidence.log("log", stderr),
+            false => evidence.log("log", output),
         };
         evidence.hints(hints::for_start(error))
     }

@@ -75,7 +75,9 @@ fn assert_healed(run: &Run) {
 fn every_form_is_in_the_documentation() {
     let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/faults.md");
     let docs = std::fs::read_to_string(docs).unwrap();
-    let listed = Command::new(HARNESS).args(["list", "nemeses"]).output().unwrap();
+    let [listed, by_alias] =
+        ["nemeses", "faults"].map(|name| Command::new(HARNESS).args(["list", name]).output().unwrap());
+    assert_eq!(by_alias, listed);
     let listed = String::from_utf8(listed.stdout).unwrap();
     let forms: Vec<(&str, &str)> = listed
         .lines()

@@ -26,7 +26,7 @@ fn a_power_failure_is_reported_with_the_lost_data() {
     assert_eq!(kill["beginning"], "kill n1");
     let evidence = Run::evidence(failure);
     assert!(
-        evidence.contains("lost ") || evidence.contains("nothing was unsynced"),
+        evidence.contains(" bytes)") || evidence.contains("the disk lost nothing"),
         "{evidence}"
     );
     assert!(

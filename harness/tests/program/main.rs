@@ -73,6 +73,7 @@ mod several_files;
 mod shrink;
 mod shrinking;
 mod signals;
+mod start_errors;
 mod stepped;
 mod store;
 mod stored;

@@ -242,7 +242,8 @@ fn describe_loss(lost: &Lost) -> String {
         .map(|(count, noun)| format!("{count} {noun}"))
         .collect();
     match parts.is_empty() {
-        true => "nothing was unsynced".to_owned(),
+        // Unsynced changes may have survived by chance, or be outside the disk.
+        true => "the disk lost nothing".to_owned(),
         false => format!("lost {} ({} bytes)", parts.join(", "), lost.bytes),
     }
 }

@@ -16,6 +16,7 @@ pub fn of_path(path: &str) -> String {
             }
         }
     }
+    let pattern = without_uuids(&pattern);
     let excess = pattern.chars().count().saturating_sub(CHARS_MAX);
     match excess {
         0 => pattern,
@@ -23,6 +24,27 @@ pub fn of_path(path: &str) -> String {
             .chain(pattern.chars().skip(excess + 1))
             .collect(),
     }
+}
+
+/// Replaces each UUID with one `*`. Its first and last group are stars already, but the three short groups
+/// between them may have no digit, and then look like words.
+fn without_uuids(pattern: &str) -> String {
+    let is_short_group =
+        |group: &&str| *group == "*" || group.len() == 4 && group.chars().all(|c| c.is_ascii_hexdigit());
+    let mut groups: Vec<&str> = Vec::new();
+    let mut result = String::with_capacity(pattern.len());
+    for group in pattern.split('-') {
+        match (groups.as_slice(), group.strip_prefix('*')) {
+            ([before @ .., first, a, b, c], Some(rest))
+                if first.ends_with('*') && [*a, *b, *c].iter().all(is_short_group) =>
+            {
+                result += &groups[..=before.len()].join("-");
+                groups = vec![rest];
+            }
+            _ => groups.push(group),
+        }
+    }
+    result + &groups.join("-")
 }
 
 /// Whether a word of letters and digits is a hexadecimal number or looks random.
@@ -59,6 +81,12 @@ mod tests {
             ("state.xKqPzw", "state.*"),
             ("tmpqwertzui", "*"),
             ("Q7RZ81KD0A/CURRENT", "*/CURRENT"),
+            ("550e8400-e29b-41d4-a716-446655440000", "*"),
+            ("a-b/550e8400-ddec-41d4-abcd-446655440000.tmp", "a-b/*.tmp"),
+            ("seg-DEADBEEF-FACE-4FAB-BEAD-ABCDEFABCDEF-7", "seg-*-*"),
+            // Schedules of earlier versions have such patterns.
+            ("*-ddec-*-*-*", "*"),
+            ("1-face-2", "*-face-*"),
             (".", "."),
             (&long, &shortened),
         ] {

@@ -58,6 +58,7 @@ impl Attached {
                 at: epoch.elapsed(),
                 out_of_memory: false,
                 stderr: Vec::new(),
+                output: Vec::new(),
             };
             at_end(&exit);
             exit_sender.send_replace(Some(exit));
