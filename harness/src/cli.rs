@@ -323,18 +323,13 @@ mod tests {
         Cli::command().debug_assert();
     }
 
-    /// Every flag that a remedy recommends is a flag of `harness test`.
     #[test]
-    fn the_remedies_of_unknown_runs_exist() {
+    fn the_flags_that_advice_can_name_exist() {
         let cli = Cli::command();
         let test = cli.find_subcommand("test").expect("it exists");
         let flags: Vec<&str> = test.get_arguments().filter_map(clap::Arg::get_long).collect();
-        for (rule, remedy) in results::document::REMEDIES {
-            for word in remedy.split([' ', '(', ')', ',', '`']) {
-                if let Some(flag) = word.strip_prefix("--") {
-                    assert!(flags.contains(&flag), "{rule}: --{flag}");
-                }
-            }
+        for flag in results::document::advice::Flag::ALL {
+            assert!(flags.contains(&flag.name()), "{flag:?}");
         }
     }
 

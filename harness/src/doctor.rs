@@ -5,9 +5,10 @@
 //! operations run one at a time, so a violation usually means a mistake in the descriptor. The expected
 //! results come from the checker; see `oracle`.
 //!
-//! Read next: `script` for the operations, `operations` and `faults` for the checks, `report` and `hints` for
-//! the output.
+//! Read next: `script` for the operations, `operations`, `faults` and `failover` for the checks, `report` and
+//! `hints` for the output.
 
+mod failover;
 mod faults;
 mod follower;
 mod hints;
@@ -24,11 +25,14 @@ mod testbed;
 
 pub use report::Report;
 
+use crate::plan::config::parse_consistency;
 use crate::plan::systems;
 use crate::plan::workload::{self, ALL};
 use anyhow::{Result, bail};
-use cluster::{Capabilities, Need, Placement, PrimaryAnswer, Site, StartError};
+use checker::{Capability, Consistency};
+use cluster::{Capabilities, Need, Placement, Site, StartError};
 use descriptor::{NodeInfo, ServedBy, System};
+use missing_rules::MissingRules;
 use operations::Rating;
 use report::{Evidence, format_duration};
 use session::{Session, Workload};
@@ -37,9 +41,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testbed::Testbed;
-
-/// Time limit for a node to become the primary, in addition to the failover time.
-const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The values of `--with`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,10 +93,14 @@ impl Target {
             systems::check_client_access(&system, &chosen.operations)?;
             placement.check_transport(&chosen.operations)?;
             let recipe = system.workloads.get(&chosen.section);
+            let consistency =
+                recipe.and_then(|recipe| parse_consistency(recipe.consistency.as_deref()?).ok());
             anyhow::Ok(Workload {
                 served_by: recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by),
                 is_keyless: chosen.is_keyless(),
                 reads_may_lag: chosen.reads_may_lag,
+                may_be_stale: chosen.kind.model.has(Capability::Eventual)
+                    || consistency.is_some_and(allows_stale_reads),
                 name: chosen.name,
                 kind: chosen.kind,
                 operations: Arc::new(chosen.operations),
@@ -177,6 +182,10 @@ impl Target {
     }
 }
 
+fn allows_stale_reads(consistency: Consistency) -> bool {
+    !matches!(consistency, Consistency::Linearizable | Consistency::Regular)
+}
+
 /// Runs all checks. Nodes and clients write to `dir`.
 ///
 /// # Errors
@@ -196,17 +205,17 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     }
     testbed.ready_at = Instant::now();
     report_unlisted_ports(&testbed, report).await;
-    let mut missing_rules = BTreeSet::new();
+    let mut missing_rules = MissingRules::default();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
     if target.system.node.primary.is_some() {
         check_primary(&testbed, report).await;
     }
     report.heading("faults");
-    let has_passed = working_session.is_some();
+    let working = working_session.as_ref().map(|session| session.workload.clone());
     match working_session {
         Some(mut session) => {
             faults::check(&mut testbed, &mut session, report).await?;
-            missing_rules.extend(session.missing_rules.lines(&session.workload.name));
+            missing_rules.extend(&session.missing_rules);
             if target.system.node.member.is_some()
                 && site.backend().info().obstacle(Need::Membership).is_none()
             {
@@ -215,14 +224,42 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
         }
         None => report.note("skipped, because no workload passed"),
     }
-    if has_passed {
+    if working.is_some() {
         stepped::check(target, &testbed, report);
     }
     testbed.cluster.stop_all().await;
-    if !missing_rules.is_empty() {
-        report.heading("missing in `answers`");
-        missing_rules.iter().for_each(|line| report.note(line));
+    drop(testbed);
+    if let Some(workload) = working.filter(|_| target.nodes.len() > 1) {
+        check_failover(target, workload, report, &mut missing_rules, dir, site).await?;
     }
+    let lines = missing_rules.lines();
+    if !lines.is_empty() {
+        report.heading("missing in `answers`");
+        lines.iter().for_each(|line| report.note(line));
+    }
+    Ok(())
+}
+
+/// Checks a failover on a new cluster.
+async fn check_failover(
+    target: &Target,
+    workload: Workload,
+    report: &mut Report,
+    missing_rules: &mut MissingRules,
+    dir: &Path,
+    site: &Site,
+) -> Result<()> {
+    report.heading("failover");
+    if let Some(obstacle) = failover::obstacle(target) {
+        report.note(&format!("skipped, because {obstacle}"));
+        return Ok(());
+    }
+    let mut testbed = Testbed::new(&target.system, &target.nodes, target, dir.join("failover"), site)?;
+    let mut session = Session::new(workload, target.workloads.len() as u64, &testbed, target)?;
+    session.missing_rules.extend(missing_rules);
+    failover::check(target, &mut testbed, &mut session, report).await?;
+    missing_rules.extend(&session.missing_rules);
+    testbed.cluster.stop_all().await;
     Ok(())
 }
 
@@ -256,7 +293,7 @@ async fn check_workloads(
     target: &Target,
     testbed: &mut Testbed,
     report: &mut Report,
-    missing_rules: &mut BTreeSet<String>,
+    missing_rules: &mut MissingRules,
 ) -> Result<Option<Session>> {
     let (mut working_session, mut usable_session) = (None, None);
     for (number, workload) in (0..).zip(&target.workloads) {
@@ -271,7 +308,7 @@ async fn check_workloads(
         let mut session = Session::new(workload.clone(), number, testbed, target)?;
         let rating = operations::check(testbed, &mut session, report).await?;
         testbed.report_exits(report);
-        missing_rules.extend(session.missing_rules.lines(&workload.name));
+        missing_rules.extend(&session.missing_rules);
         match rating {
             Rating::Passed => working_session = working_session.or(Some(session)),
             Rating::Usable => usable_session = usable_session.or(Some(session)),
@@ -289,28 +326,19 @@ async fn check_workloads(
 /// Checks that some node reports itself as the primary. Some systems have a primary only after clients have
 /// used them.
 async fn check_primary(testbed: &Testbed, report: &mut Report) {
-    const PAUSE: Duration = Duration::from_millis(100);
     report.heading("primary");
-    let deadline = Instant::now() + PRIMARY_TIMEOUT + testbed.failover;
-    loop {
-        let answers = testbed.cluster.ask_for_primary().await;
-        if let Some(primary) = answers.iter().find(|node| node.answer.is_ok()) {
-            return report.pass(&format!("{} is the primary", primary.node));
-        }
-        if Instant::now() >= deadline {
-            let reason =
-                |node: &PrimaryAnswer| Some(format!("{}: {}", node.node, node.answer.as_ref().err()?));
-            let reasons: Vec<String> = answers.iter().filter_map(reason).collect();
+    match testbed.wait_for_primary().await {
+        Ok(primary) => report.pass(&format!("{primary} is the primary")),
+        Err(reasons) => {
             let hint = "check the query in [node.primary], and the response that identifies the primary";
             let evidence = Evidence::default()
                 .text("received", &reasons.join("\n"))
                 .hints(vec![hint.to_owned()]);
-            return report.fail(
+            report.fail(
                 "one of the nodes is the primary: no node claims the role",
                 &evidence,
             );
         }
-        tokio::time::sleep(PAUSE).await;
     }
 }
 

@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+pub mod advice;
 mod availability;
 mod build;
 mod context;
@@ -43,6 +44,7 @@ pub mod versions;
 mod violation;
 mod weaker;
 
+pub use advice::{AdviceRow, EditRow};
 pub use context::{AnswerRow, ChangeRow, changes, shown_changes};
 use crash_points::CrashPoints;
 pub use crashes::CrashRow;
@@ -58,7 +60,6 @@ pub use spans::SpanRow;
 pub use stepped::{STEPS_FILE, TRACE_FILE};
 pub use stream::{StreamChangeRow, StreamRow, TITLES as STREAM_TITLES};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
-pub use verdict::REMEDIES;
 pub(crate) use verdict::as_sentence;
 pub use verdict::isolation::IsolationRow;
 pub use versions::VersionsRow;
@@ -90,6 +91,9 @@ pub struct Results {
     pub exit_code: u8,
     /// Reason for the verdict.
     pub reason: ReasonGiven,
+    /// Changes that would let the next run reach a verdict. Absent unless evidence is missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub advice: Vec<AdviceRow>,
     /// Identity and options of the run, without secrets; null for a history file that this harness did not write.
     pub run: Option<RunInfo>,
     /// The system under test, as it was when the run began. Absent for a history file.

@@ -64,10 +64,7 @@ fn explain_no_effect(kind: &str, coverage: &Coverage) -> String {
     let installed = spans().filter(|span| span.installed_ns.is_some()).count();
     let reason = match (installed, spans().find_map(|span| span.trouble.as_deref())) {
         (0, Some(reason)) => format!("because it was skipped ({})", one_line(reason, 200)),
-        (0, None) => {
-            "because none was due in time: use a longer --time-limit or a shorter --nemesis-interval"
-                .to_owned()
-        }
+        (0, None) => "because none was due in time".to_owned(),
         (1, _) => "although one was active".to_owned(),
         _ => format!("although {} were active", count(installed)),
     };

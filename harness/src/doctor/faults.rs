@@ -8,6 +8,7 @@ use super::report::{Evidence, Report, format_duration};
 use super::session::{Probe, Session, Until};
 use super::testbed::Testbed;
 use anyhow::Result;
+use checker::{Capability, Model};
 use cluster::EndedBy;
 use descriptor::ServedBy;
 use history::EventType;
@@ -31,6 +32,10 @@ const CLOCK_EXIT: &str = "it exited during a clock fault. To exempt a helper pro
 const DATA_LOST: &str = "acknowledged data is gone after the kill: sync it to {data} before the acknowledgement, and read it at \
                          the next start. A system that keeps everything in memory fails here by design, and in `harness test \
                          --nemesis kill`; test it with other faults";
+
+/// Hint for an update that succeeded although all other nodes were paused.
+const ACKNOWLEDGED_ALONE: &str = "the node acknowledges an update that no other node has, so a failover can lose it. If the \
+                                  system promises a quorum, this is a bug, or the nodes do not form one cluster";
 
 pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
     if !check_kill(testbed, session, report).await? {
@@ -232,13 +237,17 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
     Ok(())
 }
 
-/// Pauses all other nodes and sends a request to this one. Any outcome is acceptable, as long as it is true.
+/// Pauses all nodes but the primary, or but the home node if no primary is known, and sends it an update. Any
+/// outcome passes as long as it is true, but a success gets a warning.
 async fn check_pause_of_others(
     testbed: &mut Testbed,
     session: &mut Session,
     report: &mut Report,
 ) -> Result<()> {
-    let home = session.home;
+    let primary = testbed.primary().await.ok();
+    let home = primary
+        .and_then(|name| session.node_index(&name))
+        .unwrap_or(session.home);
     let node = session.node_name(home).to_owned();
     let nodes = testbed.cluster.nodes().to_vec();
     let mut paused = Vec::new();
@@ -253,11 +262,21 @@ async fn check_pause_of_others(
         Some(error) => format!(" ({error})"),
         None => String::new(),
     };
-    report.note(&format!(
+    let line = format!(
         "{} while all others are paused: {}{reason}",
         operations::describe(session, &attempt),
         outcome_name(attempt.completion.kind)
-    ));
+    );
+    let model = session.workload.kind.model;
+    let needs_others =
+        !session.has_single_decree() && !model.has(Capability::Eventual) && model != Model::UniqueIds;
+    match attempt.completion.kind == EventType::Ok && needs_others && paused.len() + 1 == nodes.len() {
+        true => report.warn(
+            &line,
+            &Evidence::default().hints(vec![ACKNOWLEDGED_ALONE.to_owned()]),
+        ),
+        false => report.note(&line),
+    }
     for other in paused {
         if let Err(error) = testbed.cluster.resume(other).await {
             report.fail(&error.to_string(), &Evidence::default());

@@ -5,14 +5,15 @@
 //! another encoding.
 
 mod encoding;
-mod locate;
+pub mod locate;
 
+use super::follower;
 use super::oracle::Expected;
-use super::{follower, missing_rules};
 use crate::run::client::{Exchange, Failure};
 use cluster::{ReadinessError, StartError};
 use history::{Event, EventType};
 use protocols::CompletionKind;
+use results::document::advice::suggestion::Response;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -236,20 +237,24 @@ fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
 fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
+    let excluded_by = mismatch.exchange.unmet_conditions.as_deref();
+    let condition = unmatched(mismatch.completion, mismatch.exchange).map(|it| it.condition(excluded_by));
+    if let Some(condition) = condition
+        .as_ref()
+        .filter(|_| follower::is_refusal(mismatch.exchange))
+    {
+        return vec![follower::hint(condition)];
+    }
     if mismatch.is_text {
         return vec![
             "add a rule with `match` for this response to `answers`, such as { match = 'CHOSEN (\\S+)', outcome = \"ok\" }; \
              the group is the result".to_owned(),
         ];
     }
-    if follower::is_not_leader(&mismatch.exchange.received) {
-        return vec![follower::hint(&missing_rules::condition(mismatch.exchange))];
-    }
-    if mismatch.exchange.unmet_conditions.is_some() {
+    if let Some(condition) = condition.filter(|_| excluded_by.is_some()) {
         return vec![format!(
             "`where` excludes this response from the rule with outcome ok: correct `where` if the response is a \
-             success, otherwise add a rule with {}",
-            missing_rules::condition(mismatch.exchange)
+             success, otherwise add a rule with {condition}"
         )];
     }
     let Some(status) = status else {
@@ -371,6 +376,19 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
         "the object is empty: do all functions use {key} for the same object, and does `empty` match only the responses \
          for an empty object?"
             .to_owned()
+    })
+}
+
+/// The response of an operation, if no rule of the descriptor matches it.
+pub fn unmatched(completion: &Event, exchange: &Exchange) -> Option<Response> {
+    Some(match Response::unmatched(completion.error.as_deref()?)? {
+        // The error quotes only the beginning of the body.
+        Response::Http(status, _) => {
+            let received = String::from_utf8_lossy(&exchange.received);
+            let (_, body) = received.split_once("\n\n").unwrap_or_default();
+            Response::Http(status, protocols::secret::mask(body).to_string())
+        }
+        response => response,
     })
 }
 

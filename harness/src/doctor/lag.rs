@@ -1,36 +1,74 @@
-//! Tells a lost update from a late one, by repeating the read that misses it.
+//! Tells a stale read from a lost update and from a wrong descriptor, by repeating the read.
 
+use super::oracle::Expected;
 use super::report::{Evidence, format_duration};
 use super::session::{Attempt, PAUSE, Session};
 use super::testbed::Testbed;
-use crate::plan::workload::is_update;
 use history::EventType;
+use serde_json::Value;
 use std::time::{Duration, Instant};
 
-const HINT: &str = "the node acknowledges updates before reads show them. Use its strongest kind of read, or test a \
-                    weaker promise with `harness test --consistency`";
+/// The wait for a read whose response the descriptor does not understand. That is usually a mistake.
+const UNREADABLE_WAIT: Duration = Duration::from_secs(1);
 
-/// If a read has returned an earlier state, repeats it until the recovery time is over. Returns the evidence for
-/// a stale read if the node catches up.
+const HINT: &str = "the descriptor is right, but the node acknowledges updates before reads show them. Use its strongest \
+                    kind of read, or set a weaker promise in the workload, such as consistency = \"sequential\"";
+
+/// If a read has missed an update, repeats it until the recovery time is over. Returns the evidence for a stale
+/// read if the node catches up.
 pub async fn stale_read(testbed: &mut Testbed, session: &mut Session, read: &Attempt) -> Option<Evidence> {
-    let is_read = read.completion.kind == EventType::Ok && !is_update(read.step.f, &read.step.argument);
-    if !is_read || !read.oracle.is_outdated() {
-        return None;
-    }
+    // A node that lacks an object may respond in a way that no rule expects, such as with status 404.
+    let is_unreadable = read.is_read()
+        && read.completion.kind == EventType::Info
+        && !read.is_temporary()
+        && matches!(read.oracle.expected(), Expected::Ok(values) if !values.contains(&Value::Null));
+    let wait = match read.is_outdated() {
+        // The session has waited already.
+        true if session.workload.may_be_stale => return None,
+        true => testbed.lag_max,
+        false if is_unreadable => testbed.lag_max.min(UNREADABLE_WAIT),
+        false => return None,
+    };
     let (start, mut pause) = (Instant::now(), PAUSE);
-    while let Some(left) = testbed.lag_max.checked_sub(start.elapsed()) {
+    while let Some(left) = wait.checked_sub(start.elapsed()) {
         tokio::time::sleep(pause.min(left)).await;
         pause = pause.saturating_mul(2).min(Duration::from_secs(1));
         let again = session.repeat(read).await.ok()?;
         if again.completion.kind == EventType::Ok && read.oracle.accepts_last_of(&again.oracle) {
             let reason = format!(
-                "the read is stale: {} later, its result was correct",
+                "{}: {} later, its result was correct",
+                if is_unreadable {
+                    "the read is stale, or was refused"
+                } else {
+                    "the read is stale"
+                },
                 format_duration(start.elapsed())
             );
+            let hint = match is_unreadable {
+                true => "the request is right, but `answers` lacks a rule for this response",
+                false => HINT,
+            };
             let evidence = Evidence::default().exchange(&read.exchange, !session.has_programs());
-            return Some(evidence.text("because", &reason).hints(vec![HINT.to_owned()]));
+            return Some(evidence.text("because", &reason).hints(vec![hint.to_owned()]));
         }
     }
-    testbed.lag_max = Duration::ZERO;
+    if !is_unreadable {
+        testbed.lag_max = Duration::ZERO;
+    }
     None
+}
+
+/// For a read that keeps missing an update, the evidence that its request and its rule are right.
+pub fn proof_of_descriptor(session: &Session, read: &Attempt) -> Option<String> {
+    let value = &read.completion.value;
+    match read.is_outdated() {
+        true if read.node != session.home => Some(format!(
+            "the request is right, because it returned the update through {}",
+            session.node_name(session.home)
+        )),
+        true if value.is_number() && *value != 0 => {
+            Some("the request is right, because it returns an earlier value of this object".to_owned())
+        }
+        _ => None,
+    }
 }

@@ -145,7 +145,7 @@ async fn check_other_node(
             let attempt = session.run(node, &step.for_node(node), key).await?;
             // This node may discover the leader later than the first node did. Enqueues are not retried,
             // because each element may be added only once.
-            let is_final = attempt.is_refusal() && !testbed.may_be_electing();
+            let is_final = (attempt.is_refusal() || attempt.is_from_follower()) && !testbed.may_be_electing();
             let has_temporary_error = attempt.is_temporary() && !is_final && !attempt.is_correct();
             if !has_temporary_error || step.f == "enqueue" || testbed.has_exits() {
                 break attempt;
@@ -212,6 +212,12 @@ pub async fn check_outcome(
             true => format!("{line}: {}", format_value(&completion.value)),
             false => line,
         });
+        if let Some(lag) = attempt.lag {
+            let lag = format_duration(lag);
+            report.note(&format!(
+                "the read was stale for {lag}, which `consistency` allows"
+            ));
+        }
         return StepResult::Passed;
     }
     if attempt.exchange.failure == Failure::NotLearned {
@@ -273,6 +279,9 @@ pub async fn evidence(
     }
     if let Some(violation) = violation.filter(|_| attempt.completion.kind == EventType::Ok) {
         evidence = evidence.text("because", violation);
+    }
+    if let Some(proof) = lag::proof_of_descriptor(session, attempt) {
+        evidence = evidence.text("stale", &proof);
     }
     let listening = testbed.cluster.listening(node).await;
     let hints = hints::for_operation(&Mismatch {

@@ -41,8 +41,9 @@ pub enum Expected {
 }
 
 impl Oracle {
-    /// Reads the operations on `key` from a history file, which may still grow.
-    pub fn from_file(path: &Path, model: AnyModel, key: u64) -> Result<Oracle> {
+    /// Reads the operations on `key` from a history file, which may still grow. `ignored` has the event numbers
+    /// of the completions of operations to leave out.
+    pub fn from_file(path: &Path, model: AnyModel, key: u64, ignored: &[u64]) -> Result<Oracle> {
         let text = std::fs::read_to_string(path).context("cannot read the history")?;
         // This skips the header and everything else that is not an operation.
         let events = text.lines().filter_map(|line| serde_json::from_str(line).ok());
@@ -59,9 +60,13 @@ impl Oracle {
             }
             event
         };
+        // Operations run one at a time, so each invocation is followed by its completion.
+        let events: Vec<Event> = events.filter(has_key).map(as_register).collect();
+        let operations = events.chunks(2);
+        let kept = operations.filter(|pair| !pair.iter().any(|event| ignored.contains(&event.index)));
         Ok(Oracle {
             model,
-            events: without_earlier_failures(events.filter(has_key).map(as_register).collect()),
+            events: without_earlier_failures(kept.flatten().cloned().collect()),
         })
     }
 
@@ -157,6 +162,17 @@ impl Oracle {
             }
         }
         completed.expected() == Expected::Fail
+    }
+
+    /// Whether the history is correct only if an operation of unknown outcome took effect.
+    pub fn shows_effect_of_unknown(&self) -> bool {
+        let known = self.events.chunks(2);
+        let known = known.filter(|pair| pair.iter().all(|event| event.kind != EventType::Info));
+        let without = Oracle {
+            model: self.model,
+            events: known.flatten().cloned().collect(),
+        };
+        self.violation().is_none() && without.violation().is_some()
     }
 
     /// Whether the last operation is wrong, but would have been correct before some of the earlier operations.

@@ -6,7 +6,7 @@
 
 use crate::run::client::Exchange;
 use protocols::secret;
-use results::text::visible;
+use results::text::{counted, visible};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use std::time::Duration;
 const SHOWN_BYTES_MAX: usize = 1024;
 /// Maximum number of characters shown of any other line.
 const LINE_CHARS_MAX: usize = 400;
+const WIDTH: usize = 80;
 const INDENT: &str = "    ";
 /// Width of the column with the labels of the evidence.
 const LABEL_WIDTH: usize = 10;
@@ -69,6 +70,24 @@ impl Evidence {
             .fold(self, |evidence, hint| evidence.text("hint", hint))
     }
 
+    /// The items in two columns, wrapped to the width of the terminal.
+    fn format(&self) -> String {
+        let mut text = String::new();
+        for Item { label, lines } in &self.items {
+            let nothing = ["nothing".to_owned()];
+            let lines = if lines.is_empty() { &nothing[..] } else { lines };
+            let lines = lines
+                .iter()
+                .flat_map(|line| wrap(line, WIDTH - INDENT.len() - LABEL_WIDTH));
+            for (index, line) in lines.enumerate() {
+                let label = if index == 0 { label.as_str() } else { "" };
+                text.push_str(format!("{INDENT}{label:0$} {line}", LABEL_WIDTH - 1).trim_end());
+                text.push('\n');
+            }
+        }
+        text
+    }
+
     fn item(mut self, label: &str, lines: Vec<String>) -> Evidence {
         let label = label.to_owned();
         self.items.push(Item { label, lines });
@@ -99,6 +118,31 @@ fn escape(bytes: &[u8]) -> Vec<String> {
     lines
 }
 
+/// Breaks a line at spaces. A rule in braces stays on one line if it fits, so that it can be copied.
+fn wrap(line: &str, width: usize) -> Vec<String> {
+    // A secret that is broken across lines would no longer be recognised.
+    let line: Vec<char> = secret::mask(line).chars().collect();
+    let (mut lines, mut rest) = (Vec::new(), &line[..]);
+    while rest.len() > width {
+        let mut depth = 0_usize;
+        let (mut outside, mut anywhere) = (None, None);
+        for (at, c) in rest[..=width].iter().enumerate().skip_while(|(_, c)| **c == ' ') {
+            match c {
+                '{' => depth += 1,
+                '}' => depth = depth.saturating_sub(1),
+                ' ' if depth == 0 => outside = Some(at),
+                ' ' => anywhere = Some(at),
+                _ => {}
+            }
+        }
+        let (end, next) = outside.or(anywhere).map_or((width, width), |at| (at, at + 1));
+        lines.push(rest[..end].iter().collect());
+        rest = &rest[next..];
+    }
+    lines.push(rest.iter().collect());
+    lines
+}
+
 fn print(text: &str) {
     crate::process::stdout::print(&secret::mask(text));
 }
@@ -118,6 +162,7 @@ pub struct Report {
     shown: BTreeSet<String>,
     passed: usize,
     failed: usize,
+    warnings: usize,
 }
 
 impl Report {
@@ -127,6 +172,7 @@ impl Report {
             shown: BTreeSet::new(),
             passed: 0,
             failed: 0,
+            warnings: 0,
         }
     }
 
@@ -142,22 +188,19 @@ impl Report {
     pub fn fail(&mut self, line: &str, evidence: &Evidence) {
         self.failed += 1;
         self.print_line('✕', "31", line);
-        let mut text = String::new();
-        for Item { label, lines } in &evidence.items {
-            let first = lines.first().map_or("nothing", String::as_str);
-            text.push_str(&format!("{INDENT}{label:LABEL_WIDTH$}{first}\n"));
-            for line in lines.iter().skip(1) {
-                text.push_str(format!("{INDENT}{:LABEL_WIDTH$}{line}", "").trim_end());
-                text.push('\n');
-            }
-        }
-        print(&text);
+        print(&evidence.format());
+    }
+
+    /// Reports behaviour that only some correct systems have. It does not change the exit code.
+    pub fn warn(&mut self, line: &str, evidence: &Evidence) {
+        self.warnings += 1;
+        self.print_line('!', "33", line);
+        print(&evidence.format());
     }
 
     /// Adds a hint to the check that failed last.
     pub fn hint(&mut self, hint: &str) {
-        let hint = visible(hint, LINE_CHARS_MAX);
-        print(&format!("{INDENT}{:LABEL_WIDTH$}{hint}\n", "hint"));
+        print(&Evidence::default().text("hint", hint).format());
     }
 
     /// Prints information that is not the result of a check.
@@ -175,15 +218,19 @@ impl Report {
     pub fn finish(&mut self, system: &str) -> bool {
         let system = visible(system, 60);
         let total = self.passed + self.failed;
+        let warnings = match self.warnings {
+            0 => String::new(),
+            warnings => format!("{} (!); ", counted(warnings, "warning")),
+        };
         print(&match self.failed {
-            0 => format!("\n{system}: all {total} checks passed.\n"),
-            failed => format!("\n{system}: {failed} of {total} checks failed.\n"),
+            0 => format!("\n{system}: {warnings}all {total} checks passed.\n"),
+            failed => format!("\n{system}: {warnings}{failed} of {total} checks failed.\n"),
         });
         self.failed == 0
     }
 
     fn print_line(&self, mark: char, style: &str, line: &str) {
-        let line = visible(line, LINE_CHARS_MAX);
+        let line = wrap(&visible(line, LINE_CHARS_MAX), WIDTH - 2).join("\n  ");
         print(&match self.color {
             true => format!("\u{1b}[{style}m{mark}\u{1b}[0m {line}\n"),
             false => format!("{mark} {line}\n"),
@@ -206,6 +253,17 @@ mod tests {
         // A character that is cut in half is shown as bytes.
         let half = [vec![b'x'; SHOWN_BYTES_MAX - 1], "é".into()].concat();
         assert!(escape(&half)[0].ends_with("x\\xc3"));
+    }
+
+    #[test]
+    fn lines_are_broken_between_words_and_outside_rules() {
+        assert_eq!(
+            wrap("add { a = 1, b = 2 } to it", 18),
+            ["add", "{ a = 1, b = 2 }", "to it"]
+        );
+        assert_eq!(wrap("{ a = 1, b = 2 }", 9), ["{ a = 1,", "b = 2 }"]);
+        assert_eq!(wrap("  ééééé", 4), ["  éé", "ééé"]);
+        assert_eq!(wrap("", 4), [""]);
     }
 
     #[test]

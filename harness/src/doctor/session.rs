@@ -6,7 +6,7 @@ use super::oracle::{Expected, Oracle};
 use super::script::{KEY_DISTANCE, Script, Step, is_lock};
 use super::testbed::Testbed;
 use super::{Target, follower, hints};
-use crate::plan::workload::{Argument, Kind, PlannedOperation};
+use crate::plan::workload::{Argument, Kind, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use crate::run::client::{Client, ClientSpec, DecreeResults, Exchange, Failure, KeyShift};
 use anyhow::{Context, Result};
@@ -14,6 +14,7 @@ use checker::Model;
 use descriptor::{Operations, ServedBy};
 use history::{Event, EventType, Header};
 use protocols::CompletionKind;
+use results::document::advice::suggestion::Response;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -37,6 +38,8 @@ pub struct Workload {
     /// object then reuse this object with different values.
     pub is_keyless: bool,
     pub reads_may_lag: bool,
+    /// Whether the promised consistency allows reads of an earlier state.
+    pub may_be_stale: bool,
 }
 
 /// The clients of one workload.
@@ -58,6 +61,10 @@ pub struct Session {
     pub is_contradicted: bool,
     /// Rules that the descriptor lacks.
     pub missing_rules: MissingRules,
+    /// The completions of the stale reads that the workload allows, by event number. The oracle ignores them.
+    stale_reads: Vec<u64>,
+    /// How long such a read is repeated.
+    lag_max: Duration,
 }
 
 /// The probe operation of [`Session::probe_until_ok`], which tests whether a node serves requests.
@@ -88,9 +95,30 @@ pub struct Attempt {
     pub completion: Event,
     /// The data sent and received.
     pub exchange: Exchange,
+    /// How long this read returned an earlier state, if the workload allows that.
+    pub lag: Option<Duration>,
 }
 
 impl Attempt {
+    pub fn is_read(&self) -> bool {
+        !is_update(self.step.f, &self.step.argument)
+    }
+
+    /// Whether this is a read whose result would have been correct earlier.
+    pub fn is_outdated(&self) -> bool {
+        self.is_read() && self.completion.kind == EventType::Ok && self.oracle.is_outdated()
+    }
+
+    /// The response, if no rule of the descriptor matches it.
+    pub fn unmatched(&self) -> Option<Response> {
+        hints::unmatched(&self.completion, &self.exchange)
+    }
+
+    /// Whether the node responded that it leaves the request to the leader.
+    pub fn is_from_follower(&self) -> bool {
+        self.completion.kind != EventType::Ok && follower::is_refusal(&self.exchange)
+    }
+
     /// Whether the same request may succeed a moment later: there was no response, or the node had a
     /// temporary problem, such as an election.
     pub fn is_temporary(&self) -> bool {
@@ -102,7 +130,7 @@ impl Attempt {
             // If the rule's outcome is ok, its value was missing, which is permanent.
             Some(rule) => rule.outcome != CompletionKind::Ok,
             None if self.exchange.failure == Failure::InvalidResponse => false,
-            _ if received.is_empty() || follower::is_not_leader(received) => true,
+            _ if received.is_empty() || self.is_from_follower() => true,
             _ => {
                 let text = String::from_utf8_lossy(received);
                 let status = hints::http_status(&text);
@@ -202,6 +230,8 @@ impl Session {
             fresh_keys: 0,
             is_contradicted: false,
             missing_rules: MissingRules::default(),
+            stale_reads: Vec::new(),
+            lag_max: target.recovery_time,
         })
     }
 
@@ -213,6 +243,16 @@ impl Session {
     /// Whether the clients are the user's client programs.
     pub fn has_programs(&self) -> bool {
         matches!(*self.workload.operations, Operations::Program(_))
+    }
+
+    /// Whether the system decides one value in its lifetime.
+    pub fn has_single_decree(&self) -> bool {
+        self.workload.is_keyless && self.workload.kind.model == Model::Decree
+    }
+
+    /// The index of a node that serves clients.
+    pub fn node_index(&self, name: &str) -> Option<usize> {
+        self.nodes.iter().position(|node| node == name)
     }
 
     pub fn node_name(&self, node: usize) -> &str {
@@ -245,7 +285,19 @@ impl Session {
         if let (Some(decrees), Some(number)) = (&self.decrees, step.argument.as_u64()) {
             step.argument = decrees.values.nth(number);
         }
-        self.perform(node, step, key).await
+        let (start, mut lag) = (Instant::now(), None);
+        loop {
+            let attempt = self.perform(node, step.clone(), key).await?;
+            if !self.workload.may_be_stale || !attempt.is_outdated() {
+                return Ok(Attempt { lag, ..attempt });
+            }
+            if start.elapsed() >= self.lag_max {
+                return Ok(attempt);
+            }
+            self.stale_reads.push(attempt.completion.index);
+            tokio::time::sleep(PAUSE).await;
+            lag = Some(start.elapsed());
+        }
     }
 
     /// Executes the operation of an attempt again.
@@ -264,7 +316,7 @@ impl Session {
         let client = &mut self.clients[node];
         client.perform(&operation).await;
         let exchange = client.exchange().cloned().unwrap_or_default();
-        let oracle = Oracle::from_file(&self.history, self.workload.kind.model, key)?;
+        let oracle = Oracle::from_file(&self.history, self.workload.kind.model, key, &self.stale_reads)?;
         let completion = oracle
             .last()
             .cloned()
@@ -275,9 +327,27 @@ impl Session {
             oracle,
             completion,
             exchange,
+            lag: None,
         };
-        self.missing_rules.add(&attempt, self.workload.kind.returning);
+        self.missing_rules.add(&attempt, key, &self.workload);
         Ok(attempt)
+    }
+
+    /// Reads the objects of updates that a suggested rule would declare failed, and withdraws the rule if one of
+    /// the updates took effect.
+    pub async fn withdraw_false_rules(&mut self, node: usize) -> Result<()> {
+        // On a shared object, the effect may come from another update.
+        if self.workload.is_keyless || self.script.has_single_object {
+            return Ok(());
+        }
+        for (rule, keys) in self.missing_rules.take_claims() {
+            for key in keys {
+                if self.verify(node, key).await?.oracle.shows_effect_of_unknown() {
+                    self.missing_rules.withdraw(rule.clone());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Updates a new object through a node; see [`Script::update`]. Returns the object's key.

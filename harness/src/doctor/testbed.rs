@@ -2,10 +2,11 @@
 
 use super::hints;
 use super::report::{Evidence, Report, format_duration};
+use super::session::PAUSE;
 use crate::doctor::{Device, Target};
 use crate::process;
 use anyhow::{Context, Result};
-use cluster::{Cluster, ClusterSpec, Site, StartError, Started, UnexpectedExit};
+use cluster::{Cluster, ClusterSpec, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
 use descriptor::System;
 use disk::DiskSpec;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,9 @@ const LOG_LINES: usize = 5;
 /// Time after the start during which a node may refuse requests only because it knows no leader yet. After
 /// that, a refusal means that the node leaves requests to the primary.
 const FIRST_ELECTION: Duration = Duration::from_secs(3);
+
+/// Time limit for a node to become the primary, in addition to the failover time.
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Testbed {
     pub cluster: Arc<Cluster>,
@@ -87,6 +91,35 @@ impl Testbed {
     /// Whether some nodes may not have seen the end of the first election.
     pub fn may_be_electing(&self) -> bool {
         self.ready_at.elapsed() < FIRST_ELECTION
+    }
+
+    /// The first node that claims to be the primary.
+    ///
+    /// # Errors
+    /// The reason of each node, if none does. Empty if the descriptor has no `[node.primary]`.
+    pub async fn primary(&self) -> Result<String, Vec<String>> {
+        if self.cluster.system().node.primary.is_none() {
+            return Err(Vec::new());
+        }
+        let answers = self.cluster.ask_for_primary().await;
+        let reason = |node: &PrimaryAnswer| Some(format!("{}: {}", node.node, node.answer.as_ref().err()?));
+        let primary = answers.iter().find(|node| node.answer.is_ok());
+        primary
+            .map(|primary| primary.node.clone())
+            .ok_or_else(|| answers.iter().filter_map(reason).collect())
+    }
+
+    /// Like [`Testbed::primary`], but waits for an election.
+    pub async fn wait_for_primary(&self) -> Result<String, Vec<String>> {
+        let deadline = Instant::now() + PRIMARY_TIMEOUT + self.failover;
+        loop {
+            match self.primary().await {
+                Err(reasons) if !reasons.is_empty() && Instant::now() < deadline => {
+                    tokio::time::sleep(PAUSE).await
+                }
+                result => return result,
+            }
+        }
     }
 
     /// Whether a node has exited unexpectedly and this has not been reported yet.

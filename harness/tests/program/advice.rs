@@ -1,4 +1,10 @@
 //! The summary names the cause when a gap in the descriptor, or a refused version, makes a run unknown.
+//!
+//! Read next: `followed` for advice that a test applies, `failover` for the advice of `harness doctor`.
+
+mod failover;
+mod followed;
+mod store;
 
 use crate::place::{Place, err, out};
 use serde_json::{Value, json};
@@ -69,7 +75,7 @@ fn summary_of_idle_partition(nemesis: &str, observations: Value, evidence: &str)
     place.write("history.jsonl", &history);
     let options = json!({
         "id": "r", "system": "mydb", "workload": "register", "nemesis": ["partition"], "seed": 1, "argv": ["test"],
-        "options": {"nemesis": nemesis}, "started_at": "2026-11-23T06:45:12Z", "nodes": ["n1", "n2", "n3"],
+        "options": {"nemesis": nemesis, "time_limit_s": 1}, "started_at": "2026-11-23T06:45:12Z", "nodes": ["n1", "n2", "n3"],
         "clients": 1, "command": [], "observations": observations,
         "environment": {"harness": "0.1.0", "os": "Linux", "cpus": 1, "memory_bytes": 1, "network": "hosts", "load_max": 1},
     });
@@ -83,13 +89,13 @@ fn summary_of_idle_partition(nemesis: &str, observations: Value, evidence: &str)
 fn an_observed_cause_replaces_the_advice_to_run_longer() {
     let emfile = "Too many open files (os error 24)";
     for (observations, evidence, remedy) in [
-        (json!({}), "", "a longer run"),
+        (json!({}), "", "--time-limit 5s"),
         (
             json!({"unlisted_ports": [2390]}),
             "",
             "adding port 2390 to `ports` of [node]",
         ),
-        (json!({"unused_storage": "volumes"}), "", "a longer run"),
+        (json!({"unused_storage": "volumes"}), "", "--time-limit 5s"),
         (json!({}), emfile, "a higher limit on open files (`ulimit -n`)"),
     ] {
         let summary = summary_of_idle_partition("partition", observations, evidence);

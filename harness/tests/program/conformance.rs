@@ -56,15 +56,20 @@ fn changed(place: &Place, from: &str, to: &str) -> String {
     path
 }
 
-/// Runs `harness doctor`, and checks that it leaves no files and processes.
+/// Runs `harness doctor`, and checks that it leaves no files and processes, and that its lines fit a terminal.
+/// Joins the lines that were wrapped.
 fn doctor(place: &Place, descriptor: &str, more: &[&str]) -> Output {
     let directory = place.directory.path().join("tmp");
     fs::create_dir_all(&directory).unwrap();
     let mut command = place.command(&[&["doctor", descriptor], more].concat());
-    let output = command.env("TMPDIR", &directory).output().unwrap();
+    let mut output = command.env("TMPDIR", &directory).output().unwrap();
     let left: Vec<_> = fs::read_dir(&directory).unwrap().collect();
     assert!(left.is_empty(), "{left:?}");
     assert_eq!(processes_of(place), Vec::<String>::new());
+    let text = out(&output);
+    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    let continuation = regex::Regex::new(r"\n(?: {14}|  )(\S)").unwrap();
+    output.stdout = continuation.replace_all(&text, " $1").into_owned().into_bytes();
     output
 }
 
@@ -129,6 +134,8 @@ fn paxos_passes_all_checks() {
         "✓ decree propose 1 while n1 is paused: info (timed out)",
         "✓ n1 serves again after the pause, in ",
         "while all others are paused: ",
+        " after the kill of n1\n",
+        "\npaxos: all ",
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
@@ -193,6 +200,7 @@ fn the_checks_begin_when_the_first_election_is_over() {
                 let place = Place::new();
                 let text = assert_passes(&place, &elected(&place, rule), &["--node-count", "3"]);
                 assert_eq!(text.matches("✓ register read through n").count(), 2, "{text}");
+                assert!(text.contains("! no node serves within "), "{text}");
             });
         }
     });

@@ -54,3 +54,46 @@ fn late_writes_are_stale_reads_in_doctor() {
         assert_eq!(text.contains("the read is stale"), !is_lost, "{text}");
     }
 }
+
+/// The first read after each write finds nothing. With `has_empty_rule`, that is a result.
+fn store_with_one_stale_read(place: &Place, settings: &str, has_empty_rule: bool) -> String {
+    let empty = if has_empty_rule { "none" } else { "new" };
+    let workload = format!(
+        r#"[workload.register]
+        {settings}
+        [workload.register.write]
+        command = ["sh", "-c", 'echo {{value}} >key{{key}}; touch stale{{key}}']
+        answers = [{{ exit = 0, outcome = "ok" }}]
+        [workload.register.read]
+        command = ["sh", "-c", 'if rm stale{{key}} 2>&-; then echo none; else cat key{{key}} 2>&- || echo {empty}; fi']
+        answers = [{{ match = '^(\d+)', outcome = "ok" }}, {{ match = "{empty}", outcome = "ok", empty = true }}]"#
+    );
+    system_of_commands(place, &workload)
+}
+
+#[test]
+fn doctor_accepts_stale_reads_that_the_workload_allows_and_blames_no_request_for_them() {
+    for (settings, has_empty_rule, passes, words) in [
+        (
+            "consistency = 'sequential'",
+            true,
+            true,
+            "which `consistency` allows",
+        ),
+        (
+            "",
+            false,
+            false,
+            "the request is right, but `answers` lacks a rule",
+        ),
+    ] {
+        let place = Place::new();
+        let path = store_with_one_stale_read(&place, settings, has_empty_rule);
+        let output = place.run(&["doctor", &path, "--client-timeout=20s"]);
+        let text = out(&output);
+        assert!(
+            output.status.success() == passes && text.contains(words),
+            "{text}"
+        );
+    }
+}

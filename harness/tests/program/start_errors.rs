@@ -63,7 +63,7 @@ fn a_wrong_ca_ends_the_start_of_a_system_with_a_text_protocol() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     place.write("server.py", TLS_SERVER);
-    let other = place.write("other.pem", &Authority::new().unwrap().certificate());
+    let other = place.write("other.pem", &Authority::generate().unwrap().certificate);
     let node = "command = ['python3', '{dir}/server.py', '{ip}', '{tls}']\ntls.generate = true";
     let path = place.write("system.toml", &format!("{REGISTERS}{node}"));
     for command in ["test --nemesis none --time-limit 1", "doctor"] {

@@ -160,7 +160,7 @@ fn a_fault_without_an_effect_is_no_evidence() {
         text.contains("no partition took effect") && text.contains("had an observable effect"),
         "{text}"
     );
-    assert!(text.contains("What helps: a longer run (--time-limit)"), "{text}");
+    assert!(text.contains("What helps: --"), "{text}");
 }
 
 #[test]

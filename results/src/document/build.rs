@@ -62,7 +62,7 @@ impl Results {
         }
         remarks.extend(elements.map(|summary| summary.sentence()));
         if verdict != Outcome::Invalid {
-            remarks.extend(short_partitions::remark(history, coverage));
+            remarks.extend(short_partitions::remark(info, history, coverage));
         }
         remarks.extend(efficiency::remark(info, history, analysis, coverage));
         remarks.extend(truncation_remark(history));
@@ -114,6 +114,7 @@ impl Results {
             let sentence = "The replayed steps cause no violation.".to_owned();
             results.reason.detail = vec![std::mem::replace(&mut results.reason.sentence, sentence)];
         }
+        results.advice = AdviceRow::all(&results, history, coverage);
         results.files.extend(proof.iter().map(named_file));
         results.redact(redaction);
         results
@@ -148,6 +149,7 @@ impl Results {
             verdict,
             exit_code: verdict.exit_code(),
             reason,
+            advice: Vec::new(),
             run: info.map(run_row),
             system: info.map(SystemRow::new),
             duration_s: main_s,

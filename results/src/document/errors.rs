@@ -1,7 +1,7 @@
 //! Operation errors: the most frequent errors, and how many updates with an unknown outcome took effect.
 
 use crate::text::{count, visible};
-use checker::{AnyAnalysis, Capability};
+use checker::{AnyAnalysis, AnyModel, Capability};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use schemars::JsonSchema;
@@ -148,17 +148,33 @@ impl UnknownUpdatesRow {
     }
 }
 
-/// Counts the unknown updates whose value was returned for their object. An object's initial value proves
-/// nothing, and neither does a value that another update may also have written.
 fn in_registers(history: &History) -> UnknownUpdatesRow {
+    let updates = unknown_updates(history);
+    UnknownUpdatesRow {
+        count: updates.len(),
+        took_effect: updates.iter().filter(|(_, is_returned)| *is_returned).count(),
+    }
+}
+
+/// The numbers of the updates of unknown outcome that are known to have taken effect. Empty for models other
+/// than registers and decrees.
+pub(super) fn observed_updates(history: &History, model: &str) -> FxHashSet<usize> {
+    let has_values = AnyModel::from_name(model).is_some_and(|model| model.has(Capability::PlainValues));
+    let updates = has_values.then(|| unknown_updates(history)).into_iter().flatten();
+    updates
+        .filter_map(|(number, is_returned)| is_returned.then_some(number))
+        .collect()
+}
+
+/// The numbers of the unknown updates, each with whether its value was returned for its object. An object's
+/// initial value proves nothing, and neither does a value that another update may also have written.
+fn unknown_updates(history: &History) -> Vec<(usize, bool)> {
     let is_read = |operation: &&Operation| history::functions::is_read(history.function_name(operation));
-    let unknown: Vec<(u32, Option<Value>)> = history
-        .operations
-        .iter()
-        .filter(|operation| operation.outcome == Outcome::Info && !is_read(operation))
-        .map(|operation| (operation.key, written(history, operation)))
+    let operations = history.operations.iter().enumerate();
+    let unknown: Vec<(usize, &Operation)> = operations
+        .filter(|(_, operation)| operation.outcome == Outcome::Info && !is_read(operation))
         .collect();
-    let keys: FxHashSet<u32> = unknown.iter().map(|(key, _)| *key).collect();
+    let keys: FxHashSet<u32> = unknown.iter().map(|(_, operation)| operation.key).collect();
     let returned: FxHashSet<(u32, Value)> = history
         .operations
         .iter()
@@ -174,16 +190,17 @@ fn in_registers(history: &History) -> UnknownUpdatesRow {
         }
     }
     let first = history.values.initial().unwrap_or(Value::NULL);
-    let is_returned = |(key, value): &&(u32, Option<Value>)| {
-        value.is_some_and(|value| value != first && !value.is_null() && returned.contains(&(*key, value)))
-            && writers[&(*key, *value)] == 1
+    let is_returned = |operation: &Operation| {
+        let (key, value) = (operation.key, written(history, operation));
+        value.is_some_and(|value| value != first && !value.is_null() && returned.contains(&(key, value)))
+            && writers[&(key, value)] == 1
             // The value written by a compare-and-set of strings is not known here.
-            && !writers.contains_key(&(*key, None))
+            && !writers.contains_key(&(key, None))
     };
-    UnknownUpdatesRow {
-        count: unknown.len(),
-        took_effect: unknown.iter().filter(is_returned).count(),
-    }
+    let unknown = unknown.into_iter();
+    unknown
+        .map(|(number, operation)| (number, is_returned(operation)))
+        .collect()
 }
 
 /// The value that an update writes. For a compare-and-set, this is `new` in `[old, new]`.

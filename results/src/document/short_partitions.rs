@@ -1,5 +1,6 @@
 //! A hint for runs with partitions that were too short to force a failover.
 
+use super::RunInfo;
 use crate::text::{seconds, visible};
 use evidence::coverage::Coverage;
 use history::History;
@@ -7,7 +8,7 @@ use history::timeline::primary_changes;
 
 /// Compares the longest partition with the system's failover time. Returns `None` if a partition lasted at
 /// least that long, or if the primary changed anyway.
-pub fn remark(history: &History, coverage: &Coverage) -> Option<String> {
+pub fn remark(info: Option<&RunInfo>, history: &History, coverage: &Coverage) -> Option<String> {
     let failover = coverage.progress.failover.as_ref()?;
     if primary_changes(history).is_some_and(|changes| changes > 0) {
         return None;
@@ -22,12 +23,19 @@ pub fn remark(history: &History, coverage: &Coverage) -> Option<String> {
         return None;
     }
     let may_take_s = seconds(failover.may_take_ns);
+    let has_schedule =
+        info.is_some_and(|info| info.options.get("schedule").is_some_and(|file| !file.is_null()));
+    let advice = match has_schedule || history.setup.rounds {
+        true => String::new(),
+        false => format!(
+            " For longer ones, use --nemesis-interval fixed:{}s.",
+            (may_take_s * 1.5).ceil()
+        ),
+    };
     Some(format!(
-        "The longest partition lasted {:.1} s, but {} may take {may_take_s} s to fail over. For longer ones, use \
-         --nemesis-interval fixed:{}s.",
+        "The longest partition lasted {:.1} s, but {} may take {may_take_s} s to fail over.{advice}",
         seconds(longest_ns),
         visible(&failover.system, 40),
-        (may_take_s * 1.5).ceil()
     ))
 }
 
@@ -59,7 +67,7 @@ mod tests {
             lines.push_str(&format!("\n{line}"));
         }
         let history = history::read_bytes(lines.as_bytes()).unwrap();
-        remark(&history, &Coverage::new(&history))
+        remark(None, &history, &Coverage::new(&history))
     }
 
     #[test]

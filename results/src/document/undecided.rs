@@ -285,14 +285,15 @@ fn suggestions(
             flags.join(" ")
         ));
     }
-    let is_unknown = |index: &u32| {
+    let has_timed_out = |index: &u32| {
         let operation = &history.operations[*index as usize];
-        operation.outcome == history::Outcome::Info
+        let error = history.errors.get(index).map_or("", |error| &**error);
+        operation.outcome == history::Outcome::Info && super::advice::is_timeout(error)
     };
     if undecided
         .iter()
         .flat_map(|object| &object.suspects)
-        .any(is_unknown)
+        .any(has_timed_out)
     {
         let timeout_s = number("client_timeout_s").map_or(5.0, |now_s| now_s * 5.0);
         suggestions.push(format!(

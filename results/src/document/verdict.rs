@@ -4,7 +4,6 @@
 //! failed evidence rule makes the run unknown.
 
 pub mod isolation;
-mod remedy;
 
 use super::spans::spans;
 use super::weaker::still;
@@ -14,8 +13,6 @@ use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness, crashes};
 use history::History;
-
-pub use remedy::REMEDIES;
 
 pub fn decide(
     history: &History,

@@ -69,15 +69,23 @@ fn failed_rules(results: &Results) -> impl Iterator<Item = &Rule> {
 }
 
 /// The evidence that a run without violations lacks, and how to get it.
-fn missing_evidence(results: &Results) -> [Block<'_>; 3] {
+fn missing_evidence(results: &Results) -> Vec<Block<'_>> {
     // Failed rules that `--evidence` ignores are not part of the reason.
     let failed = failed_rules(results).filter(|rule| results.reason.detail.contains(&as_sentence(rule)));
-    [
+    let mut blocks = vec![
         // The last sentence of the detail says that no violation was found.
         Block::text(results.reason.detail.last()),
         Block::list("Missing evidence:", "✕", failed.map(|rule| &rule.value)),
-        Block::Text(Vec::from_iter(results.remedy())),
-    ]
+    ];
+    for advice in &results.advice {
+        blocks.push(Block::text(advice.sentences()));
+        for edit in &advice.edits {
+            let lines = [&edit.text, &edit.condition].into_iter();
+            let title = line(&format!("{}:", edit.place));
+            blocks.push(Block::list(&title, " ", lines.filter(|text| !text.is_empty())));
+        }
+    }
+    blocks
 }
 
 /// The objects that the checker could not decide, and suggestions.

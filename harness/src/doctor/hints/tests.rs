@@ -14,7 +14,11 @@ fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule
         key: None,
         value,
         node: None,
-        error: None,
+        error: rule.is_none().then(|| {
+            let summary =
+                http_status(received).map_or(received.trim().to_owned(), |it| format!("status {it}"));
+            format!("{summary} matches no answer in the descriptor")
+        }),
     };
     let exchange = Exchange {
         received: received.into(),

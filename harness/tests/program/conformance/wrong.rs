@@ -260,7 +260,7 @@ fn all_missing_rules_are_listed_at_once() {
         &path,
         &[
             "\nmissing in `answers`\n",
-            "– [workload.cas-register.cas]: { status = 409, outcome = \"fail\" } if it guarantees that",
+            "– [workload.cas-register.cas]: { status = 409, outcome = \"fail\" } only if it guarantees that",
             "– [workload.cas-register.read]: { status = 404, outcome = \"ok\", empty = true }",
             "– [workload.cas-register.write]: { status = 204, outcome = \"ok\" }",
         ],
@@ -433,6 +433,10 @@ fn isolated_nodes_and_clients_that_use_another_node_are_reported() {
     let place = Place::new();
     let isolated_nodes = doctor(&place, &descriptor(&place, ""), &["--node-count", "2"]);
     let text = out(&isolated_nodes);
+    assert!(
+        text.contains("stale     the request is right, because it returned the update through n1"),
+        "{text}"
+    );
     let words = "✕ cas-register read through n2: expected 3, was null";
     assert!(
         text.contains(words) && text.contains("hint      this node lacks an update made through another one"),

@@ -1,0 +1,173 @@
+//! Advice for a run that is unknown because evidence is missing.
+//!
+//! Each failed rule points to some operations, such as the updates with an unknown outcome. The advice follows
+//! from the dominant cause among those operations, and names only options that have an effect in this run.
+//!
+//! Read next: `causes` for the classification, `operations` for the choice of the advice, `options` for the
+//! options in effect. `responses`, `load`, `stalls` and `faults` word the advice for their causes.
+
+mod causes;
+mod faults;
+mod load;
+mod operations;
+mod options;
+mod responses;
+mod stalls;
+pub mod suggestion;
+#[cfg(test)]
+mod tests;
+
+pub(super) use causes::is_timeout;
+pub use options::Flag;
+
+use super::{Outcome, Results, as_sentence};
+use crate::document::run_info::RunInfo;
+use crate::text::line;
+use evidence::coverage::Coverage;
+use history::History;
+use options::Options;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+const ADVICE_MAX: usize = 3;
+
+/// A cause of missing evidence, and its remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AdviceRow {
+    /// Name of the cause, such as `unmatched-responses` or `overload`.
+    pub cause: String,
+    /// The measurements that show the cause. Empty if the failed rule says everything.
+    pub finding: String,
+    /// The change for the next run, such as `--concurrency 10 --rate 40`.
+    pub remedy: String,
+    /// Changes of the descriptor.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub edits: Vec<EditRow>,
+}
+
+/// A line to add to the descriptor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EditRow {
+    /// The table, such as `[workload.register.read]`.
+    pub place: String,
+    /// The key with its value, or the rule for `answers`.
+    pub text: String,
+    /// What must be true of the system; otherwise the line can cause a wrong verdict. Empty if the line is
+    /// always safe.
+    pub condition: String,
+}
+
+impl AdviceRow {
+    fn new(cause: &str, finding: impl Into<String>, remedy: impl Into<String>) -> AdviceRow {
+        AdviceRow {
+            cause: cause.to_owned(),
+            finding: finding.into(),
+            remedy: remedy.into(),
+            edits: Vec::new(),
+        }
+    }
+
+    /// The advice for the failed rules of a run, the root cause first.
+    pub(super) fn all(results: &Results, history: &History, coverage: &Coverage) -> Vec<AdviceRow> {
+        let is_missing_evidence = results.verdict == Outcome::Unknown && results.unknown.is_none();
+        let Some(info) = results.run.as_ref().filter(|_| is_missing_evidence) else {
+            return Vec::new();
+        };
+        let run = Run::new(&info.redacted(), results, history, coverage);
+        // The reason lists the rules that count, ordered from causes to effects.
+        let rules = &results.coverage.evidence;
+        let failed = results.reason.detail.iter();
+        let failed = failed.filter_map(|sentence| rules.iter().find(|rule| as_sentence(rule) == *sentence));
+        let mut all: Vec<AdviceRow> = Vec::new();
+        for rule in failed {
+            let Some(advice) = run.advise(&rule.rule) else {
+                break;
+            };
+            let is_root = ROOT_CAUSES.contains(&advice.cause.as_str());
+            if all.len() < ADVICE_MAX && !all.iter().any(|earlier| earlier.overlaps(&advice)) {
+                all.push(advice);
+            }
+            if is_root {
+                break;
+            }
+        }
+        all
+    }
+
+    /// Whether both have the same cause, or set the same flag.
+    fn overlaps(&self, other: &AdviceRow) -> bool {
+        let mut flags = self.remedy.split(' ').filter(|word| word.starts_with("--"));
+        self.cause == other.cause || flags.any(|flag| other.remedy.split(' ').any(|word| word == flag))
+    }
+
+    /// The finding and the remedy, without the edits.
+    pub fn sentences(&self) -> impl Iterator<Item = String> {
+        let finding = (!self.finding.is_empty()).then(|| line(&self.finding));
+        let end = if self.edits.is_empty() { '.' } else { ':' };
+        let remedy = line(&format!("What helps: {}{end}", self.remedy));
+        finding.into_iter().chain([remedy])
+    }
+}
+
+impl Results {
+    /// All advice as one paragraph. `None` if there is none.
+    pub fn remedy(&self) -> Option<String> {
+        let edit = |edit: &EditRow| {
+            let text = format!("{}: {} {}", edit.place, edit.text, edit.condition);
+            format!("{}.", line(text.trim_end()))
+        };
+        let sentences = self.advice.iter();
+        let sentences = sentences.flat_map(|advice| advice.sentences().chain(advice.edits.iter().map(edit)));
+        Some(sentences.collect::<Vec<_>>().join(" ")).filter(|text| !text.is_empty())
+    }
+}
+
+/// Causes that distort all other measurements, so that further advice would be a guess.
+const ROOT_CAUSES: [&str; 7] = [
+    "late-service",
+    "open-files",
+    "failed-restart",
+    "wrong-request",
+    "unmatched-successes",
+    "overload",
+    "too-few-operations",
+];
+
+/// The measurements and options of a run.
+struct Run<'a> {
+    results: &'a Results,
+    history: &'a History,
+    coverage: &'a Coverage,
+    options: Options,
+}
+
+impl<'a> Run<'a> {
+    fn new(info: &RunInfo, results: &'a Results, history: &'a History, coverage: &'a Coverage) -> Run<'a> {
+        Run {
+            results,
+            history,
+            coverage,
+            options: Options::new(info, history),
+        }
+    }
+
+    /// `None` if the rule's own message is the cause of all later failures, as with a crash.
+    fn advise(&self, rule: &str) -> Option<AdviceRow> {
+        if let Some(advice) = causes::open_files(self).or_else(|| faults::failed_restart(self)) {
+            return Some(advice);
+        }
+        match rule {
+            "outcomes-known" => operations::for_unknown_outcomes(self),
+            "something-judged" | "every-operation-worked" => operations::for_missing_functions(self),
+            "rounds-decided" | "stepped-rounds-decided" => operations::for_rounds(self, rule),
+            "progress" | "worked-under-faults" => stalls::in_main_phase(self, rule),
+            "recovered" | "final-reads" | "objects-answered" => stalls::at_the_end(self),
+            // A run without a final phase was cut off.
+            "run-finished" if self.results.stopped.is_none() => stalls::at_the_end(self),
+            "faults-took-effect" | "faults-confirmed" => faults::without_effect(self),
+            "operations-overlap" => load::for_overlap(self),
+            "events-received" => Some(AdviceRow::new("no-events", "", self.options.inspection())),
+            _ => None,
+        }
+    }
+}

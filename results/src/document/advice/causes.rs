@@ -1,0 +1,207 @@
+//! Why operations did not succeed. A history stores only the text of an error, so the texts decide.
+
+use super::options::{Flag, round_down};
+use super::suggestion::Response;
+use super::{AdviceRow, Run};
+use crate::text::{count, counted, visible};
+use history::{Operation, Outcome};
+use rustc_hash::FxHashMap;
+
+/// The suffix of the error "too many open files".
+const EMFILE: &str = "(os error 24)";
+/// After a fault, operations count as disturbed for this long, or for the failover time.
+const AFTERMATH_NS: u64 = 1_000_000_000;
+/// Fewer undisturbed operations say nothing about the system without faults.
+const UNDISTURBED_MIN: usize = 10;
+/// A cause that hits this share of the undisturbed operations does not come from the faults.
+const UNDISTURBED_SHARE: f64 = 0.25;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Cause {
+    /// No rule in `answers` matches the response.
+    Unmatched,
+    /// A rule with the outcome *ok* matches, but the result is missing or malformed.
+    Unreadable,
+    TimedOut,
+    /// The connection was refused or ended.
+    NoConnection,
+    /// The system or the client program reported an error.
+    Reported,
+}
+
+impl Cause {
+    fn of(error: &str) -> Cause {
+        let has = |words: &[&str]| words.iter().any(|words| error.contains(words));
+        match error {
+            _ if is_timeout(error) => Cause::TimedOut,
+            _ if Response::unmatched(error).is_some() => Cause::Unmatched,
+            _ if has(&[", but ", " does not fit the workload", " may be incomplete"]) => Cause::Unreadable,
+            _ if has(&["(os error ", "connection closed", "connection was closed"]) => Cause::NoConnection,
+            _ => Cause::Reported,
+        }
+    }
+}
+
+/// Whether the client gave up waiting. An operation without a completion has no error.
+pub fn is_timeout(error: &str) -> bool {
+    matches!(error, "" | "timed out" | "timed out while connecting") || error.starts_with("no response ")
+}
+
+/// An operation that did not succeed.
+#[derive(Clone, Copy)]
+pub struct Miss<'a> {
+    pub number: usize,
+    pub operation: &'a Operation,
+    pub error: &'a str,
+    pub cause: Cause,
+}
+
+/// The operations with the most frequent cause among some operations that did not succeed.
+pub struct Dominant<'a> {
+    pub cause: Cause,
+    pub misses: Vec<Miss<'a>>,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn misses(&self) -> impl Iterator<Item = Miss<'a>> + use<'a> {
+        let history = self.history;
+        let operations = history.operations.iter().enumerate();
+        let operations = operations.filter(|(_, operation)| operation.outcome != Outcome::Ok);
+        operations.map(move |(number, operation)| {
+            let error = history.errors.get(&(number as u32)).map_or("", |error| &**error);
+            let cause = match operation.outcome {
+                Outcome::Fail if error.is_empty() => Cause::Reported,
+                _ => Cause::of(error),
+            };
+            Miss {
+                number,
+                operation,
+                error,
+                cause,
+            }
+        })
+    }
+
+    pub(super) fn successes(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
+        let operations = self.history.operations.iter();
+        operations.filter(|operation| operation.outcome == Outcome::Ok)
+    }
+
+    /// Whether a function succeeded in any phase.
+    pub(super) fn has_worked(&self, function: &str) -> bool {
+        self.results.ops.by_f.get(function).is_some_and(|row| row.ok > 0)
+    }
+
+    pub(super) fn is_in_main_phase(&self, operation: &Operation) -> bool {
+        (self.coverage.main_ns.0..=self.coverage.main_ns.1).contains(&operation.start_ns)
+    }
+
+    pub(super) fn failover_ns(&self) -> u64 {
+        let failover = self.coverage.progress.failover.as_ref();
+        failover.map_or(0, |failover| failover.may_take_ns)
+    }
+
+    /// `None` if all selected operations succeeded.
+    pub(super) fn dominant(&self, is_selected: impl Fn(&Operation) -> bool) -> Option<Dominant<'a>> {
+        let mut misses: Vec<Miss<'a>> = self.misses().filter(|miss| is_selected(miss.operation)).collect();
+        let cause = most_frequent(misses.iter().map(|miss| miss.cause))?;
+        misses.retain(|miss| miss.cause == cause);
+        Some(Dominant { cause, misses })
+    }
+
+    /// Whether the cause hits many operations of the main phase, with or without faults.
+    pub(super) fn is_chronic(&self, cause: Cause) -> bool {
+        let hit = self
+            .misses()
+            .filter(|miss| miss.cause == cause && self.is_in_main_phase(miss.operation));
+        hit.count() as f64 >= UNDISTURBED_SHARE * self.coverage.main.total() as f64
+            && !self.is_due_to_faults(cause)
+    }
+
+    /// Whether the run had faults, and the cause is rare among the operations that no fault disturbed.
+    pub(super) fn is_due_to_faults(&self, cause: Cause) -> bool {
+        let aftermath_ns = self.failover_ns().max(AFTERMATH_NS);
+        let active = self
+            .coverage
+            .faults
+            .iter()
+            .filter_map(|span| span.active_ns(u64::MAX));
+        let mut active: Vec<(u64, u64)> = active.collect();
+        active.sort_unstable();
+        // Each interval ends when all faults that have begun so far are over.
+        let mut latest_ns = 0;
+        for (_, end_ns) in &mut active {
+            latest_ns = end_ns.saturating_add(aftermath_ns).max(latest_ns);
+            *end_ns = latest_ns;
+        }
+        // The first election disturbs operations, too.
+        let Some(first) = self.successes().next().filter(|_| !active.is_empty()) else {
+            return false;
+        };
+        let is_undisturbed = |operation: &Operation| {
+            let begun = active.partition_point(|(start_ns, _)| *start_ns <= operation.known_end_ns());
+            let is_after_faults = active[..begun]
+                .last()
+                .is_none_or(|(_, end_ns)| *end_ns < operation.start_ns);
+            is_after_faults && operation.start_ns >= first.start_ns && self.is_in_main_phase(operation)
+        };
+        let all = self
+            .history
+            .operations
+            .iter()
+            .filter(|it| is_undisturbed(it))
+            .count();
+        let hit = self
+            .misses()
+            .filter(|miss| miss.cause == cause && is_undisturbed(miss.operation));
+        all < UNDISTURBED_MIN || (hit.count() as f64) < UNDISTURBED_SHARE * all as f64
+    }
+}
+
+impl Dominant<'_> {
+    /// The most frequent error.
+    pub fn error(&self) -> String {
+        let error = most_frequent(self.misses.iter().map(|miss| miss.error));
+        visible(error.unwrap_or_default().trim_end_matches([':', ' ', '.']), 160)
+    }
+
+    /// The operations with this cause in the whole run: `212 of 400 operations`.
+    pub fn share(&self, run: &Run<'_>) -> String {
+        let all = counted(run.history.operations.len(), "operation");
+        format!(
+            "{} of {all}",
+            count(run.misses().filter(|miss| miss.cause == self.cause).count())
+        )
+    }
+
+    /// `212 of 400 operations had an error like this: Connection refused.`
+    pub fn finding(&self, run: &Run<'_>) -> String {
+        match self.cause {
+            Cause::TimedOut => format!("{} timed out.", self.share(run)),
+            _ => format!("{} had an error like this: {}.", self.share(run), self.error()),
+        }
+    }
+}
+
+/// The smallest of the most frequent items.
+pub fn most_frequent<T: Ord + std::hash::Hash + Copy>(items: impl Iterator<Item = T>) -> Option<T> {
+    let mut counts: FxHashMap<T, usize> = FxHashMap::default();
+    items.for_each(|item| *counts.entry(item).or_default() += 1);
+    let most = counts
+        .into_iter()
+        .min_by_key(|(item, count)| (std::cmp::Reverse(*count), *item));
+    most.map(|(item, _)| item)
+}
+
+/// Advice for a harness that ran out of file descriptors, in a client or in a fault.
+pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
+    let errors = run.results.errors.iter().map(|row| &row.error);
+    errors
+        .chain(&run.results.reason.detail)
+        .find(|text| text.contains(EMFILE))?;
+    let fewer = round_down(run.options.info.clients as f64 / 4.0);
+    let fewer = run.options.set(&[(Flag::CONCURRENCY, fewer)]);
+    let fewer = fewer.map_or(String::new(), |flag| format!(", or {flag}"));
+    let remedy = format!("a higher limit on open files (`ulimit -n`){fewer}");
+    Some(AdviceRow::new("open-files", "", remedy))
+}

@@ -1,0 +1,125 @@
+//! Chooses the advice for operations without a known outcome, and for functions without a success.
+
+use super::causes::{Cause, Dominant};
+use super::options::{Flag, round_up};
+use super::{AdviceRow, Run, faults, load, responses, stalls};
+use history::{Operation, Outcome};
+
+pub fn for_unknown_outcomes(run: &Run<'_>) -> Option<AdviceRow> {
+    let is_unknown = |it: &Operation| it.outcome == Outcome::Info && run.is_in_main_phase(it);
+    let Some(dominant) = run.dominant(is_unknown) else {
+        return load::for_too_few_operations(run);
+    };
+    in_descriptor_or_load(run, &dominant).or_else(|| Some(for_errors(run, &dominant)))
+}
+
+/// Advice for frequent errors of functions that also succeed.
+pub fn for_errors(run: &Run<'_>, dominant: &Dominant<'_>) -> AdviceRow {
+    let rules = (dominant.cause == Cause::Unmatched).then(|| responses::missing_rules(run));
+    let of_faults = || {
+        run.is_due_to_faults(dominant.cause)
+            .then(|| faults::too_harsh(run, dominant))?
+    };
+    let is_unknown = dominant
+        .misses
+        .iter()
+        .any(|miss| miss.operation.outcome == Outcome::Info);
+    rules.flatten().or_else(of_faults).unwrap_or_else(|| {
+        let remedy = match dominant.cause {
+            Cause::TimedOut => return stalls::logs(dominant.finding(run)),
+            Cause::Reported if is_unknown => {
+                "the outcome fail for this error, only if it guarantees that the operation has no effect, now or \
+                 later; otherwise the logs in nodes/ of the run"
+                    .to_owned()
+            }
+            _ => run.options.inspection(),
+        };
+        AdviceRow::new("errors", dominant.finding(run), remedy)
+    })
+}
+
+/// Advice for functions that had no success in the main phase.
+pub fn for_missing_functions(run: &Run<'_>) -> Option<AdviceRow> {
+    let is_missing = |operation: &Operation| {
+        let function = run.history.function_name(operation);
+        run.is_in_main_phase(operation) && !run.coverage.main_ok_functions.contains(function)
+    };
+    let Some(dominant) = run.dominant(is_missing) else {
+        return load::for_too_few_operations(run);
+    };
+    in_descriptor_or_load(run, &dominant).or_else(|| {
+        // The requests are right, so the faults or the first election took the whole main phase.
+        let longer = run
+            .options
+            .longer_run(2.0 * crate::text::seconds(run.failover_ns()) + 10.0)?;
+        let calmer = run
+            .options
+            .nemesis(|_| false)
+            .filter(|_| run.coverage.calm.total() < run.coverage.main.total());
+        let calmer = calmer.map_or(String::new(), |flag| {
+            format!(", or else {flag} to rule out the faults")
+        });
+        let finding = format!(
+            "{} After the main phase, such operations succeeded.",
+            dominant.finding(run)
+        );
+        Some(AdviceRow::new("late-service", finding, longer + &calmer))
+    })
+}
+
+/// Advice for rounds in which too few operations returned a decided value.
+pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
+    let nodes = run.history.nodes.len() as f64;
+    if run
+        .options
+        .value(Flag::CONCURRENCY)
+        .is_some_and(|clients| clients < nodes.max(2.0))
+    {
+        let remedy = run.options.set(&[(Flag::CONCURRENCY, 4.0 * nodes)])?;
+        return Some(AdviceRow::new(
+            "too-few-clients",
+            "Too few clients competed.",
+            remedy,
+        ));
+    }
+    let dominant = run.dominant(|_| true)?;
+    if rule == "stepped-rounds-decided" && dominant.cause == Cause::TimedOut {
+        return Some(AdviceRow::new("stepping", dominant.finding(run), "--steps off"));
+    }
+    let advice = in_descriptor_or_load(run, &dominant);
+    if dominant.cause == Cause::TimedOut {
+        return advice.or_else(|| load::for_overload(run, &dominant));
+    }
+    // Nodes that elect a leader refuse proposals at first. A round waits for the timeout plus the failover time.
+    let is_electing = matches!(dominant.cause, Cause::Reported | Cause::Unmatched);
+    let timeout_s = round_up((5.0 * run.options.value(Flag::CLIENT_TIMEOUT)?).max(5.0));
+    let longer = run.options.set(&[(Flag::CLIENT_TIMEOUT, timeout_s)])?;
+    let longer = format!("{longer}, if the nodes first elect a leader");
+    match advice {
+        Some(advice) if is_electing && advice.cause == "wrong-request" => Some(AdviceRow {
+            remedy: format!("{longer}; otherwise {}", advice.remedy),
+            ..advice
+        }),
+        Some(advice) => Some(advice),
+        None => Some(AdviceRow::new("late-service", dominant.finding(run), longer)),
+    }
+}
+
+/// Advice for the causes that would keep operations from succeeding even without faults.
+pub fn in_descriptor_or_load(run: &Run<'_>, dominant: &Dominant<'_>) -> Option<AdviceRow> {
+    let mut functions = dominant
+        .misses
+        .iter()
+        .map(|miss| run.history.function_name(miss.operation));
+    let has_worked = functions.all(|function| run.has_worked(function));
+    let wrong_request = || AdviceRow::new("wrong-request", dominant.finding(run), run.options.inspection());
+    match dominant.cause {
+        Cause::TimedOut if !has_worked || load::is_overloaded(run) => load::for_overload(run, dominant),
+        Cause::Unreadable => Some(wrong_request()),
+        Cause::Unmatched => {
+            let rules = responses::missing_rules(run).filter(|advice| advice.cause == "unmatched-successes");
+            rules.or_else(|| (!has_worked).then(wrong_request))
+        }
+        _ => (!has_worked).then(wrong_request),
+    }
+}

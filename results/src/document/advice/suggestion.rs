@@ -1,0 +1,238 @@
+//! The rule for a response that no rule in `answers` matches, for the advice of a run and for `harness doctor`.
+//!
+//! The meaning of a response is a guess from its status and its words. So each rule that could cause a wrong
+//! verdict comes with the condition under which it is true.
+
+mod meaning;
+#[cfg(test)]
+mod tests;
+
+pub use meaning::is_not_leader;
+
+use crate::text::visible;
+use meaning::Meaning;
+use serde_json::Value;
+
+const IF_NO_EFFECT: &str = "only if it guarantees that the operation has no effect, now or later";
+const IF_EMPTY: &str = "only if it means that the object is empty";
+const IF_SUCCESS: &str = "only if no error looks like this; otherwise add a `where` or `match` for successes";
+const IF_RESULT: &str = "only if it means success, and that value is the result";
+
+/// Maximum length of the text in a suggested `match`.
+const MATCH_CHARS_MAX: usize = 40;
+
+/// A response, with as much of its text as is known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Response {
+    /// The status and the body.
+    Http(u16, String),
+    /// The exit status and the output of a command.
+    Exit(i32, String),
+    /// A RESP reply as a descriptor writes it: `-READONLY You can't write`.
+    Reply(String),
+    /// The number of rows of an SQL statement.
+    Rows(u64),
+    /// Raw text.
+    Text(String),
+}
+
+/// The values of a response that differ from a rule's `where`, by JSON pointer.
+pub type Differences = [(String, Value)];
+
+/// What is known about the request of a response.
+#[derive(Clone, Debug)]
+pub struct Request<'a> {
+    /// Whether the request changes nothing, so that *fail* is always true.
+    pub is_read: bool,
+    /// Whether *ok* needs a result.
+    pub has_result: bool,
+    /// The correct outcome.
+    pub expectation: Expectation,
+    /// Set if only its `where` kept a rule with the outcome *ok* from matching.
+    pub excluded_by: Option<&'a Differences>,
+}
+
+/// The outcome that a request should have had.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Expectation {
+    /// Any outcome is possible, and other requests of this function have succeeded.
+    Unknown,
+    /// A success, with its result at this JSON pointer if the response contains it.
+    Success(Option<String>),
+    /// A success with the result null.
+    Empty,
+    /// No effect, as for a compare-and-set with a wrong old value.
+    Failure,
+}
+
+/// A rule for `answers`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Suggestion {
+    /// The rule in TOML.
+    pub rule: String,
+    /// When the rule is true. Empty if it is always true.
+    pub condition: &'static str,
+    /// Whether the outcome is *ok*.
+    pub is_ok: bool,
+    /// False if the rule has a placeholder to fill in.
+    pub is_complete: bool,
+}
+
+/// `[workload.register.read]`, or `[workload.register]` without a function.
+pub fn table(workload: &str, function: Option<&str>) -> String {
+    let section = match workload.contains('/') {
+        true => format!("{workload:?}"),
+        false => workload.to_owned(),
+    };
+    let function = function.map_or(String::new(), |function| format!(".{function}"));
+    visible(&format!("[workload.{section}{function}]"), 120)
+}
+
+impl Response {
+    /// Parses the error of an operation. `None` unless the error says that no rule matches.
+    pub fn unmatched(error: &str) -> Option<Response> {
+        if let Some(rows) = error.strip_prefix("no answer in the descriptor matches ") {
+            return Some(Response::Rows(rows.split(' ').next()?.parse().ok()?));
+        }
+        let (summary, rest) = error.split_once(" matches no answer in the descriptor")?;
+        let text = rest.trim_start_matches([':', ' ']).to_owned();
+        if let Some(status) = summary.strip_prefix("status ") {
+            return Some(Response::Http(status.parse().ok()?, text));
+        }
+        if let Some(status) = summary.strip_prefix("exit status ") {
+            return Some(Response::Exit(status.parse().ok()?, text));
+        }
+        match summary.strip_prefix("the response `") {
+            Some(quoted) => Some(Response::Text(quoted.strip_suffix('`')?.to_owned())),
+            None => summary
+                .starts_with(['+', '-', ':', '$', '*', '_'])
+                .then(|| Response::Reply(summary.to_owned())),
+        }
+    }
+
+    /// `status 307`
+    pub fn name(&self) -> String {
+        match self {
+            Response::Http(status, _) => format!("status {status}"),
+            Response::Exit(status, _) => format!("exit status {status}"),
+            Response::Reply(text) | Response::Text(text) => format!("the response `{}`", visible(text, 40)),
+            Response::Rows(rows) => crate::text::counted(*rows as usize, "row"),
+        }
+    }
+
+    /// The part of a rule that selects responses like this one: `status = 421`. If the status also stands
+    /// for other things, a `where` or `match` narrows it.
+    pub fn condition(&self, excluded_by: Option<&Differences>) -> String {
+        let kind = match self {
+            Response::Http(status @ 500.., body) => match meaning::telling_words(body) {
+                Some(words) => format!("status = {status}, match = '(?i){words}'"),
+                None => format!("status = {status}"),
+            },
+            Response::Http(status, _) => format!("status = {status}"),
+            Response::Exit(status, output) => match meaning::telling_words(output) {
+                Some(words) => format!("exit = {status}, match = '(?i){words}'"),
+                None if *status == 0 => format!("exit = 0, match = '{}'", pattern(output, false)),
+                None => format!("exit = {status}"),
+            },
+            Response::Reply(reply) => {
+                let reply = match (reply.chars().next(), reply.split_once(' ')) {
+                    (Some('$'), _) => "$*".to_owned(),
+                    (Some('*'), _) => "*".to_owned(),
+                    (_, Some((first, _))) => format!("{first} *"),
+                    _ => reply.clone(),
+                };
+                format!("reply = {:?}", visible(&reply, 60))
+            }
+            Response::Rows(rows) => format!("rows = {rows}"),
+            Response::Text(text) => format!("match = '{}'", pattern(text, false)),
+        };
+        let Some(values) = excluded_by.map(<[_]>::to_vec).or_else(|| self.error_values()) else {
+            return kind;
+        };
+        let pair = |(pointer, value): &(String, Value)| {
+            let pointer = Value::from(pointer.as_str()).to_string();
+            format!("{} = {}", visible(&pointer, 60), visible(&value.to_string(), 60))
+        };
+        let pairs = match values.is_empty() {
+            true => "\"/POINTER\" = VALUE".to_owned(),
+            false => values.iter().map(pair).collect::<Vec<_>>().join(", "),
+        };
+        format!("{kind}, where = {{ {pairs} }}")
+    }
+
+    /// The rule for this response. `None` if the outcome is really unknown, as after a gateway's timeout.
+    pub fn suggest(&self, request: &Request<'_>) -> Option<Suggestion> {
+        let is_open = request.expectation == Expectation::Unknown;
+        let meaning = match request.excluded_by {
+            Some(_) if request.expectation == Expectation::Empty => Meaning::NotFound,
+            Some(_) => Meaning::Error,
+            None => match (self.meaning(), self) {
+                // The descriptor has a rule for successes already, whose `where` may have excluded this response.
+                (Meaning::Success, Response::Http(200, _)) if is_open => Meaning::Pending,
+                (Meaning::Success, Response::Http(..)) => Meaning::Success,
+                (Meaning::Success, _) if is_open => Meaning::Error,
+                (meaning, _) => meaning,
+            },
+        };
+        let selector = self.condition(request.excluded_by);
+        let empty = "\"ok\", empty = true".to_owned();
+        let (selector, outcome, condition) = match (meaning, &request.expectation) {
+            (_, Expectation::Failure) => (selector, "\"fail\"".to_owned(), IF_NO_EFFECT),
+            (Meaning::NotFound, Expectation::Empty | Expectation::Unknown) if request.has_result => {
+                (selector, empty, IF_EMPTY)
+            }
+            (Meaning::Success, _) if !request.has_result => (selector, "\"ok\"".to_owned(), IF_SUCCESS),
+            (Meaning::Success, Expectation::Empty) => (selector, empty, IF_EMPTY),
+            (Meaning::Success, expectation) => {
+                let pointer = match expectation {
+                    Expectation::Success(Some(pointer)) => visible(pointer, 60),
+                    _ => "/POINTER".to_owned(),
+                };
+                match self.capture() {
+                    Some(selector) => (selector, "\"ok\"".to_owned(), IF_RESULT),
+                    None => (selector, format!("\"ok\", value = {pointer:?}"), IF_RESULT),
+                }
+            }
+            _ if request.is_read => (selector, "\"fail\"".to_owned(), ""),
+            (Meaning::Pending, _) => return None,
+            _ => (selector, "\"fail\"".to_owned(), IF_NO_EFFECT),
+        };
+        let rule = format!("{{ {selector}, outcome = {outcome} }}");
+        Some(Suggestion {
+            is_ok: outcome.starts_with("\"ok"),
+            is_complete: !rule.contains("\"/POINTER\""),
+            rule,
+            condition,
+        })
+    }
+
+    /// A `match` whose group is the first number of a text.
+    fn capture(&self) -> Option<String> {
+        let (exit, text) = match self {
+            Response::Exit(status, text) => (format!("exit = {status}, "), text),
+            Response::Text(text) => (String::new(), text),
+            _ => return None,
+        };
+        let pattern = pattern(text, true);
+        pattern
+            .ends_with(r"(\d+)")
+            .then(|| format!("{exit}match = '{pattern}'"))
+    }
+}
+
+/// A regular expression for the beginning of a text, up to the first part that may vary. If that is a number,
+/// `captures` makes it a group.
+fn pattern(text: &str, captures: bool) -> String {
+    // The text has escapes for hidden characters, and a literal string of TOML cannot contain a quote.
+    let is_fixed =
+        |c: &char| (c.is_ascii_graphic() || *c == ' ') && !c.is_ascii_digit() && !"\\'".contains(*c);
+    let start: String = text.chars().take_while(is_fixed).take(MATCH_CHARS_MAX).collect();
+    let end = match text[start.len()..].chars().next() {
+        Some('0'..='9') if captures => r"(\d+)",
+        Some('0'..='9') => r"\d",
+        Some(_) if start.is_empty() => r"\W",
+        Some(_) => "",
+        None => "$",
+    };
+    format!("^{}{end}", regex::escape(&start))
+}

@@ -1,0 +1,119 @@
+//! Guesses what a response means from its status and from words that many systems use.
+
+use super::Response;
+use serde_json::Value;
+
+/// Words of a node that refuses a request because it is not the leader, in lower case.
+const NOT_LEADER: [&str; 13] = [
+    "not leader",
+    "not the leader",
+    "not a leader",
+    "notleader",
+    "not_leader",
+    "no leader",
+    "not primary",
+    "not the primary",
+    "notprimary",
+    "not master",
+    "not the master",
+    "notmaster",
+    "read only replica",
+];
+const NOT_FOUND: [&str; 5] = ["not found", "not_found", "notfound", "no such", "does not exist"];
+/// Whole responses that stand for an empty object.
+const NOTHING: [&str; 6] = ["nothing", "none", "null", "nil", "empty", "undecided"];
+const TIMEOUT: [&str; 4] = ["timeout", "timed out", "deadline", "leadership lost"];
+const ERROR: [&str; 10] = [
+    "err",
+    "fail",
+    "busy",
+    "unavailable",
+    "denied",
+    "abort",
+    "retry",
+    "redirect",
+    "refus",
+    "reject",
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Meaning {
+    Success,
+    NotFound,
+    /// The request may still take effect, for example because the node gave up waiting.
+    Pending,
+    Error,
+}
+
+fn find(text: &str, phrases: &[&'static str]) -> Option<&'static str> {
+    let text = text.to_lowercase();
+    phrases.iter().find(|phrase| text.contains(**phrase)).copied()
+}
+
+/// Whether a response says that the node is not the leader.
+pub fn is_not_leader(text: &str) -> bool {
+    find(text, &NOT_LEADER).is_some()
+}
+
+/// The words that set an error apart from the other errors with the same status.
+pub(super) fn telling_words(text: &str) -> Option<&'static str> {
+    find(text, &TIMEOUT)
+        .or_else(|| find(text, &NOT_LEADER))
+        .or_else(|| find(text, &NOT_FOUND))
+}
+
+fn of_words(text: &str) -> Meaning {
+    if find(text, &TIMEOUT).is_some() {
+        Meaning::Pending
+    } else if is_not_leader(text) {
+        Meaning::Error
+    } else if find(text, &NOT_FOUND).is_some() || NOTHING.contains(&text.trim().to_lowercase().as_str()) {
+        Meaning::NotFound
+    } else if find(text, &ERROR).is_some() {
+        Meaning::Error
+    } else {
+        Meaning::Success
+    }
+}
+
+impl Response {
+    pub(super) fn meaning(&self) -> Meaning {
+        let of_error = |text: &str| match of_words(text) {
+            Meaning::Success => Meaning::Error,
+            meaning => meaning,
+        };
+        match self {
+            Response::Http(200..=299, body) if self.error_values().is_some() => of_error(body),
+            Response::Http(202 | 408 | 502 | 504, _) => Meaning::Pending,
+            Response::Http(200..=299, _) => Meaning::Success,
+            Response::Http(404, _) | Response::Rows(0) => Meaning::NotFound,
+            Response::Exit(0, text) | Response::Text(text) => of_words(text),
+            Response::Http(_, text) | Response::Exit(_, text) => of_error(text),
+            Response::Reply(reply) if reply == "_" => Meaning::NotFound,
+            Response::Reply(reply) if reply.starts_with('-') => of_error(reply),
+            Response::Reply(_) | Response::Rows(_) => Meaning::Success,
+        }
+    }
+
+    /// The values that mark a response as an error despite its status, by JSON pointer. `None` if its body does
+    /// not look like an error.
+    pub(super) fn error_values(&self) -> Option<Vec<(String, Value)>> {
+        let Response::Http(200..=299, body) = self else {
+            return None;
+        };
+        let reports_error = |(name, value): &(&String, &Value)| match (name.as_str(), value) {
+            ("ok" | "success", Value::Bool(false)) => true,
+            ("result" | "status", Value::String(text)) => {
+                ["error", "fail", "failed"].contains(&&*text.to_lowercase())
+            }
+            ("error", Value::String(text)) => !text.is_empty(),
+            ("error", Value::Bool(true) | Value::Object(_)) => true,
+            _ => false,
+        };
+        let body: Value = serde_json::from_str(body).ok()?;
+        let (name, value) = body.as_object()?.iter().find(reports_error)?;
+        Some(Vec::from_iter(
+            (!value.is_object()).then(|| (format!("/{name}"), value.clone())),
+        ))
+    }
+}

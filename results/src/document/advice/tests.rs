@@ -1,0 +1,143 @@
+//! Tests the advice for small histories under different options.
+
+use crate::document::Results;
+use crate::document::run_info::RunInfo;
+use checker::{AnyModel, Settings};
+use evidence::coverage::Coverage;
+use serde_json::{Value, json};
+
+/// A function, its value, and its error if it has no known outcome.
+type Call = (&'static str, u64, &'static str);
+
+const REDIRECT: &str = "status 307 matches no answer in the descriptor: ";
+const WORKING: [Call; 2] = [("write", 1, ""), ("read", 1, "")];
+
+/// The advice for a finished run of these calls, two at a time, with these options instead of the defaults.
+fn advice(calls: &[Call], nemesis: &[&str], options: &Value) -> String {
+    let mut lines = json!({
+        "schema": "harness.history/v1", "run": "r", "system": "mydb", "workload": "register",
+        "model": "cas-register", "seed": 1, "nodes": ["n1"], "clients": 60, "nemesis": nemesis,
+        "client_timeout_ns": 1_000_000_000, "started_at": "2026-11-23T06:45:12Z",
+    })
+    .to_string();
+    let phase = |name: &str| json!({"process": "harness", "type": "info", "f": "phase", "value": name});
+    let mut events = vec![phase("run")];
+    for (number, pair) in (0..).zip(calls.chunks(2)) {
+        for is_end in [false, true] {
+            for (process, (f, value, error)) in (2 * number..).zip(pair) {
+                let kind = match (is_end, error.is_empty()) {
+                    (false, _) => "invoke",
+                    (true, true) => "ok",
+                    (true, false) => "info",
+                };
+                let error = (kind == "info").then_some(error);
+                let value = if *f == "cas" {
+                    json!([1, value])
+                } else {
+                    json!(value)
+                };
+                events.push(json!({"process": process, "type": kind, "f": f, "key": 1, "value": value, "node": "n1", "error": error}));
+            }
+        }
+    }
+    events.extend(["heal", "recover", "final"].map(phase));
+    let last = calls
+        .iter()
+        .rfind(|call| call.0 == "read" && call.2.is_empty())
+        .map_or(1, |call| call.1);
+    events.extend(["invoke", "ok"].map(
+        |kind| json!({"process": 999, "type": kind, "f": "read", "key": 1, "value": last, "node": "n1"}),
+    ));
+    events.push(phase("tear-down"));
+    for (index, mut event) in events.into_iter().enumerate() {
+        (event["index"], event["time"]) = (index.into(), (index * 1_000_000).into());
+        lines += &format!("\n{event}");
+    }
+    let mut all = json!({
+        "concurrency": 60, "rate": 5000, "client_timeout_s": 1, "time_limit_s": 2, "key_count": 8,
+        "nemesis": nemesis.join(","), "nemesis_interval_s": 30, "recovery_time_s": 10,
+    });
+    all.as_object_mut()
+        .unwrap()
+        .extend(options.as_object().unwrap().clone());
+    let info: RunInfo = serde_json::from_value(json!({
+        "id": "r", "system": "mydb", "workload": "register", "nemesis": nemesis, "seed": 1, "argv": ["test"],
+        "options": all, "started_at": "2026-11-23T06:45:12Z", "nodes": ["n1"], "clients": 60, "command": [],
+        "environment": {"harness": "0.1.0", "os": "Linux", "cpus": 1, "memory_bytes": 1, "network": "switch", "load_max": 1},
+    }))
+    .unwrap();
+    let history = history::read_bytes((lines + "\n").as_bytes()).unwrap();
+    let model = AnyModel::from_name(&history.header.as_ref().unwrap().model).unwrap();
+    let analysis = model.check(&history, &Settings::default()).unwrap();
+    let results = Results::new(Some(&info), &history, &analysis, &Coverage::new(&history));
+    results.remedy().unwrap_or_else(|| panic!("{:?}", results.reason))
+}
+
+#[test]
+fn only_options_with_an_effect_are_advised() {
+    for (options, expected) in [
+        (json!({}), "--nemesis-interval 0.5s --time-limit 5s"),
+        (json!({"schedule": "faults.json"}), "--time-limit 6s"),
+        (json!({"op_limit": 2}), "--op-limit 200"),
+    ] {
+        assert_eq!(
+            advice(&WORKING, &["kill"], &options),
+            format!("What helps: {expected}.")
+        );
+    }
+}
+
+#[test]
+fn unmatched_responses_get_rules_and_timeouts_get_a_lower_load() {
+    let with = |error| {
+        advice(
+            &[WORKING, [("write", 2, error), ("read", 0, error)]].concat(),
+            &[],
+            &json!({}),
+        )
+    };
+    let rules = with(REDIRECT);
+    assert!(
+        rules.contains(r#"read]: { status = 307, outcome = "fail" }."#),
+        "{rules}"
+    );
+    assert!(
+        rules.contains(r#"write]: { status = 307, outcome = "fail" } only if"#),
+        "{rules}"
+    );
+    assert!(
+        rules.starts_with("2 of 5 operations got status 307") && !rules.contains("--"),
+        "{rules}"
+    );
+    let load = with("timed out");
+    assert!(
+        load.ends_with("--concurrency 4 --rate 2 --client-timeout 6s."),
+        "{load}"
+    );
+}
+
+#[test]
+fn no_rule_declares_an_update_failed_whose_value_was_read() {
+    let calls = [
+        WORKING,
+        [("write", 2, REDIRECT), ("read", 0, REDIRECT)],
+        [("read", 2, ""), ("read", 0, REDIRECT)],
+    ];
+    let advice = advice(&calls.concat(), &[], &json!({}));
+    assert!(
+        advice.contains("register.read]") && !advice.contains("register.write]"),
+        "{advice}"
+    );
+}
+
+#[test]
+fn a_function_that_never_works_needs_the_doctor_unless_there_is_no_descriptor() {
+    let missing = "status 404 matches no answer in the descriptor: ";
+    let calls = [WORKING, [("cas", 0, missing), ("cas", 0, missing)]].concat();
+    let with_descriptor = advice(&calls, &[], &json!({}));
+    assert!(
+        with_descriptor.contains("`harness doctor mydb`") && !with_descriptor.contains("outcome ="),
+        "{with_descriptor}"
+    );
+    assert!(!advice(&calls, &[], &json!({"maelstrom": "node"})).contains("doctor"));
+}
