@@ -8,6 +8,7 @@
 //! Read next: `script` for the operations, `operations`, `faults` and `failover` for the checks, `report` and
 //! `hints` for the output.
 
+mod custom_script;
 mod failover;
 mod faults;
 mod follower;

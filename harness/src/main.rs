@@ -36,6 +36,7 @@ fn main() -> ExitCode {
         Ok(Parsed::Text(text)) => stdout::exit_code(commands::print_text(&text)),
         Err(error) => error.print(),
     };
+    plan::model::stop_all();
     cluster::reaper::finish();
     code
 }

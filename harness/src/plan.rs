@@ -9,6 +9,7 @@ pub mod config;
 pub mod final_limits;
 mod info;
 mod mix;
+pub mod model;
 pub mod network;
 pub mod placement;
 mod schedule;

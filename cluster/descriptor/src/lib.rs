@@ -63,6 +63,7 @@ pub use secret::{Captured, Secret, fill_secrets, forget_captured, publish_captur
 pub use settings::Settings;
 pub use when::When;
 pub use workload::answer::MatchedRule;
+pub use workload::custom::{Call, CustomWorkload, Draw, is_plain_name};
 pub use workload::expectation::UnexpectedResponse;
 pub use workload::http_operation::{HttpOperation, KeyPlace, RequestVariables};
 pub use workload::preliminary::PreliminaryRequest;
@@ -182,8 +183,10 @@ impl System {
             .text_operations()
             .flat_map(TextOperation::templates)
             .map(ToString::to_string);
+        let custom = self.workloads.values().filter_map(|it| it.custom.as_ref());
         clients
             .flat_map(ClientCommand::words)
+            .chain(custom.flat_map(|custom| custom.model_command("{dir}")))
             .chain(of_commands)
             .filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned))
             .chain(self.node.named_files())

@@ -8,6 +8,7 @@
 pub(crate) mod answer;
 pub(crate) mod capture;
 pub(crate) mod condition;
+pub(crate) mod custom;
 pub(crate) mod expectation;
 pub(crate) mod http_operation;
 pub(crate) mod isolation;
@@ -34,6 +35,7 @@ use crate::port::Port;
 use crate::template::{Template, variables};
 use crate::validated::validated;
 use crate::workload::answer::{AnswerRules, Protocol};
+use crate::workload::custom::{Call, CustomWorkload, ModelCommand};
 use crate::workload::http_operation::{
     HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, UrlTemplate,
 };
@@ -59,6 +61,8 @@ use std::fmt;
 pub struct WorkloadRecipe {
     /// The client program that executes all functions, if there is one.
     pub client: Option<ClientCommand>,
+    /// The calls and the model, unless the workload is built in.
+    pub custom: Option<CustomWorkload>,
     /// Without a client program: the operations by function.
     pub operations: BTreeMap<String, Operation>,
     /// How to subscribe to changes: the functions `watch` and `watch-all`.
@@ -184,6 +188,8 @@ impl JsonSchema for WorkloadRecipe {
                     "type": "array",
                     "items": { "type": "string" },
                 },
+                "model": generator.subschema_for::<ModelCommand>(),
+                "calls": generator.subschema_for::<Vec<Call>>(),
                 "served_by": generator.subschema_for::<ServedBy>(),
                 "values": generator.subschema_for::<Values>(),
                 "reads_may_lag": {
@@ -258,10 +264,13 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut table: A) -> Result<WorkloadRecipe, A::Error> {
         let mut recipe = WorkloadRecipe::default();
         let mut functions: Option<Vec<String>> = None;
+        let (mut model, mut calls) = (None, None);
         while let Some(name) = table.next_key::<String>()? {
             match name.as_str() {
                 "client" => recipe.client = Some(table.next_value()?),
                 "functions" => functions = Some(table.next_value()?),
+                "model" => model = Some(table.next_value()?),
+                "calls" => calls = Some(table.next_value()?),
                 "served_by" => recipe.served_by = table.next_value()?,
                 "values" => recipe.values = table.next_value()?,
                 "reads_may_lag" => recipe.reads_may_lag = table.next_value()?,
@@ -279,6 +288,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 _ => drop(recipe.operations.insert(name, table.next_value()?)),
             }
         }
+        recipe.custom = CustomWorkload::new(model, calls).map_err(A::Error::custom)?;
         if recipe.client.is_some() && !recipe.operations.is_empty() {
             return Err(A::Error::custom(
                 "`client` replaces all functions, so the workload must not define functions as well",

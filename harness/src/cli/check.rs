@@ -105,7 +105,7 @@ pub struct CheckArgs {
 /// The flags that define which histories are legal.
 #[derive(Clone, Debug, Args)]
 pub struct ModelArgs {
-    /// Model to check: register, queue, ... (see `harness list models`). Checking a stored run with a
+    /// Model to check: register, queue, ... (see `harness list models`), or a program such as ./model.py. Checking a stored run with a
     /// different model does not change its stored verdict [default: from the history's header or operations]
     #[arg(long, value_name = "NAME", value_parser = NamedModel::parse)]
     pub model: Option<NamedModel>,

@@ -90,6 +90,10 @@ pub struct InitOptions {
     #[arg(long, value_name = "WORKLOAD", value_parser = parse_workload)]
     pub clients_do: Option<String>,
 
+    /// Write an example service with its own workload, and a model program in Python or, with --lang go, in Go
+    #[arg(long, conflicts_with_all = ["ci", "compose", "start", "clients_do"])]
+    pub own_model: bool,
+
     /// Do not run `harness doctor` on the new descriptor
     #[arg(long)]
     pub no_check: bool,

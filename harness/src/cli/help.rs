@@ -56,7 +56,10 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 16] = [
 const COMMON_CHECK_OPTIONS: [(&str, &str); 9] = [
     ("what", "Stored run, history file, or directory of a Jepsen run"),
     ("key", "Check a single object"),
-    ("model", "Model to check; see `harness list models`"),
+    (
+        "model",
+        "Model to check: one of `harness list models`, or ./PROGRAM",
+    ),
     ("initial", "Initial value of every register [default: null]"),
     ("isolation", "Isolation level of transactions, such as si"),
     ("consistency", "Weaker model to check, such as sequential"),

@@ -17,6 +17,7 @@ pages! {
     "how-to/installing" "how-to/plugging-in-a-system" "how-to/client-programs" "how-to/images" "how-to/compose"
     "how-to/registries" "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
     "how-to/stepped-rounds" "how-to/reproducing" "how-to/hunting" "how-to/ci" "how-to/kubernetes" "how-to/cargo-test" "how-to/own-history"
+    "how-to/own-model"
 
     "reference/command-line" "reference/descriptor" "reference/roles" "reference/rounds" "reference/faults"
     "reference/crash-points" "reference/power-failures"

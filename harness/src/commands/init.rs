@@ -8,6 +8,7 @@ mod check;
 mod ci;
 mod compose;
 mod lang;
+mod own_model;
 mod protocol;
 mod questions;
 
@@ -24,6 +25,10 @@ use std::process::ExitCode;
 pub fn init(options: &InitOptions) -> Result<ExitCode> {
     if options.clients_do.is_some() && options.start.is_none() && options.compose.is_none() {
         return Ok(refuse("--clients-do needs --start or --compose"));
+    }
+    if options.own_model {
+        print(&own_model::create(options)?);
+        return Ok(ExitCode::SUCCESS);
     }
     let is_complete = options.lang.is_some() || options.ci.is_some() || options.compose.is_some();
     let mut options = match (is_complete, terminal::is_interactive()) {

@@ -3,7 +3,7 @@
 //! This file finds the original run, and writes and prints the result. Read next: `crate::batch::shrink`
 //! for the search.
 
-use super::replay::{check_system, find_original};
+use super::replay::{check_system, find_original, refuse_stored_model};
 use super::{json, print, refuse};
 use crate::batch::child;
 use crate::batch::shrink::case::Case;
@@ -53,6 +53,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     let mut arguments = crate::batch::replay::arguments(&run, &info, Part::All)?;
     confirmation::confirm_repetition(&arguments, options.yes)?;
     let note = check_system(&run, &mut arguments);
+    refuse_stored_model(&run, &arguments)?;
     let hints = Hints::new(&results, &failure);
     let (command, case) = CommandLine::new(&arguments, hints.stops_early)?;
     if !is_quiet {

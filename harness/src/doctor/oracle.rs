@@ -118,6 +118,10 @@ impl Oracle {
 
     /// The correct outcome of the last operation.
     pub fn expected(&self) -> Expected {
+        // A model program need not cope with invented results.
+        if crate::plan::model::is_custom(self.model) {
+            return Expected::Described("a result that the model allows");
+        }
         let Some((last, before)) = self.events.split_last() else {
             return Expected::Unknown;
         };

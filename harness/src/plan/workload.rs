@@ -8,10 +8,11 @@
 //! draw each operation independently; `set`, `multi_key`, `guarded`, `transactions`, `bank` and `watch` for
 //! the others; `read_share` for `--read-share`; `jobs` and `long_fork` for workloads that use the functions
 //! of another workload; `single_object` for systems without keys; `decrees` for system-specific decree
-//! values; `maelstrom` for Maelstrom's workloads.
+//! values; `maelstrom` for Maelstrom's workloads; `custom` for the workloads that a descriptor defines.
 
 mod bank;
 mod choice;
+mod custom;
 mod decrees;
 mod guarded;
 pub mod jobs;
@@ -218,7 +219,7 @@ pub struct Kind {
 }
 
 /// Creates the operations from a random stream, the order of keys, and the options.
-type Make = fn(ChaCha8Rng, Keys, &WorkloadOptions<'_>) -> Arc<dyn Workload>;
+type Make = &'static (dyn Fn(ChaCha8Rng, Keys, &WorkloadOptions<'_>) -> Arc<dyn Workload> + Sync);
 
 /// The options of a run, and the properties of its system, that determine the operations.
 pub struct WorkloadOptions<'a> {
@@ -265,7 +266,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["propose", "read"],
         model: Model::Decree.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::decree())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::decree())),
     },
     Kind {
         name: "register",
@@ -274,7 +275,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::CasRegister.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::register())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::register())),
     },
     Kind {
         name: "cas-register",
@@ -283,7 +284,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::CasRegister.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
     },
     Kind {
         name: "multi-key",
@@ -292,7 +293,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["txn"],
         model: Model::MultiRegister.any(),
-        make: |rng, keys, _| Arc::new(MultiKeyWorkload { rng, keys }),
+        make: &|rng, keys, _| Arc::new(MultiKeyWorkload { rng, keys }),
     },
     Kind {
         name: "guarded",
@@ -301,7 +302,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::CasRegister.any(),
-        make: |rng, keys, _| Arc::new(GuardedWorkload(Mixed::new(rng, keys, recipes::register()))),
+        make: &|rng, keys, _| Arc::new(GuardedWorkload(Mixed::new(rng, keys, recipes::register()))),
     },
     Kind {
         name: "set",
@@ -310,7 +311,7 @@ pub const ALL: [Kind; 16] = [
         optional: &["contains", "remove"],
         returning: &["read", "contains"],
         model: Model::Set.any(),
-        make: |rng, keys, options| Arc::new(SetWorkload::new(rng, keys, options.has_function)),
+        make: &|rng, keys, options| Arc::new(SetWorkload::new(rng, keys, options.has_function)),
     },
     Kind {
         name: "append",
@@ -319,7 +320,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::Append.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::append())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::append())),
     },
     Kind {
         name: "queue",
@@ -328,7 +329,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["dequeue"],
         model: Model::Queue.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::queue())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::queue())),
     },
     Kind {
         name: "counter",
@@ -337,7 +338,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::Counter.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::counter())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::counter())),
     },
     Kind {
         name: "lock",
@@ -346,7 +347,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &[],
         model: Model::OwnedMutex.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
         name: "fenced-lock",
@@ -355,7 +356,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["acquire"],
         model: Model::FencedLock.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
         name: "unique-ids",
@@ -364,7 +365,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["generate"],
         model: Model::UniqueIds.any(),
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::unique_ids())),
+        make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::unique_ids())),
     },
     Kind {
         name: "txn",
@@ -373,7 +374,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["txn"],
         model: Model::ListAppend.any(),
-        make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
+        make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
     },
     Kind {
         name: "rw-register",
@@ -382,7 +383,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["txn"],
         model: Model::RwRegister.any(),
-        make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
+        make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
     },
     Kind {
         name: "bank",
@@ -391,7 +392,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::Bank.any(),
-        make: |rng, _, _| Arc::new(BankWorkload(rng)),
+        make: &|rng, _, _| Arc::new(BankWorkload(rng)),
     },
     Kind {
         name: "watch",
@@ -400,7 +401,7 @@ pub const ALL: [Kind; 16] = [
         optional: &["delete", "txn", "compact"],
         returning: &["read"],
         model: Model::Watch.any(),
-        make: |rng, keys, options| Arc::new(WatchWorkload::new(rng, keys, options.has_function)),
+        make: &|rng, keys, options| Arc::new(WatchWorkload::new(rng, keys, options.has_function)),
     },
 ];
 

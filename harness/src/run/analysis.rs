@@ -10,6 +10,8 @@ mod settings;
 
 pub use settings::CheckSettings;
 
+use crate::plan::config::NamedModel;
+use crate::plan::model as model_program;
 use anyhow::{Context, Result, bail};
 use checker::{
     Analysis, AnyAnalysis, AnyCheckError, AnyModel, Capability, CheckError, Consistency, Model, ShrinkBudget,
@@ -27,6 +29,8 @@ use std::time::Duration;
 const EQUAL_TIMES_REMARK: &str = "Several clients call an operation at the time of their previous return, and the \
                                   check could not keep all these orders. Some of these operations count as \
                                   concurrent; record more precise times.";
+
+const RECORDED_MODEL_REMARK: &str = "This check used the model's responses that the run recorded. To ask a model program, add --model ./PROGRAM.";
 
 /// A checked history with its results.
 pub struct RunAnalysis {
@@ -113,7 +117,19 @@ pub fn check_run(
     watch: &Watch,
 ) -> Result<RunAnalysis> {
     let imported = read_history(&directory.file("history.jsonl"), &Import::default())?;
-    let mut run = check(imported, directory.info(), settings, writer, watch)?;
+    let (mut settings, mut remark) = (settings.clone(), None);
+    if let (None, Some(header)) = (settings.model, &imported.history.header)
+        && model_program::is_custom_name(&header.model)
+    {
+        let responses = directory.file(model_program::RESPONSES_FILE);
+        settings.model = Some(NamedModel::new(model_program::recorded(
+            &header.model,
+            &responses,
+        )?));
+        remark = Some(RECORDED_MODEL_REMARK.to_owned());
+    }
+    let mut run = check(imported, directory.info(), &settings, writer, watch)?;
+    run.results.remarks.extend(remark);
     run.results.replays = Replays::sum(&directory.replays(), &run.results.reason.code);
     run.results
         .add_log_excerpts(&run.history, &run.analysis, &run.coverage, directory.path());
@@ -263,6 +279,7 @@ fn check(
         &analysis,
         settings.clone(),
     )?);
+    model_program::confirm(model)?;
     let coverage = Coverage::new(&history);
     let strictness = match (requested.evidence, &info, &history.header) {
         (Some(evidence), ..) => evidence,
@@ -292,6 +309,12 @@ fn check(
 /// The model in the header, or without a header the only model that supports all operations of the history.
 fn model_of_history(history: &History) -> Result<AnyModel> {
     if let Some(header) = &history.header {
+        if model_program::is_custom_name(&header.model) {
+            bail!(
+                "the model of this history is a program; {}",
+                model_program::REMEDY
+            );
+        }
         return crate::plan::config::parse_model(&header.model).map_err(anyhow::Error::msg);
     }
     let candidates = AnyModel::fitting(history);
@@ -397,6 +420,8 @@ impl RunAnalysis {
     /// of the store, such as `latest`.
     pub fn save(&self, store: &Store, directory: &RunDir) -> Result<()> {
         self.write_proof(directory)?;
+        let responses = directory.file(model_program::RESPONSES_FILE);
+        model_program::save_responses(self.analysis.model, &responses)?;
         directory.write_json("results.json", &self.results)?;
         crate::ui::ci::write_files(&self.results, directory)?;
         if let Some(drawing) = self.counterexample_svg() {

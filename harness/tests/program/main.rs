@@ -47,6 +47,7 @@ mod mariadb;
 mod mosquitto;
 mod nats;
 mod objects;
+mod own_models;
 mod own_responses;
 mod patroni;
 mod place;

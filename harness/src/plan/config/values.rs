@@ -87,9 +87,23 @@ pub struct NamedModel {
 }
 
 impl NamedModel {
+    pub fn new(model: checker::AnyModel) -> NamedModel {
+        NamedModel {
+            model,
+            only_grows: false,
+        }
+    }
+
+    /// Parses `--model`. Text from a file must go to [`parse_model`] instead, which accepts no program.
     pub fn parse(text: &str) -> Result<NamedModel> {
+        let model = if text.contains('/') {
+            crate::plan::model::of_option(text)?
+        } else {
+            parse_model(text)
+                .map_err(|error| anyhow!("{error}; a program needs a path, such as ./model.py"))?
+        };
         Ok(NamedModel {
-            model: parse_model(text)?,
+            model,
             only_grows: text == "g-counter",
         })
     }

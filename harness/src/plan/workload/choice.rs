@@ -1,6 +1,6 @@
 //! Choice of the workload of a run, and validation of its descriptor section.
 
-use super::{ALL, Kind, maelstrom};
+use super::{ALL, Kind, custom, maelstrom};
 use anyhow::{Context, Result, bail};
 use checker::Model;
 use descriptor::{KeyPlace, Operations, System, Values, WATCH_ALL, suggest};
@@ -88,7 +88,10 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         // In the order of `ALL`: the descriptor's workloads are sorted by name.
         None => {
             let first = ALL.iter().find(|kind| available.contains(&kind.name));
-            first.map(|kind| kind.name).with_context(|| {
+            let mut recipes = system.workloads.iter();
+            let custom = recipes.find(|(_, recipe)| recipe.custom.is_some());
+            let custom = custom.map(|(name, _)| name.as_str());
+            first.map(|kind| kind.name).or(custom).with_context(|| {
                 format!("{system_name} has no known [workload]; see `harness list workloads`")
             })?
         }
@@ -97,7 +100,8 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         [] => format!("{system_name} has no workloads"),
         names => format!("{system_name} has {}", names.join(", ")),
     };
-    let kind = Kind::find(name).with_context(|| {
+    let custom = custom::kind(name, system).with_context(|| format!("{system_name}: [workload.{name}]"))?;
+    let kind = custom.or(Kind::find(name)).with_context(|| {
         let unknown = suggest::unknown("workload", name, Kind::every().map(|kind| kind.name));
         format!("{unknown}; {}", list_available())
     })?;

@@ -19,7 +19,7 @@ const PLAIN_JOBS: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::Counter.any(),
-    make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
+    make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
 };
 
 const FENCED_JOBS: Kind = Kind {

@@ -25,7 +25,7 @@ pub static LONG_FORK: Kind = Kind {
     optional: &[],
     returning: &["txn"],
     model: Model::RwRegister.any(),
-    make: |rng, _, _| Arc::new(LongForkWorkload(rng)),
+    make: &|rng, _, _| Arc::new(LongForkWorkload(rng)),
 };
 
 struct LongForkWorkload(ChaCha8Rng);

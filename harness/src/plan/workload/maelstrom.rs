@@ -31,7 +31,7 @@ static ECHO: Kind = Kind {
     optional: &[],
     returning: &["echo"],
     model: Model::Echo.any(),
-    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::Echo)),
+    make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::Echo)),
 };
 static LIN_KV: Kind = Kind {
     name: "lin-kv",
@@ -40,7 +40,7 @@ static LIN_KV: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::CasRegister.any(),
-    make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
+    make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
 };
 static UNIQUE_IDS: Kind = Kind {
     name: "unique-ids",
@@ -49,7 +49,7 @@ static UNIQUE_IDS: Kind = Kind {
     optional: &[],
     returning: &["generate"],
     model: Model::UniqueIds.any(),
-    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::GenerateId)),
+    make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::GenerateId)),
 };
 static BROADCAST: Kind = Kind {
     name: "broadcast",
@@ -58,7 +58,7 @@ static BROADCAST: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::EventualSet.any(),
-    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
+    make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
 };
 static G_SET: Kind = Kind {
     name: "g-set",
@@ -72,12 +72,12 @@ static G_COUNTER: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::EventualCounter.any(),
-    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: 0 })),
+    make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: 0 })),
 };
 static PN_COUNTER: Kind = Kind {
     name: "pn-counter",
     about: "a counter that grows and shrinks, and must converge",
-    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: -AMOUNT_MAX })),
+    make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: -AMOUNT_MAX })),
     ..G_COUNTER
 };
 static KAFKA: Kind = Kind {
@@ -87,7 +87,7 @@ static KAFKA: Kind = Kind {
     optional: &[],
     returning: &["send", "poll"],
     model: Model::Kafka.any(),
-    make: |rng, _, _| Arc::new(logs::Logs::new(rng)),
+    make: &|rng, _, _| Arc::new(logs::Logs::new(rng)),
 };
 static TXN_RW_REGISTER: Kind = Kind {
     name: "txn-rw-register",
@@ -96,7 +96,7 @@ static TXN_RW_REGISTER: Kind = Kind {
     optional: &[],
     returning: &["txn"],
     model: Model::RwRegister.any(),
-    make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
+    make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
 };
 static READ_UNCOMMITTED: Kind = Kind {
     model: Model::ReadUncommitted.any(),
@@ -110,7 +110,7 @@ static TXN_LIST_APPEND: Kind = Kind {
     name: "txn-list-append",
     about: "transactions that read and append to lists",
     model: Model::ListAppend.any(),
-    make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
+    make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
     ..TXN_RW_REGISTER
 };
 

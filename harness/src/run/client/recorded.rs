@@ -21,6 +21,13 @@ pub(super) fn recorded(model: Option<AnyModel>, f: &str, argument: &Value, outco
             ..outcome
         };
     }
+    if model.is_some_and(crate::plan::model::is_custom) {
+        // A model program gets every result as the system returned it.
+        return Outcome {
+            value: Some(outcome.value.unwrap_or_default()),
+            ..outcome
+        };
+    }
     let value = match outcome.value {
         Some(value) => recorded_result(f, argument, value),
         // The history repeats the argument of an update that returns nothing.

@@ -1,0 +1,49 @@
+//! The operations that check a workload which the descriptor defines: samples of the workload itself.
+
+use super::script::{Script, Step};
+use crate::plan::workload::{Argument, Kind, PlannedOperation, TransactionLimits, WorkloadOptions};
+use serde_json::Value;
+
+/// Number of operations that are searched for samples of a rare function.
+const DRAWS_MAX: u64 = 100_000;
+
+/// Calls each update twice, so that the second call meets the effect of the first. Reads after each round.
+pub fn script(kind: &Kind) -> Script {
+    let options = WorkloadOptions {
+        ops_per_key: 12,
+        key_count: 1,
+        has_function: &|_| false,
+        transactions: TransactionLimits::default(),
+    };
+    let workload = kind.make_with(0, &options);
+    let sample = |f: &str, skipped: usize| {
+        let operations = (0..DRAWS_MAX).map(|number| workload.operation(number));
+        operations.filter(|it| it.f == f).nth(skipped).map(step)
+    };
+    let verify = step(workload.final_ops(1).operation);
+    let mut steps = Vec::new();
+    for round in 0..2 {
+        let updates = kind.functions.iter().filter(|f| **f != "read");
+        steps.extend(updates.filter_map(|f| sample(f, round)));
+        steps.push(verify.clone());
+    }
+    Script {
+        update: steps[0].clone(),
+        steps,
+        other_nodes: vec![verify.clone()],
+        verify,
+        has_single_object: false,
+    }
+}
+
+fn step(operation: PlannedOperation) -> Step {
+    let argument = match operation.argument {
+        Argument::Fixed(argument) => argument,
+        _ => Value::Null,
+    };
+    Step {
+        f: operation.f,
+        argument,
+        when: "",
+    }
+}

@@ -1,0 +1,135 @@
+//! Workloads that a descriptor defines with `calls` and `model`.
+
+use super::keys::Keys;
+use super::{Argument, FinalOps, Kind, PlannedOperation, Workload, WorkloadOptions, operation_rng};
+use crate::plan::model;
+use anyhow::{Result, ensure};
+use descriptor::{Call, Draw, System};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::Value;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// Probes and final operations are numbered from here, so that their unique values differ from the others.
+const FIRST_PROBE: u64 = 1_000_000_000;
+const FIRST_FINAL: u64 = 2_000_000_000;
+
+/// The kind of a workload, if the descriptor gives it a model. The kind is never freed.
+pub fn kind(workload: &str, system: &System) -> Result<Option<&'static Kind>> {
+    let recipe = system.workloads.get(workload);
+    let Some(custom) = recipe.and_then(|recipe| recipe.custom.as_ref()) else {
+        return Ok(None);
+    };
+    let name = workload.split_once('/').map_or(workload, |(name, _)| name);
+    ensure!(
+        Kind::find(name).is_none(),
+        "`{name}` is a built-in workload, which cannot have `model` and `calls`; choose another name"
+    );
+    ensure!(
+        descriptor::is_plain_name(name),
+        "the name of a workload consists of letters, digits, - and _"
+    );
+    let calls: &'static [Call] = custom.calls.clone().leak();
+    let mut functions: Vec<&'static str> = Vec::new();
+    for call in calls {
+        if !functions.contains(&call.f.as_str()) {
+            functions.push(&call.f);
+        }
+    }
+    let operations = system.operations(workload)?;
+    let returns_value = |f: &&str| *f == "read" || operations.as_ref().is_some_and(|it| it.returns_value(f));
+    let returning: Vec<&'static str> = functions.iter().copied().filter(returns_value).collect();
+    let make = move |rng: ChaCha8Rng, keys: Keys, _: &WorkloadOptions<'_>| -> Arc<dyn Workload> {
+        Arc::new(Custom { rng, keys, calls })
+    };
+    Ok(Some(Box::leak(Box::new(Kind {
+        name: name.to_owned().leak(),
+        about: "defined by the descriptor",
+        functions: functions.leak(),
+        optional: &[],
+        returning: returning.leak(),
+        model: model::of_workload(name, custom.model_command(&system.dir)),
+        make: Box::leak(Box::new(make)),
+    }))))
+}
+
+struct Custom {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    calls: &'static [Call],
+}
+
+impl Custom {
+    /// Draws one of the calls that `accepts`, by their weights.
+    fn draw(&self, number: u64, accepts: fn(&Call) -> bool) -> Option<PlannedOperation> {
+        let mut rng = operation_rng(&self.rng, number);
+        let key = self.keys.pick(number, &mut rng);
+        let calls = || self.calls.iter().filter(|call| accepts(call));
+        let total: u64 = calls().map(Call::weight).sum();
+        let (drawn, mut sum) = (rng.random_range(0..total.max(1)), 0);
+        let call = calls().find(|call| {
+            sum += call.weight();
+            drawn < sum
+        })?;
+        Some(planned(call, key, number, &mut rng).movable(&mut rng))
+    }
+
+    /// The operation that shows the state of an object: `read`, or else the first call.
+    fn observe(&self, key: u64, number: u64) -> PlannedOperation {
+        let read = self.calls.iter().find(|call| call.f == "read");
+        let mut rng = operation_rng(&self.rng, number);
+        planned(read.unwrap_or(&self.calls[0]), key, number, &mut rng)
+    }
+}
+
+fn planned(call: &'static Call, key: u64, number: u64, rng: &mut ChaCha8Rng) -> PlannedOperation {
+    let argument = call.argument.as_ref().map(|draw| value(draw, number, rng));
+    PlannedOperation::new(key, &call.f, Argument::Fixed(argument.unwrap_or_default()))
+}
+
+/// The TOML parser limits the depth of the recursion.
+fn value(draw: &Draw, number: u64, rng: &mut ChaCha8Rng) -> Value {
+    match draw {
+        Draw::Constant(constant) => constant.clone(),
+        Draw::Unique => Value::from(number + 1),
+        Draw::Range(low, high) => Value::from(rng.random_range(*low..=*high)),
+        Draw::OneOf(choices) => {
+            let index = rng.random_range(0..choices.len());
+            value(&choices[index], number, rng)
+        }
+        Draw::List(items) => Value::Array(items.iter().map(|item| value(item, number, rng)).collect()),
+        Draw::Table(fields) => {
+            let fields = fields
+                .iter()
+                .map(|(name, it)| (name.clone(), value(it, number, rng)));
+            Value::Object(fields.collect())
+        }
+    }
+}
+
+impl Workload for Custom {
+    fn operation(&self, number: u64) -> PlannedOperation {
+        self.draw(number, |_| true).expect("a workload has calls")
+    }
+
+    fn update(&self, number: u64) -> Option<PlannedOperation> {
+        self.draw(number, |call| call.f != "read")
+    }
+
+    fn burst_ending_at(&self, number: u64) -> Option<u64> {
+        self.keys.burst_ending_at(number)
+    }
+
+    fn keys(&self, operations: u64) -> RangeInclusive<u64> {
+        self.keys.used_by_first(operations)
+    }
+
+    fn probe(&self, operations: u64, client: u64) -> PlannedOperation {
+        self.observe(*self.keys(operations).end(), FIRST_PROBE + client)
+    }
+
+    fn final_ops(&self, key: u64) -> FinalOps {
+        FinalOps::once(self.observe(key, FIRST_FINAL + key))
+    }
+}

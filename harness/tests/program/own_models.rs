@@ -1,0 +1,225 @@
+//! Models that are programs, and workloads that a descriptor defines.
+
+use crate::place::{Place, ROOT, assert_valid_history, err, out, processes_of, wait_until};
+use serde_json::{Value, json};
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use test_support::{NAMESPACES, PYTHON, require};
+
+/// A switch: `flip` returns the state before it.
+const SWITCH: &str = r#"case $line in
+    *'"output":0,"state":1'* | *'"output":1,"state":0'*) echo '{"states":[]}' ;;
+    *'"state":0'*) echo '{"states":[1]}' ;;
+    *) echo '{"states":[0]}' ;;
+esac"#;
+
+/// Writes a model with the initial state 0, which runs `step` for all other requests and logs them.
+fn model(place: &Place, step: &str) -> String {
+    let script = format!(
+        "#!/bin/sh\nwhile read -r line; do\necho \"$line\" >> \"$0.log\"\n\
+         case $line in *init*) echo '{{\"state\":0}}'; continue ;; esac\n{step}\ndone\n"
+    );
+    // Another thread's child could inherit a file that is open for writing, which then cannot be executed.
+    let source = place.write("model.txt", &script);
+    let path = place.directory.path().join("model.sh").display().to_string();
+    let mut copy = place.shell(&format!("cp {source} {path}"));
+    assert!(copy.status().unwrap().success());
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    path
+}
+
+/// Sequential flips, each with its key and its result; null stands for an unknown outcome.
+fn flips(operations: &[(u32, Value)]) -> String {
+    let mut lines = String::new();
+    for (process, (key, result)) in operations.iter().enumerate() {
+        let end = if result.is_null() { "info" } else { "ok" };
+        for (index, (kind, value)) in (2 * process..).zip([("invoke", &Value::Null), (end, result)]) {
+            let event = json!({"index": index, "time": index, "process": process, "type": kind, "f": "flip", "key": key, "value": value});
+            lines += &format!("{event}\n");
+        }
+    }
+    lines
+}
+
+fn two_flips(place: &Place) -> String {
+    place.write("two.jsonl", &flips(&[(1, json!(0)), (1, json!(1))]))
+}
+
+#[test]
+fn a_program_judges_keys_and_unknown_outcomes() {
+    let place = Place::new();
+    let model = model(&place, SWITCH);
+    let valid = flips(&[(1, json!(0)), (2, json!(0)), (1, Value::Null), (1, json!(0))]);
+    let invalid = flips(&[(1, json!(0)), (2, json!(0)), (1, json!(0))]);
+    for (code, history) in [(0, valid), (1, invalid)] {
+        let file = place.write("history.jsonl", &history);
+        place.expect(code, &format!("check {file} --model {model}"));
+        let output = place.run(&["check", &file, &format!("--model=sh {model}")]);
+        assert_eq!(output.status.code(), Some(code), "{}", err(&output));
+    }
+    assert_eq!(processes_of(&place), Vec::<String>::new());
+}
+
+#[test]
+fn each_request_is_sent_twice_for_any_number_of_files() {
+    let place = Place::new();
+    let (model, file) = (model(&place, SWITCH), two_flips(&place));
+    place.expect(0, &format!("check {file} {file} {file} --model {model}"));
+    let log = fs::read_to_string(format!("{model}.log")).unwrap();
+    assert_eq!(log.matches(r#""output":1,"state":1"#).count(), 2, "{log}");
+}
+
+#[test]
+fn a_broken_model_gives_an_error_with_its_stderr_and_no_verdict() {
+    for (step, expected) in [
+        ("exit 3", "ended without a response (exit status: 3)"),
+        ("echo hello", "printed `hello` instead of"),
+        (r#"echo '{"state":1}'"#, "unknown field `state`"),
+        (r#"echo '{"error":"no flips"}'"#, "no flips"),
+        (
+            r#"echo '{"states":[0]}'; echo '{"states":[0]}'"#,
+            "print one line for each request",
+        ),
+        (
+            r#"n=$((n+1)); echo "{\"states\":[$n]}""#,
+            "answered the same request differently",
+        ),
+        // The first response alone would make the history invalid.
+        (
+            r#"echo "{\"states\":[$n]}"; n=0"#,
+            "answered the same request differently",
+        ),
+        ("cat /dev/zero", "exceeds 16 MiB"),
+        (r#"sh -c 'sleep 60; :' "$0""#, "did not respond within 10 s"),
+    ] {
+        let place = Place::new();
+        let model = model(&place, &format!("echo oops >&2; {step}"));
+        let output = place.run(&["check", &two_flips(&place), "--model", &model]);
+        let error = err(&output);
+        assert_eq!(output.status.code(), Some(255), "{step}: {error}");
+        assert!(
+            error.contains(expected) && error.contains("stderr:  oops"),
+            "{step}: {error}"
+        );
+        assert_eq!(out(&output), "", "{step}");
+        wait_until("the model has ended", || processes_of(&place).is_empty());
+    }
+}
+
+#[test]
+fn a_model_and_its_children_end_when_the_harness_is_killed() {
+    let place = Place::new();
+    let model = model(&place, r#"sh -c ': > "$0.started"; sleep 600; :' "$0""#);
+    let mut command = place.command(&["check", &two_flips(&place), "--model", &model]);
+    let mut harness = command.spawn().unwrap();
+    wait_until("the model hangs", || {
+        fs::exists(format!("{model}.started")).unwrap()
+    });
+    harness.kill().unwrap();
+    harness.wait().unwrap();
+    wait_until("the model has ended", || processes_of(&place).is_empty());
+}
+
+#[test]
+fn neither_a_header_nor_a_configuration_file_starts_a_model() {
+    let place = Place::new();
+    let model = model(&place, SWITCH);
+    for (name, expected) in [
+        (model.clone(), "unknown model"),
+        (format!("custom:{model}"), "--model ./PROGRAM"),
+    ] {
+        let header = json!({
+            "schema": history::SCHEMA, "run": "r", "system": "s", "workload": "w", "model": name, "seed": 1,
+            "nodes": ["n1"], "clients": 1, "nemesis": [], "client_timeout_ns": 1000, "started_at": "2026-01-01T00:00:00Z",
+        });
+        let file = place.write("run.jsonl", &format!("{header}\n{}", flips(&[(1, json!(0))])));
+        let error = err(&place.run(&["check", &file]));
+        assert!(error.contains(expected), "{error}");
+    }
+    let config = place.write("harness.toml", &format!("[check]\nmodel = '{model}'\n"));
+    let error = err(&place.run(&["check", &two_flips(&place), "--config", &config]));
+    assert!(error.contains("must be named on the command line"), "{error}");
+    assert!(!fs::exists(format!("{model}.log")).unwrap());
+}
+
+#[test]
+fn mistakes_in_a_workload_are_refused_with_a_remedy() {
+    let place = Place::new();
+    let directory = place.directory.path().display();
+    place.expect(0, &format!("init {directory} --own-model"));
+    let text = fs::read_to_string(format!("{directory}/system.toml")).unwrap();
+    for (right, wrong, expected) in [
+        ("range = [0, 3]", "range = [3, 0]", "the lowest and the highest"),
+        ("range = [0, 3]", "rnage = [0, 3]", "did you mean `range`"),
+        ("range = [0, 3]", "one_of = []", "at least one value"),
+        ("weight = 3", "weight = 0", "nonzero"),
+        ("f = \"cancel\"", "f = \"release\"", "choose another name"),
+        (
+            "f = \"cancel\"",
+            "f = \"free\"",
+            "[workload.seats.free] is missing",
+        ),
+        ("\nmodel =", "\n# model =", "`calls` needs `model`"),
+        ("workload.seats", "workload.queue", "is a built-in workload"),
+    ] {
+        let path = place.write("wrong.toml", &text.replace(right, wrong));
+        let output = place.run(&["test", &path]);
+        assert_eq!(output.status.code(), Some(254), "{wrong}");
+        assert!(err(&output).contains(expected), "{wrong}: {}", err(&output));
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_example_of_a_register_agrees_with_the_built_in_model() {
+    require(&[PYTHON]);
+    let place = Place::new();
+    for (read, code) in [(2, 0), (1, 1)] {
+        let mut lines = String::new();
+        for (f, input, output) in [
+            ("write", json!(1), json!(1)),
+            ("cas", json!([1, 2]), json!([1, 2])),
+            ("read", Value::Null, json!(read)),
+        ] {
+            for (kind, value) in [("invoke", input), ("ok", output)] {
+                lines += &format!(
+                    "{}\n",
+                    json!({"process": 0, "type": kind, "f": f, "value": value})
+                );
+            }
+        }
+        let file = place.write("history.jsonl", &lines);
+        for model in ["cas-register", &format!("{ROOT}/docs/examples/cas_model.py")] {
+            place.expect(code, &format!("check {file} --model {model}"));
+        }
+    }
+}
+
+const SHORT: &str = "--nemesis none --op-limit 300 --rate 300 --concurrency 6 --client-timeout 10s --seed 1";
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_seat_example_is_valid_unless_it_books_twice_and_its_run_needs_no_program() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let directory = place.directory.path().join("seats").display().to_string();
+    place.expect(0, &format!("init {directory} --own-model --lang python"));
+    place.expect(0, &format!("doctor {directory}/system.toml"));
+    let test = format!("test {directory}/system.toml {SHORT}");
+    let (_, results) = place.run_test(&test.split(' ').collect::<Vec<_>>());
+    assert_valid_history(&results, &["reserve", "cancel", "read"]);
+    place.expect(1, &format!("{test} --set bug=double-booking"));
+
+    fs::remove_dir_all(&directory).unwrap();
+    let copy = place.latest().join("system/model.py");
+    assert!(copy.is_file());
+    fs::write(copy, "raise SystemExit('executed')").unwrap();
+    place.expect(1, "check latest");
+    place.expect(0, "report latest");
+    for command in ["replay", "shrink"] {
+        let error = err(&place.run(&[command, "latest"]));
+        assert!(error.contains("if you trust the run"), "{error}");
+    }
+    fs::write(place.latest().join("model.jsonl"), "").unwrap();
+    assert!(err(&place.run(&["check", "latest"])).contains("--model ./PROGRAM"));
+}
