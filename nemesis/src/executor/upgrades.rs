@@ -242,7 +242,7 @@ mod tests {
             companion: None,
             status: "exit status 3".to_owned(),
             after: Duration::from_millis(5),
-            stderr: vec!["reading".to_owned(), "unknown format.".to_owned()],
+            output: vec!["reading".to_owned(), "unknown format.".to_owned()],
         }]);
         assert_eq!(
             start_failure(&error, "2.12").to_string(),
