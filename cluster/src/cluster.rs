@@ -23,6 +23,7 @@ mod outcome;
 mod pause;
 mod primary;
 mod programs;
+mod proposers;
 mod readiness;
 mod rejections;
 mod reset;
@@ -120,7 +121,8 @@ impl Cluster {
         let recipe = &spec.system.node;
         let create_machine = spec.site.machines(recipe, spec.disks.is_some(), spec.clocks)?;
         let layout = spec.system.layout(&spec.nodes).context(&spec.system.name)?;
-        let start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
+        let mut start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
+        proposers::exclude(&mut start_groups, &spec.system, &layout);
         let network = Arc::new(spec.site.start_network(&spec.system, &layout, spec.seed)?);
         let nodes = (1..)
             .zip(access::create(&spec.system, &layout, &network, &dir)?)
@@ -495,6 +497,11 @@ impl Cluster {
     /// The system under test.
     pub fn system(&self) -> &System {
         &self.shared.spec.system
+    }
+
+    /// The path of the harness executable.
+    pub fn harness(&self) -> &std::path::Path {
+        &self.shared.spec.harness
     }
 
     /// The machines of the nodes.

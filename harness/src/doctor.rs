@@ -195,8 +195,10 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     for error in &target.invalid_workloads {
         report.fail(error, &Evidence::default());
     }
-    let can_start_alone =
-        target.nodes.len() > 1 && !target.system.has_fixed_nodes() && !target.system.node.is_on_localhost;
+    let can_start_alone = target.nodes.len() > 1
+        && !target.system.has_fixed_nodes()
+        && !target.system.node.is_on_localhost
+        && !target.system.has_start_proposals();
     if can_start_alone && !check_single_node(target, report, &dir.join("alone"), site).await? {
         return Ok(());
     }
@@ -305,6 +307,9 @@ async fn check_workloads(
         if let Err(error) = testbed.cluster.check_access(&workload.operations).await {
             report.fail(&error.to_string(), &Evidence::default());
             continue;
+        }
+        if workload.kind.model == checker::Model::Decree && !workload.operations.returns_value("propose") {
+            report.note("`propose` returns no value, so a client reads until it learns the decision");
         }
         let mut session = Session::new(workload.clone(), number, testbed, target)?;
         let rating = operations::check(testbed, &mut session, report).await?;

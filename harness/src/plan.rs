@@ -143,6 +143,9 @@ impl Plan {
         let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
         systems::check_client_access(&system, &chosen.operations)?;
         let has_rounds = chosen.is_keyless() && chosen.kind.model == Model::Decree && !config.no_rounds;
+        if chosen.operations.start_nodes() && !has_rounds {
+            bail!("a proposal with `args` starts its node, so each decree needs new nodes; omit --no-rounds");
+        }
         let seed = config.seed_number().unwrap_or_else(draw_seed);
         config.seed = Some(Seed::Number(seed));
         config.nemesis.packages = schedule::possible_packages(&config, &system, nodes.len(), has_rounds);

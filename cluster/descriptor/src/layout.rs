@@ -68,7 +68,8 @@ impl System {
         }
         for (node, (name, role, index)) in layout.iter_mut().zip(places) {
             (node.role, node.index, node.serves_clients) =
-                (Some(name.to_owned()), index, role.serves_clients);
+                (Some(name.to_owned()), index, role.serves_clients());
+            node.functions = role.functions().map(<[String]>::to_vec);
         }
         Ok(layout)
     }
@@ -115,7 +116,7 @@ impl System {
             let serving = self
                 .ordered_roles()
                 .into_iter()
-                .find(|(_, role)| role.serves_clients);
+                .find(|(_, role)| role.serves_clients());
             let (_, role) =
                 serving.ok_or_else(|| invalid!("no role serves clients; remove one `serves_clients`"))?;
             self.node = role.node.clone();
@@ -138,6 +139,22 @@ impl System {
             return Err(invalid!(
                 "each role has its own `nodes`; remove `nodes` at the top"
             ));
+        }
+        let recipes = self.workloads.values();
+        let functions: BTreeSet<_> = recipes.flat_map(|recipe| recipe.operations.keys()).collect();
+        for (name, role) in &self.roles {
+            let mut listed = role.functions().into_iter().flatten();
+            if let Some(function) = listed.find(|function| !functions.contains(function)) {
+                return Err(match functions.is_empty() {
+                    true => invalid!(
+                        "role.{name}.serves_clients: a list needs a request for each function, not a client program"
+                    ),
+                    false => invalid!(
+                        "role.{name}.serves_clients: {}",
+                        suggest::unknown("function", function, &functions)
+                    ),
+                });
+            }
         }
         let (nodes, mut seen) = (self.default_nodes(), BTreeSet::new());
         if nodes.len() > NODES_MAX {

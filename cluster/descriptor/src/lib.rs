@@ -6,10 +6,11 @@
 //! the `cluster` crate starts the nodes, and the `harness` crate runs the clients.
 //!
 //! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` table; `workload` for the
-//! `[workload]` tables; `role` and `layout` for heterogeneous nodes; `template` for `{variables}`; `settings`
+//! `[workload]` tables; `role` and `layout` for heterogeneous nodes; `placeholders` and `template` for `{variables}`; `settings`
 //! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; [`compose`]
 //! for the conversion of Compose files.
 
+mod addresses;
 mod captured;
 mod client_ports;
 pub mod compose;
@@ -24,6 +25,8 @@ mod node_names;
 mod one_or_list;
 mod operations;
 mod pattern;
+mod placeholders;
+mod plain_text;
 mod port;
 mod role;
 mod secret;
@@ -35,6 +38,7 @@ mod validated;
 mod when;
 mod workload;
 
+pub use addresses::Addresses;
 pub use database::Database;
 pub use error::Invalid;
 pub use layout::all_ports;
@@ -79,6 +83,7 @@ pub use workload::values::Values;
 pub use workload::{ClientCommand, Operation, ServedBy, WATCH, WATCH_ALL, WorkloadRecipe};
 
 use error::invalid;
+use placeholders::RequestVariable;
 use protocols::maelstrom::{Topology, Workload};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -198,6 +203,11 @@ impl System {
         self.text_operations().any(TextOperation::uses_node_stdin)
     }
 
+    /// Whether a proposal is an argument of its node, so that the nodes that propose start only then.
+    pub fn has_start_proposals(&self) -> bool {
+        self.text_operations().any(TextOperation::starts_node)
+    }
+
     fn text_operations(&self) -> impl Iterator<Item = &TextOperation> {
         let operations = self
             .workloads
@@ -237,6 +247,12 @@ impl System {
         if operations.need_port() && !self.node.has_ports() {
             return Err(invalid!(
                 "a request goes to {{port}}, the first of `ports` in [node], which is missing"
+            ));
+        }
+        let has_list = operations.uses(RequestVariable::Peers) || operations.uses(RequestVariable::Others);
+        if has_list && self.peer_format(workload).needs_port() && !self.node.has_ports() {
+            return Err(invalid!(
+                "a request lists the nodes as {{ip}}:{{port}}; add `ports` to [node], or `peers.each` to the workload"
             ));
         }
         Ok(Some(operations))
@@ -308,10 +324,13 @@ impl System {
         let mut document =
             toml::de::DeTable::parse(&filled).map_err(|error| locate(String::new(), &error))?;
         workload::variant::complete(document.get_mut());
+        workload::proposal::complete(document.get_mut());
         let at = |offset, reason| error_at(position(&filled, offset), String::new(), reason);
         settings.complete(document.get_mut());
         let secrets = when::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         captured::check(document.get_ref()).map_err(|(offset, reason)| at(offset, reason))?;
+        plain_text::check(document.get_ref())
+            .map_err(|(offset, field, reason)| error_at(position(&filled, offset), field, reason))?;
         let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
         let nodes_offset = roles

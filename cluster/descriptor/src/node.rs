@@ -64,12 +64,14 @@ pub struct NodeRecipe {
     entrypoint: Option<Vec<CommandTemplate>>,
     command: Vec<CommandTemplate>,
     args: Vec<CommandTemplate>,
+    /// Extra arguments until the node has been ready once.
+    initial_args: Vec<CommandTemplate>,
     /// Extra arguments for the current version.
     version_args: Vec<CommandTemplate>,
     /// The hooks in order, beginning with the `setup` command.
     pub hooks: Vec<Hook>,
     env: BTreeMap<String, CommandTemplate>,
-    peers: Option<PeerList>,
+    pub(crate) peers: Option<PeerList>,
     /// Maps additional host names to node names.
     pub aliases: BTreeMap<String, String>,
     companions: Vec<CompanionRecipe>,
@@ -221,6 +223,7 @@ impl NodeRecipe {
             .iter()
             .chain(self.entrypoint.iter().flatten())
             .chain(&self.args)
+            .chain(&self.initial_args)
             .chain(&self.working_dir)
             .chain(self.hooks.iter().flat_map(Hook::templates))
             .chain(self.env.values())
@@ -328,13 +331,11 @@ impl NodeRecipe {
         self.fill_command(command.chain(&others.args), &env, variables)
     }
 
-    /// Extra arguments that apply until the node has been ready once. Only the first node has any.
+    /// Extra arguments that apply until the node has been ready once.
     pub fn first_args(&self, variables: &NodeVariables<'_>) -> Vec<String> {
-        let args = self.first.iter().flat_map(|first| &first.args);
-        match variables.node.index {
-            1 => self.fill_arguments(args, variables),
-            _ => Vec::new(),
-        }
+        let first = self.first.iter().filter(|_| variables.node.index == 1);
+        let args = first.flat_map(|first| &first.args);
+        self.fill_arguments(self.initial_args.iter().chain(args), variables)
     }
 
     /// The command of a node that starts as a new member. `variables.hosts` are the current

@@ -1,6 +1,7 @@
 //! All functions of one workload, which share a protocol.
 
 use crate::error::invalid;
+use crate::placeholders::RequestVariable;
 use crate::{
     ClientCommand, Database, HttpOperation, Invalid, KeyPlace, Operation, RespOperation, SqlOperation,
     TextOperation,
@@ -63,11 +64,41 @@ impl Operations {
         matches!(self, Operations::Text(operations) if operations.values().any(TextOperation::uses_node_stdin))
     }
 
+    /// Whether a proposal starts its node.
+    pub fn start_nodes(&self) -> bool {
+        self.text("propose").is_some_and(TextOperation::starts_node)
+    }
+
+    /// Whether an operation can succeed while its node is stopped: a command may contact other nodes, and a
+    /// proposal without a response may learn its result elsewhere.
+    pub fn may_bypass_node(&self) -> bool {
+        self.are_commands()
+            || self
+                .text("propose")
+                .is_some_and(|propose| !propose.has_response())
+    }
+
+    /// The operation of a function, if it is a text or a command.
+    pub fn text(&self, function: &str) -> Option<&TextOperation> {
+        match self {
+            Operations::Text(operations) => operations.get(function),
+            _ => None,
+        }
+    }
+
+    /// Whether an HTTP request, a text or a command has this placeholder.
+    pub(crate) fn uses(&self, variable: RequestVariable) -> bool {
+        match self {
+            Operations::Http(operations) => operations.values().any(|operation| operation.uses(variable)),
+            Operations::Text(operations) => operations.values().any(|operation| operation.uses(variable)),
+            _ => false,
+        }
+    }
+
     pub(crate) fn need_port(&self) -> bool {
         match self {
-            Operations::Http(operations) => operations.values().any(HttpOperation::needs_port),
             Operations::Text(operations) => operations.values().any(TextOperation::needs_port),
-            _ => false,
+            _ => self.uses(RequestVariable::Port),
         }
     }
 

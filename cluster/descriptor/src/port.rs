@@ -1,7 +1,8 @@
 //! Ports in a descriptor: a number, or a template such as `"500{index}"`.
 
 use crate::error::invalid;
-use crate::template::{Template, variables};
+use crate::placeholders::PortVariable;
+use crate::template::Template;
 use crate::{Invalid, NodeInfo};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Deserialize, Deserializer, Error, Visitor};
@@ -13,14 +14,6 @@ const EXPECTED: &str = "a port from 1 to 65535, or a template such as \"500{inde
 /// A port that may differ between nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Port(Template<PortVariable>);
-
-variables! {
-    enum PortVariable {
-        Index = "index",
-        Index0 = "index0",
-        First = "port",
-    }
-}
 
 impl Port {
     fn parse(text: &str) -> Result<Port, Invalid> {

@@ -37,9 +37,8 @@ const EXTENDING_KEYS: [&str; 2] = ["args", "file"];
 #[serde(expecting = "a table")]
 pub struct Role {
     pub(crate) nodes: NodeNames,
-    /// Whether clients send requests to these nodes.
-    #[serde(default = "yes")]
-    pub serves_clients: bool,
+    #[serde(default)]
+    serves_clients: Served,
     /// Whether the system needs a majority of these nodes. Otherwise one of them is enough.
     #[serde(default = "yes")]
     pub votes: bool,
@@ -47,6 +46,41 @@ pub struct Role {
     /// Offset in the descriptor, which determines the order of the roles.
     #[serde(skip)]
     pub(crate) position: usize,
+}
+
+/// The requests that clients send to the nodes of a role.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(
+    untagged,
+    expecting = "expected true, false, or a list of functions such as [\"read\"]"
+)]
+enum Served {
+    All(bool),
+    Functions(Vec<String>),
+}
+
+impl Default for Served {
+    fn default() -> Served {
+        Served::All(true)
+    }
+}
+
+impl Role {
+    /// Whether clients send any requests to these nodes.
+    pub fn serves_clients(&self) -> bool {
+        match &self.serves_clients {
+            Served::All(serves) => *serves,
+            Served::Functions(functions) => !functions.is_empty(),
+        }
+    }
+
+    /// The only functions that these nodes serve, if the role lists them.
+    pub fn functions(&self) -> Option<&[String]> {
+        match &self.serves_clients {
+            Served::All(_) => None,
+            Served::Functions(functions) => Some(functions),
+        }
+    }
 }
 
 fn yes() -> bool {
@@ -68,7 +102,11 @@ impl JsonSchema for Role {
             keys.insert("nodes".into(), nodes);
             keys.insert(
                 "serves_clients".into(),
-                flag("Whether clients send requests to these nodes."),
+                json!({
+                    "description": "Whether clients send requests to these nodes, or the only functions that they call there.",
+                    "anyOf": [{"type": "boolean"}, {"type": "array", "items": {"type": "string"}}],
+                    "default": true,
+                }),
             );
             keys.insert(
                 "votes".into(),

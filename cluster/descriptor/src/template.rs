@@ -2,7 +2,7 @@
 //!
 //! A variable is a name in braces, made of lower-case letters, digits and _. All other braces are
 //! plain text, so JSON needs no escaping: `{"value": {value}}`. Every field of a descriptor has its
-//! own set of variables, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
+//! own set of variables in `placeholders`, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
 //! text in parentheses after its variables are replaced. Every field also accepts secrets; see `secret`.
 
 use super::validated::validated;
@@ -27,23 +27,25 @@ pub trait Variable: Copy + PartialEq + 'static {
 
     /// Whether the field supports `{role.NAME}`.
     const HAS_ROLES: bool = false;
+
+    fn named(name: &str) -> Option<Self> {
+        let found = Self::ALL.iter().find(|(known, _)| *known == name);
+        found.map(|(_, variable)| *variable)
+    }
+
+    fn names() -> impl Iterator<Item = &'static str> {
+        Self::ALL.iter().map(|(name, _)| *name)
+    }
 }
 
-/// Defines an enum with the name of each variant, and implements [`Variable`] for it.
-macro_rules! variables {
-    ($visibility:vis enum $set:ident { $($variable:ident = $name:literal,)+ } $($constant:item)*) => {
-        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        $visibility enum $set {
-            $($variable,)+
-        }
-
-        impl crate::template::Variable for $set {
-            const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
-            $($constant)*
-        }
-    };
+/// The error for a name that is not among the valid ones of its place.
+pub fn unknown_variable(name: &str, valid: impl IntoIterator<Item = &'static str>) -> Invalid {
+    let valid: Vec<_> = valid.into_iter().map(|name| format!("{{{name}}}")).collect();
+    match valid.is_empty() {
+        true => invalid!("{{{name}}} is not replaced in this key, which has no variables"),
+        false => invalid!("unknown variable {{{name}}}; expected one of {}", valid.join(" ")),
+    }
 }
-pub(super) use variables;
 
 /// A parsed text: literal parts and variables, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -116,7 +118,13 @@ impl<V: Variable> Template<V> {
                 rest = after;
                 continue;
             }
-            if let Some((role, after)) = split_role(from_brace).filter(|_| V::HAS_ROLES) {
+            // After a `$`, the text may be a variable of the program.
+            if let Some((role, after)) =
+                split_role(from_brace).filter(|_| V::HAS_ROLES || !before.ends_with('$'))
+            {
+                if !V::HAS_ROLES {
+                    return Err(unknown_variable(&format!("role.{role}"), V::names()));
+                }
                 if !literal.is_empty() {
                     parts.push(Part::Text(std::mem::take(&mut literal)));
                 }
@@ -137,15 +145,11 @@ impl<V: Variable> Template<V> {
                 rest = &from_brace[1..];
                 continue;
             };
-            let Some((_, variable)) = V::ALL.iter().find(|(known, _)| *known == name) else {
-                let known: Vec<_> = V::ALL.iter().map(|(known, _)| format!("{{{known}}}")).collect();
-                let known = known.join(" ");
-                return Err(invalid!("unknown variable {{{name}}}; expected one of {known}"));
-            };
+            let variable = V::named(name).ok_or_else(|| unknown_variable(name, V::names()))?;
             if !literal.is_empty() {
                 parts.push(Part::Text(std::mem::take(&mut literal)));
             }
-            parts.push(Part::Variable(*variable));
+            parts.push(Part::Variable(variable));
             rest = &from_brace[name.len() + 2..];
         }
         literal.push_str(rest);
@@ -153,6 +157,11 @@ impl<V: Variable> Template<V> {
             parts.push(Part::Text(literal));
         }
         Ok(Template(parts))
+    }
+
+    /// The same template for a place that has all these variables, and more.
+    pub fn widened<W: Variable>(&self) -> Template<W> {
+        Template::parse(&self.to_string()).expect("the wider place has each variable")
     }
 
     /// A template without variables. Braces in `text` are literal.
@@ -222,6 +231,16 @@ impl<V: Variable> Template<V> {
             other => other.clone(),
         });
         Template(parts.collect())
+    }
+
+    /// Replaces one variable outside base64 parts.
+    pub fn with_value(mut self, variable: V, value: &str) -> Template<V> {
+        let uses = self
+            .0
+            .iter_mut()
+            .filter(|part| **part == Part::Variable(variable));
+        uses.for_each(|part| *part = Part::Text(value.to_owned()));
+        self
     }
 
     /// Replaces each secret outside base64 parts with its escaped value.
@@ -309,7 +328,7 @@ fn split_base64(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Splits `{role.NAME}rest` into the name and the rest.
-fn split_role(text: &str) -> Option<(&str, &str)> {
+pub fn split_role(text: &str) -> Option<(&str, &str)> {
     let (name, rest) = text.strip_prefix("{role.")?.split_once('}')?;
     let is_name = name
         .bytes()
@@ -337,7 +356,7 @@ pub fn json_escaped(text: &str) -> String {
 }
 
 /// The name of the variable at the start of a text, as in `{name}...`.
-fn variable_name(text: &str) -> Option<&str> {
+pub fn variable_name(text: &str) -> Option<&str> {
     let inside = text.strip_prefix('{')?;
     let name = &inside[..inside.find('}')?];
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_';

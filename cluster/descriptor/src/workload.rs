@@ -15,6 +15,7 @@ pub(crate) mod isolation;
 pub(crate) mod mysql_error;
 pub(crate) mod preliminary;
 pub(crate) mod promises;
+pub(crate) mod proposal;
 pub(crate) mod reply;
 pub(crate) mod resp_operation;
 pub(crate) mod result_location;
@@ -28,16 +29,17 @@ pub(crate) mod text_operation;
 pub(crate) mod values;
 pub(crate) mod variant;
 
-use crate::Invalid;
 use crate::error::invalid;
 use crate::milliseconds::Milliseconds;
+use crate::placeholders::{ClientVariable, ProposalVariable, RequestVariable};
 use crate::port::Port;
-use crate::template::{Template, variables};
+use crate::template::Template;
 use crate::validated::validated;
 use crate::workload::answer::{AnswerRules, Protocol};
 use crate::workload::custom::{Call, CustomWorkload, ModelCommand};
 use crate::workload::http_operation::{
-    HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, UrlTemplate,
+    HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, RequestVariables,
+    UrlTemplate,
 };
 use crate::workload::isolation::Isolation;
 use crate::workload::preliminary::PreliminaryRequest;
@@ -48,6 +50,7 @@ use crate::workload::steps::StepTemplates;
 use crate::workload::subscription::SubscriptionRecipe;
 use crate::workload::text_operation::{TextCall, TextOperation, Transport};
 use crate::workload::values::Values;
+use crate::{Addresses, Invalid, NodeInfo, PeerList};
 use history::EventPromise;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -81,6 +84,37 @@ pub struct WorkloadRecipe {
     pub values: Values,
     /// For decrees: whether a read returns a learner's view, which may still be null after the decision.
     pub reads_may_lag: bool,
+    /// The format of `{peers}` in requests, if it differs from the format for the nodes.
+    pub peers: Option<PeerList>,
+}
+
+impl WorkloadRecipe {
+    /// Checks the forms that only some functions may have. A decision in the node's output is a lagging read.
+    fn check_text_operations(&mut self) -> Result<(), Invalid> {
+        let is_decree = self.custom.is_none() && self.operations.contains_key("propose");
+        for (function, operation) in &self.operations {
+            let Operation::Text(operation) = operation else {
+                continue;
+            };
+            if operation.starts_node() && !(is_decree && function == "propose") {
+                return Err(invalid!("{function}: only `propose` can have `args`"));
+            }
+            if !operation.has_response() && !(is_decree && function == "propose") {
+                return Err(invalid!("{function}: missing field `answers`"));
+            }
+            if operation.reads_node_output() && !(is_decree && function == "read") {
+                return Err(invalid!("{function}: only the `read` of a decree can have `log`"));
+            }
+            if operation.uses_node_stdin() && operation.can_fail() && is_decree {
+                return Err(invalid!(
+                    "{function}: a line of the node's output may belong to another request, so its outcome cannot be \
+                     \"fail\"; use \"info\""
+                ));
+            }
+            self.reads_may_lag |= operation.reads_node_output();
+        }
+        Ok(())
+    }
 }
 
 /// The function that subscribes to the changes of a key.
@@ -121,16 +155,23 @@ pub struct ClientCommand {
 }
 
 impl ClientCommand {
-    /// The program, then its arguments. `dir` is the descriptor's directory, and `harness` is the path of the
-    /// harness executable.
-    pub fn argv(&self, dir: &str, harness: &str) -> Vec<String> {
-        let fill = |template: &ClientTemplate| {
-            template.fill(|variable| match variable {
-                ClientVariable::Dir => dir.to_owned(),
-                ClientVariable::Harness => harness.to_owned(),
-            })
+    /// The program, then its arguments, for a client of the node at `ip`. `dir` is the descriptor's directory.
+    pub fn argv(&self, dir: &str, node: &NodeInfo, ip: &str, addresses: &Addresses) -> Vec<String> {
+        let variables = RequestVariables {
+            node,
+            ip,
+            addresses,
+            key: "",
+            value: &serde_json::Value::Null,
+            client: 0,
+            request: 0,
+            has_bare_strings: true,
         };
-        self.words.iter().map(fill).collect()
+        let words = |template: &ClientTemplate| {
+            let template: RequestTemplate = template.widened();
+            template.with_value(RequestVariable::Dir, dir).words(&variables)
+        };
+        self.words.iter().flat_map(words).collect()
     }
 
     /// Whether the program implements an optional function of its workload.
@@ -164,14 +205,6 @@ impl TryFrom<Vec<ClientTemplate>> for ClientCommand {
 
 type ClientTemplate = Template<ClientVariable>;
 
-variables! {
-    enum ClientVariable {
-        Dir = "dir",
-        Harness = "harness",
-    }
-    const IS_WORD: bool = true;
-}
-
 impl JsonSchema for WorkloadRecipe {
     fn schema_name() -> Cow<'static, str> {
         "Workload".into()
@@ -192,6 +225,7 @@ impl JsonSchema for WorkloadRecipe {
                 "calls": generator.subschema_for::<Vec<Call>>(),
                 "served_by": generator.subschema_for::<ServedBy>(),
                 "values": generator.subschema_for::<Values>(),
+                "peers": generator.subschema_for::<PeerList>(),
                 "reads_may_lag": {
                     "description": "For decrees: whether a read may return null after the decision, as a lagging learner does.",
                     "type": "boolean",
@@ -274,6 +308,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "served_by" => recipe.served_by = table.next_value()?,
                 "values" => recipe.values = table.next_value()?,
                 "reads_may_lag" => recipe.reads_may_lag = table.next_value()?,
+                "peers" => recipe.peers = Some(table.next_value()?),
                 "redelivery" => recipe.promises.redelivery = Some(table.next_value()?),
                 "order" => recipe.promises.order = Some(table.next_value()?),
                 "at_most_once" => recipe.promises.at_most_once = Some(table.next_value()?),
@@ -294,6 +329,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "`client` replaces all functions, so the workload must not define functions as well",
             ));
         }
+        recipe.check_text_operations().map_err(A::Error::custom)?;
         recipe.values.check().map_err(A::Error::custom)?;
         let promises = &recipe.promises;
         if promises.at_most_once == Some(true)
@@ -321,8 +357,8 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
 }
 
 /// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command (port,
-/// command), SQL statements (sql), a raw text request (send, port, transport), a program (command, stdin) or
-/// a line on the node's stdin (stdin).
+/// command), SQL statements (sql), a raw text request (send, port, transport), a program (command, stdin),
+/// a line on the node's stdin (stdin), arguments of the node (args) or a line of its output (log).
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Operation")]
@@ -354,13 +390,18 @@ struct RawOperation {
     transport: Option<Transport>,
     /// The standard input of `command`. Without a command: text to write to the node's stdin.
     stdin: Option<RequestTemplate>,
+    /// For `propose`: arguments that the node starts with, such as ["--propose", "{value}"].
+    args: Option<Vec<Template<ProposalVariable>>>,
+    /// For the `read` of a decree: a regular expression for the line in which a node prints the decision. Its
+    /// first group is the value.
+    log: Option<String>,
     /// SQL: a statement, or a list of statements that form a transaction. {key} and {value} become
     /// quoted literals.
     sql: Option<SqlText>,
     /// SQL: the isolation level of the transaction. Default: the server's default level.
     isolation: Option<Isolation>,
     /// Rules that map a response to an outcome. The first matching rule applies. Optional for SQL statements
-    /// that only need to succeed.
+    /// that only need to succeed, and for a proposal with `send` or `stdin` that gets no response.
     answers: Option<AnswerRules>,
 }
 
@@ -381,7 +422,22 @@ impl RawOperation {
                 .as_ref()
                 .is_some_and(|it| it.check(Protocol::Resp).is_ok());
         let is_program = self.command.is_some() && !is_resp && !has_others;
-        if self.send.is_none() && self.stdin.is_none() && self.transport.is_none() && !is_program {
+        let has_text = self.send.is_some() || self.stdin.is_some() || self.transport.is_some();
+        let is_alone = !(has_others || has_text || self.command.is_some() || self.port.is_some());
+        match (&self.args, &self.log) {
+            (None, None) => {}
+            (Some(words), None) if is_alone => {
+                return Ok(Some(TextCall::NodeArguments(
+                    words.iter().map(Template::widened).collect(),
+                )));
+            }
+            (None, Some(pattern)) if is_alone && self.answers.is_none() => {
+                self.answers = Some(AnswerRules::capturing(pattern)?);
+                return Ok(Some(TextCall::NodeOutput));
+            }
+            _ => return Err(invalid!("`args` and `log` exclude all other keys of a function")),
+        }
+        if !has_text && !is_program {
             return Ok(None);
         }
         let has_address = self.port.is_some() || self.transport.is_some();
@@ -414,7 +470,10 @@ impl TryFrom<RawOperation> for Operation {
             ));
         }
         if let Some(call) = raw.take_text_call()? {
-            let answers = raw.answers.ok_or_else(|| invalid!("missing field `answers`"))?;
+            let answers = match (raw.answers, &call) {
+                (None, TextCall::Command(..)) => return Err(invalid!("missing field `answers`")),
+                (answers, _) => answers.unwrap_or_else(AnswerRules::none),
+            };
             return TextOperation::new(call, answers).map(Operation::Text);
         }
         if let Some(sql) = raw.sql {

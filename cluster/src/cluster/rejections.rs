@@ -73,7 +73,9 @@ impl Shared {
     /// Connects as a client does, and sends a request without an effect.
     async fn try_access(&self, node: &Node, operations: &Operations) -> Option<Rejection> {
         let (connector, ip) = (&node.access.connector, self.network.ip(&node.name).to_string());
+        let ip_of = |node: &str| self.network.ip(node).to_string();
         let variables = RequestVariables {
+            addresses: &self.spec.system.addresses("", &self.layout, ip_of, ""),
             node: &node.info,
             ip: &ip,
             key: "0",

@@ -42,6 +42,7 @@ impl Cluster {
                 node.restore_data(&shared.spec, &shared.network, &Membership::all(&shared.layout))?;
                 let cleared = remove_program_files(&node.dir).and_then(|()| shared.lose_memory(index));
                 node.lock().has_been_ready = false;
+                node.lock().proposal = None;
                 cleared.context(format_args!("cannot reset {}", node.name))
             })
         });

@@ -161,6 +161,9 @@ impl Shared {
                 failed_hook = Some(format!("the hook {}", failure.hook));
                 return Err(ReadinessError::Other(failure.reason));
             }
+            if node.lock().proposal.is_some() {
+                return Ok(());
+            }
             match (self.network.maelstrom_client(OPERATOR), ready_line) {
                 (Some(operator), _) => readiness::initialize(&operator, index, &self.spec).await,
                 (None, Some(line)) => {
@@ -261,7 +264,9 @@ impl Shared {
         let first_command = programs.first_command.as_ref();
         let first_command = first_command.filter(|_| !lifecycle.has_been_ready);
         let command = lifecycle.join_command.as_ref().or(first_command);
-        let mut spec = node.process_spec(command.unwrap_or(&programs.command), None, self.spec.epoch);
+        let mut command = command.unwrap_or(&programs.command).clone();
+        command.argv.extend(lifecycle.proposal.iter().flatten().cloned());
+        let mut spec = node.process_spec(&command, None, self.spec.epoch);
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
         spec.has_stdin = self.spec.system.uses_node_stdin();
         let started = node.machine.spawn(&spec, Box::new(self.exit_callback(node)));
@@ -295,6 +300,7 @@ impl Shared {
             // during a restart is reported as crashed, because it will crash again.
             let is_failed_restart = lifecycle.phase == Phase::Starting && lifecycle.has_been_ready;
             let is_expected = lifecycle.may_exit
+                || lifecycle.proposal.is_some() && exit.end == End::Seen && exit.status.success()
                 // A lost connection ends the run with a separate error, and is not the node's fault.
                 || exit.end == End::ConnectionLost
                 || lifecycle.phase.expects_exit(exit.by_sigkill()) && !(is_failed_restart && exit.is_bug());

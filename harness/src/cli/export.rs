@@ -54,8 +54,8 @@ pub struct InitOptions {
     #[arg(default_value = ".")]
     pub directory: PathBuf,
 
-    /// Write a descriptor, a client program in this language and an example server; http, resp
-    /// and sql need no client program. On a terminal, `harness init` asks for missing options
+    /// Write a descriptor, a client program in this language and an example server; http, resp,
+    /// sql, text, command and terminal need no client program. On a terminal, `harness init` asks for missing options
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "ci")]
     pub lang: Option<Language>,
 
@@ -71,19 +71,18 @@ pub struct InitOptions {
 
     /// Command that starts a node of your system, such as 'mydb --listen {ip}:7000 --dir {data}';
     /// {node} is its name, {first} the address of the first node [default: the example server]
-    #[arg(
-        long,
-        value_name = "COMMAND",
-        requires_all = ["lang", "ready"],
-        allow_hyphen_values = true
-    )]
+    #[arg(long, value_name = "COMMAND", requires = "lang", allow_hyphen_values = true)]
     pub start: Option<String>,
 
     /// URL that returns 2xx when a node is ready, such as http://{ip}:8000/health; with --lang resp
     /// also an address that answers PING: resp://{ip}:6379; with --lang sql the URL of the database:
-    /// postgres://postgres@{ip}:5432/postgres or mysql://root@{ip}:3306/test. Required by --start
+    /// postgres://postgres@{ip}:5432/postgres or mysql://root@{ip}:3306/test [default: --port is open]
     #[arg(long, value_name = "URL", requires = "start")]
     pub ready: Option<String>,
+
+    /// Port on which a node serves clients, such as 7000 or 500{index}; {port} in --start [default: 7000]
+    #[arg(long, value_name = "PORT", requires = "start", conflicts_with = "ready")]
+    pub port: Option<String>,
 
     /// Workload of your system (see `harness list workloads`) [default: register; client programs
     /// also get cas-register]. Needs --start or --compose
@@ -152,6 +151,12 @@ pub enum Language {
     /// SQL statements in the descriptor, for servers with the protocol of PostgreSQL or MySQL,
     /// without a client program; needs --start
     Sql,
+    /// Lines of text over TCP, without a client program; needs --start
+    Text,
+    /// Your own command-line client, which runs once for each operation; needs --start
+    Command,
+    /// Lines on the stdin of a node, with the responses in its output; needs --start
+    Terminal,
 }
 
 /// The values of `--ci`.

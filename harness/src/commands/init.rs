@@ -1,6 +1,6 @@
 //! `harness init`: creates the first files of a project. Existing files are never overwritten.
 //!
-//! Read next: `lang` for a descriptor with a client program, `protocol` for a descriptor that needs none,
+//! Read next: `lang` for a descriptor with a client program, `protocol` and `text` for a descriptor that needs none,
 //! `compose` for a descriptor from a Compose file, `ci` for a CI job, `questions` for the interactive
 //! prompts, `check` for the check of the new descriptor.
 
@@ -11,6 +11,7 @@ mod lang;
 mod own_model;
 mod protocol;
 mod questions;
+mod text;
 
 use super::{print, refuse};
 use crate::cli::InitOptions;
@@ -37,7 +38,7 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
         (false, false) => {
             return Ok(refuse(
                 "nothing to write: use --lang python, go, shell, rust or java for a descriptor and a client program, --lang \
-                 http, resp or sql for a descriptor alone, --compose FILE for one from a Compose file, or --ci github, \
+                 http, resp, sql, text, command or terminal for a descriptor alone, --compose FILE for one from a Compose file, or --ci github, \
                  gitlab or kubernetes for a CI job",
             ));
         }

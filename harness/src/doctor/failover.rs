@@ -25,6 +25,7 @@ pub fn obstacle(target: &Target) -> Option<&'static str> {
     let primary = target.system.node.primary.as_ref();
     match target.layout.iter().filter(|node| node.serves_clients).count() {
         _ if primary.is_some_and(|primary| primary.is_fixed) => Some("the primary is fixed"),
+        _ if target.system.has_start_proposals() => Some("each node proposes only once"),
         1 if primary.is_none() => Some("only one node serves clients, and [node.primary] is missing"),
         _ => None,
     }

@@ -38,6 +38,12 @@ const ACKNOWLEDGED_ALONE: &str = "the node acknowledges an update that no other 
                                   system promises a quorum, this is a bug, or the nodes do not form one cluster";
 
 pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
+    if session.workload.operations.start_nodes() {
+        report.note(
+            "skipped, because each node proposes only once; `harness test` injects faults in its rounds",
+        );
+        return Ok(());
+    }
     if !check_kill(testbed, session, report).await? {
         return Ok(());
     }
@@ -103,7 +109,7 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let line = format!("{} while {node} is down", operations::describe(session, &attempt));
     match attempt.completion.kind {
         // A command may contact other nodes, as a proposer does.
-        EventType::Ok if !session.workload.operations.are_commands() => {
+        EventType::Ok if !session.workload.operations.may_bypass_node() => {
             let evidence =
                 operations::evidence(testbed, session, report, &attempt, &Expected::Fail, None).await;
             report.fail(
@@ -206,7 +212,7 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
         "{} while {node} is paused",
         operations::describe(session, &attempt)
     );
-    if outcome == EventType::Ok && session.workload.operations.are_commands() {
+    if outcome == EventType::Ok && session.workload.operations.may_bypass_node() {
         report.pass(&format!("{line}: ok"));
     } else if outcome == EventType::Info || attempt.exchange.is_preliminary {
         let reason = attempt.completion.error.as_deref().unwrap_or("no reason given");

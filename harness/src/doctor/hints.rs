@@ -316,7 +316,7 @@ fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
         Expected::Ok(expected) => expected.as_slice(),
         _ => &[],
     };
-    if let Some(hint) = locate::hint(&document, expected, true) {
+    if let Some(hint) = locate::hint(&document, expected, true, mismatch.completion.key.as_ref()) {
         return Some(hint);
     }
     Some(match expected.contains(&Value::Null) {
@@ -362,7 +362,9 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
     }
     // A client program's response has a fixed format, so there is nothing to search.
     let document = http_body(&mismatch.exchange.received).filter(|_| !mismatch.is_program);
-    if let Some(hint) = document.and_then(|document| locate::hint(&document, expected, false)) {
+    if let Some(hint) = document
+        .and_then(|document| locate::hint(&document, expected, false, mismatch.completion.key.as_ref()))
+    {
         return Some(hint);
     }
     if mismatch.is_other_node {

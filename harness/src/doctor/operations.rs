@@ -40,6 +40,9 @@ pub enum Rating {
 }
 
 pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<Rating> {
+    if session.workload.operations.start_nodes() {
+        return session.check_start_proposals(testbed, report).await;
+    }
     if !start_programs(session, report).await {
         return Ok(Rating::Failed);
     }

@@ -1,6 +1,8 @@
 //! Runs the operations of one workload: a client for each node, and a history that the checker
 //! evaluates after every operation.
 
+mod start_proposals;
+
 use super::missing_rules::MissingRules;
 use super::oracle::{Expected, Oracle};
 use super::script::{KEY_DISTANCE, Script, Step, is_lock};
@@ -174,7 +176,14 @@ impl Session {
         std::fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
         let history = directory.join("history.jsonl");
         let cluster = &testbed.cluster;
-        let servers = cluster.layout().iter().filter(|node| node.serves_clients);
+        // The checks follow an update to its node. A client sends other functions to nodes that serve them.
+        let update = workload
+            .kind
+            .functions
+            .iter()
+            .find(|f| **f != "read")
+            .unwrap_or(&"read");
+        let servers = cluster.layout().iter().filter(|node| node.serves(update));
         let nodes: Vec<String> = servers.map(|node| node.name.clone()).collect();
         // Notes describe faults, and the doctor does not need them.
         let (notes, _) = mpsc::unbounded_channel();
@@ -188,8 +197,10 @@ impl Session {
             .get(&workload.name)
             .filter(|_| workload.kind.model == Model::Decree);
         let spec = ClientSpec {
-            decrees: recipe.map(|recipe| Arc::new(DecreeResults::new(recipe))),
-            layout: cluster.layout().into(),
+            decrees: recipe.map(|recipe| Arc::new(DecreeResults::new(recipe, cluster))),
+            steps: None,
+            terminals: Arc::default(),
+            addresses: ClientSpec::addresses_in(cluster, &workload.name),
             access: ClientSpec::access_to(cluster),
             cluster: Arc::downgrade(cluster),
             keys: KeyShift::default(),

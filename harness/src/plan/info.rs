@@ -64,7 +64,7 @@ impl Plan {
                 .filter(|node| node.role.as_deref() == Some(name));
             let mut role = history::setup::Role::default();
             (role.name, role.nodes) = (name.to_owned(), nodes.map(|node| node.name.clone()).collect());
-            (role.serves_clients, role.votes) = (of_descriptor.serves_clients, of_descriptor.votes);
+            (role.serves_clients, role.votes) = (of_descriptor.serves_clients(), of_descriptor.votes);
             role
         };
         let mut setup = Setup::default();

@@ -187,18 +187,22 @@ fn obstacle(inputs: &Inputs<'_>) -> Option<&'static str> {
 }
 
 /// What the search may do. It always delays and loses messages; all other faults must be among the requested faults.
-pub fn search_options(config: &RunConfig, layout: &[NodeInfo], has_read: bool) -> steps::Options {
+pub fn search_options(
+    config: &RunConfig,
+    layout: &[NodeInfo],
+    update: &str,
+    has_read: bool,
+) -> steps::Options {
     let duplicates = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "duplicate"));
     let indexes = |is_selected: &dyn Fn(&NodeInfo) -> bool| -> Vec<usize> {
         (0..layout.len())
             .filter(|index| is_selected(&layout[*index]))
             .collect()
     };
-    let servers = indexes(&|node| node.serves_clients);
     let killed_role = config.nemesis.roles.get("kill");
     steps::Options {
-        readers: if has_read { servers.clone() } else { Vec::new() },
-        proposers: servers,
+        readers: indexes(&|node| has_read && node.serves("read")),
+        proposers: indexes(&|node| node.serves(update)),
         crashable: indexes(&|node| killed_role.is_none_or(|role| node.is_named(role))),
         may_duplicate: config.nemesis.packages.iter().any(duplicates),
         may_kill: has_fault(config, "kill"),

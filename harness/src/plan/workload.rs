@@ -15,6 +15,7 @@ mod choice;
 mod custom;
 mod decrees;
 mod guarded;
+mod interfaces;
 pub mod jobs;
 mod keys;
 mod long_fork;

@@ -6,6 +6,7 @@
 //! number, because its old operation may still take effect.
 //!
 //! Read next: `http`, `resp`, `sql`, `text`, `messages` and `program` for the protocols; `decree` and `stepped` for rounds;
+//! `proposal` and `printed` for proposals without a result;
 //! `lock` and `job` for clients that hold locks; `recorded` for results in the history, and `steps` for
 //! transaction results; `subscription` for event streams; `deadline` for time limits; `usage` for connections
 //! with more responses than requests; `fault_control` for client faults; `update_gate` for faults that wait for
@@ -24,7 +25,9 @@ mod http;
 mod job;
 mod lock;
 mod messages;
+mod printed;
 mod program;
+mod proposal;
 mod recorded;
 mod resp;
 mod sql;
@@ -54,7 +57,7 @@ use anyhow::{Context, Result};
 use checker::AnyModel;
 use cluster::network::MaelstromClient;
 use cluster::{Access, Cluster};
-use descriptor::{NodeInfo, Operations, RequestVariables};
+use descriptor::{Addresses, NodeInfo, Operations, RequestVariables};
 use exchange::Tap;
 use fault_control::FaultControl;
 use futures_util::FutureExt;
@@ -75,7 +78,7 @@ use std::sync::Arc;
 use std::sync::Weak;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use text::TextCall;
+use text::{Terminals, TextCall};
 use uptime::Uptime;
 use usage::{ClientHandle, EXTRA_RESPONSE_WAIT};
 
@@ -102,6 +105,8 @@ pub struct Client {
     held_lock: Option<HeldLock>,
     /// Number of owner names that this client has used for locks.
     owners: u64,
+    /// Number of operations that went to another node, because the client's node does not serve them.
+    visits: usize,
     last_result: Option<Value>,
     last_was_update: bool,
     fault_control: Arc<FaultControl>,
@@ -260,7 +265,10 @@ pub struct ClientSpec {
     pub keys: KeyShift,
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
-    pub layout: Arc<[NodeInfo]>,
+    /// In stepped rounds: changes after each step. A client then waits for that instead of a time.
+    pub steps: Option<Arc<tokio::sync::watch::Sender<()>>>,
+    pub terminals: Arc<Terminals>,
+    pub addresses: Arc<Addresses>,
     /// The TLS and login settings, by node.
     pub access: Arc<HashMap<String, Arc<Access>>>,
     /// For the stdin and the state of the nodes.
@@ -278,10 +286,23 @@ impl ClientSpec {
         )
     }
 
+    /// The value of [`ClientSpec::addresses`] for a workload.
+    pub fn addresses_in(cluster: &Cluster, workload: &str) -> Arc<Addresses> {
+        let (ip_of, harness) = (
+            |node: &str| cluster.ip(node).to_string(),
+            cluster.harness().to_string_lossy(),
+        );
+        Arc::new(
+            cluster
+                .system()
+                .addresses(workload, cluster.layout(), ip_of, &harness),
+        )
+    }
+
     /// The role, number and ports of a node.
     pub fn info(&self, node: &str) -> &NodeInfo {
-        self.layout
-            .iter()
+        let mut layout = self.addresses.hosts().iter().map(|(info, _)| info);
+        layout
             .find(|info| info.name == node)
             .expect("clients talk to nodes of the run")
     }
@@ -313,7 +334,7 @@ impl Client {
             Operations::Sql(..) => Connection::Sql(SqlConnection::new(handle)),
             Operations::Text(_) => Connection::Text,
             Operations::Program(command) => {
-                let program = ClientProgram::new(command, spec)?;
+                let program = ClientProgram::new(command, spec);
                 Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&fault_control))))
             }
         };
@@ -327,6 +348,7 @@ impl Client {
             last_values: HashMap::new(),
             held_lock: None,
             owners: 0,
+            visits: 0,
             last_result: None,
             last_was_update: false,
             fault_control,
@@ -424,7 +446,11 @@ impl Client {
         // Before the invocation, because the start of a program is not part of an operation.
         let opened = self.prepare().await;
         let request = self.resolve(operation);
-        self.execute_request(request, opened).await
+        let (node, ip) = (self.node.clone(), self.ip.clone());
+        self.move_to_server_of(request.f);
+        let outcome = self.execute_request(request, opened).await;
+        self.move_to(&node, &ip);
+        outcome
     }
 
     /// Waits until no fault stops the client, and starts its program if necessary.
@@ -497,6 +523,7 @@ impl Client {
         let answered = async {
             let outcome = match &resources {
                 Some(resources) => self.work(resources, f, key).await,
+                None if f == "propose" && decrees.is_some() => self.propose(key, argument).await,
                 None => self.send(f, key, argument).await,
             };
             fault_control.running().await;
@@ -522,6 +549,7 @@ impl Client {
             node: self.spec.info(&self.node),
             has_bare_strings: self.spec.decrees.is_some(),
             ip: &self.ip,
+            addresses: &self.spec.addresses,
             key: &key.to_string(),
             value: argument,
             client: self.process,
@@ -533,19 +561,34 @@ impl Client {
             (Connection::Http(connection), Operations::Http(operations)) => {
                 let uptime = Uptime::begin(&self.spec, &self.node);
                 connection
-                    .send(connector, &operations[f], &variables, &uptime, tap)
+                    .send(
+                        connector,
+                        &operations[f].for_request(&variables),
+                        &variables,
+                        &uptime,
+                        tap,
+                    )
                     .await
             }
             (Connection::Resp(connection), Operations::Resp(operations)) => {
-                connection.send(connector, &operations[f], &variables, tap).await
+                connection
+                    .send(connector, &operations[f].for_request(&variables), &variables, tap)
+                    .await
             }
             (Connection::Sql(connection), Operations::Sql(database, operations)) => {
                 connection
-                    .send(connector, database, &operations[f], &variables, tap)
+                    .send(
+                        connector,
+                        database,
+                        &operations[f].for_request(&variables),
+                        &variables,
+                        tap,
+                    )
                     .await
             }
             (Connection::Text, Operations::Text(operations)) => {
-                let (operation, client) = (&operations[f], self.fault_control.number);
+                let (operation, client) =
+                    (&*operations[f].for_request(&variables), self.fault_control.number);
                 TextCall {
                     f,
                     operation,
@@ -579,6 +622,18 @@ impl Client {
     fn resolve(&mut self, operation: &PlannedOperation) -> Request {
         let PlannedOperation { f, key, .. } = *operation;
         let request = |f, argument| Request { f, key, argument };
+        let has_started = |decrees: &Arc<DecreeResults>| !decrees.claim_start(&self.node);
+        if f == "propose"
+            && self.spec.operations.start_nodes()
+            && self.spec.decrees.as_ref().is_some_and(has_started)
+        {
+            // A node proposes only when it starts, so it can only tell how its proposal has ended.
+            return Request {
+                f: "read",
+                key,
+                argument: Value::Null,
+            };
+        }
         match &operation.argument {
             Argument::Fixed(value) => request(f, value.clone()),
             Argument::Replace(new) => Request::replace(f, key, new, self.last_values.get(&key)),

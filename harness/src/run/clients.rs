@@ -46,8 +46,10 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
         decrees: plan
             .workload_recipe()
             .filter(|_| plan.kind.model == Model::Decree)
-            .map(|recipe| Arc::new(DecreeResults::new(recipe))),
-        layout: plan.layout.as_slice().into(),
+            .map(|recipe| Arc::new(DecreeResults::new(recipe, cluster))),
+        steps: None,
+        terminals: Arc::default(),
+        addresses: ClientSpec::addresses_in(cluster, &plan.section),
         access: ClientSpec::access_to(cluster),
         cluster: Arc::downgrade(cluster),
         keys: match plan.may_have_old_data() {
@@ -146,7 +148,10 @@ pub async fn wait_for_recovery(
             let mut is_served = false;
             while has_node && Instant::now() < deadline && !*failed.borrow() {
                 if !is_served {
-                    is_served = succeeds(&mut client, &probe, &*workload).await;
+                    is_served = match client.serves(probe.f) {
+                        true => succeeds(&mut client, &probe, &*workload).await,
+                        false => serves_its_part(&mut client, &updates).await,
+                    };
                     is_any_served.fetch_or(is_served, Ordering::AcqRel);
                 }
                 if is_served
@@ -182,6 +187,20 @@ async fn succeeds(client: &mut Client, operation: &PlannedOperation, workload: &
     true
 }
 
+/// Probes a node that serves only updates or only reads: a new update, then a read of its object.
+async fn serves_its_part(client: &mut Client, updates: &UpdateProbes) -> bool {
+    let Some(update) = updates.draw() else {
+        return false;
+    };
+    let mut is_served = client.perform(&update).await == EventType::Ok && client.serves(update.f);
+    if let Some(read) = updates.workload.read_only(update.key) {
+        // A learner may hear of the decision later than the proposer does.
+        tokio::time::sleep(PROBE_PAUSE).await;
+        is_served |= client.perform(&read).await == EventType::Ok && client.serves(read.f);
+    }
+    is_served
+}
+
 /// Updates that the main phase has not used, to test whether the system still accepts updates.
 struct UpdateProbes {
     workload: Arc<dyn Workload>,
@@ -210,17 +229,21 @@ impl UpdateProbes {
         if self.are_over() {
             return None;
         }
+        let update = self.draw();
+        if update.is_none() {
+            self.end();
+        }
+        update
+    }
+
+    fn draw(&self) -> Option<PlannedOperation> {
         let mut operations = (0..Self::LOOK_AHEAD).map(|_| {
             let number = self.next.fetch_add(1, Ordering::Relaxed);
             self.workload.operation(number)
         });
         // A compare-and-set may fail because of its condition.
         let is_plain = |operation: &PlannedOperation| matches!(operation.argument, Argument::Fixed(_));
-        let update = operations.find(|operation| operation.is_update() && is_plain(operation));
-        if update.is_none() {
-            self.end();
-        }
-        update
+        operations.find(|operation| operation.is_update() && is_plain(operation))
     }
 
     fn end(&self) {

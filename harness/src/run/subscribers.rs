@@ -55,7 +55,7 @@ impl Subscribers {
     pub fn start(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Subscribers> {
         let source = match &*plan.operations {
             Operations::Program(command) => {
-                SubscriptionSource::Program(Arc::new(ClientProgram::new(command, spec)?))
+                SubscriptionSource::Program(Arc::new(ClientProgram::new(command, spec)))
             }
             _ => SubscriptionSource::Recipes(plan.subscriptions.clone(), plan.system.node.database.clone()),
         };
@@ -156,6 +156,7 @@ impl Subscriber {
             node: self.spec.info(node),
             has_bare_strings: false,
             ip,
+            addresses: &self.spec.addresses,
             key: &key,
             value: &json!({ "from": session.from }),
             client: self.process,

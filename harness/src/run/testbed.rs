@@ -319,7 +319,11 @@ impl Testbed {
             }
         }
         let crashed = self.crashed_nodes();
-        let is_down = |node: &&String| self.cluster.state(node) != NodeState::Up && !crashed.contains(*node);
+        let is_down = |node: &&String| {
+            self.cluster.state(node) != NodeState::Up
+                && !crashed.contains(*node)
+                && !self.cluster.starts_with_proposal(node)
+        };
         let nodes: Vec<String> = self.cluster.nodes().iter().filter(is_down).cloned().collect();
         if let Err(error) = nemesis::executor::start_all(&self.cluster, &nodes, None).await {
             tracing::warn!("after the last fault: {error}");

@@ -127,9 +127,12 @@ fn a_new_descriptor_is_valid_or_not_written() {
         assert!(text.lines().any(|it| it == line), "{line}\n{text}");
     }
     assert!(!place.directory.path().join("mydb/server.py").exists());
-    let alone = place.run(&["init", "--lang", "python", "--start", "mydb"]);
-    assert_eq!(alone.status.code(), Some(254));
-    assert!(err(&alone).contains("--ready"), "{}", err(&alone));
+    let alone = place.run(&["init", "--lang", "sql", "--start", "mydb", "--no-check"]);
+    assert!(
+        !alone.status.success() && err(&alone).contains("--ready"),
+        "{}",
+        err(&alone)
+    );
 }
 
 #[test]
@@ -161,6 +164,28 @@ fn operations_use_the_port_template_of_the_ready_url() {
         text.contains("ports = [\"500{index}\"]") && !text.contains(":80/"),
         "{text}"
     );
+}
+
+#[test]
+fn a_text_interface_needs_no_ready_url() {
+    let place = Place::new();
+    for (language, request) in [
+        ("text", "send = "),
+        ("command", "command = [\"./client"),
+        ("terminal", "stdin = "),
+    ] {
+        let directory = place.directory.path().join(language);
+        let options = "--clients-do decree --no-check --start mydb --port 500{index}";
+        place.expect(
+            0,
+            &format!("init {} --lang {language} {options}", directory.display()),
+        );
+        let text = fs::read_to_string(directory.join("system.toml")).unwrap();
+        assert!(
+            text.contains("ports = [\"500{index}\"]") && text.contains(request),
+            "{text}"
+        );
+    }
 }
 
 #[test]

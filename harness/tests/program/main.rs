@@ -31,6 +31,7 @@ mod hosts;
 mod images;
 mod imports;
 mod init;
+mod interfaces;
 mod interrupted_runs;
 mod keyless;
 mod kubernetes;

@@ -38,6 +38,9 @@ struct RawNode {
     /// Additional arguments. The `args` of a role or an override are appended to this list.
     #[serde(default)]
     args: Vec<CommandTemplate>,
+    /// Additional arguments for the first start of each node, such as --init. A restart omits them.
+    #[serde(default)]
+    initial_args: Vec<CommandTemplate>,
     /// Nodes and roles that must be ready before this node first starts.
     #[serde(default)]
     after: Vec<String>,
@@ -141,6 +144,7 @@ impl TryFrom<RawNode> for NodeRecipe {
             entrypoint: raw.entrypoint,
             command: raw.command,
             args: raw.args,
+            initial_args: raw.initial_args,
             after: raw.after,
             is_on_localhost: raw.localhost,
             of_roles: BTreeMap::new(),

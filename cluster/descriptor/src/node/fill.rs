@@ -124,7 +124,7 @@ impl NodeRecipe {
         let nodes = variables.hosts.iter().filter(|(node, _)| is_listed(node));
         NodeList {
             parts: nodes
-                .map(|(node, ip)| format.part(node, *ip, variables.joins))
+                .map(|(node, ip)| format.part(node, &ip.to_string(), variables.joins))
                 .collect(),
             format,
         }

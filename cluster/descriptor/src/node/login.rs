@@ -3,8 +3,9 @@
 //! [`protocols::connector`] performs the logins.
 
 use crate::error::invalid;
+use crate::placeholders::LoginVariable;
 use crate::port::Port;
-use crate::template::{Template, json_escaped, variables};
+use crate::template::{Template, json_escaped};
 use crate::workload::condition::Pointer;
 use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
 use crate::{Invalid, NodeInfo, Secret, fill_secrets};
@@ -55,17 +56,6 @@ struct LoginRequest {
 
 type LoginTemplate = Template<LoginVariable>;
 
-variables! {
-    enum LoginVariable {
-        User = "user",
-        Password = "password",
-        Token = "token",
-        Node = "node",
-        Ip = "ip",
-        Port = "port",
-    }
-}
-
 impl LoginRecipe {
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         if self.password.is_none() && self.token.is_none() && self.headers.is_empty() {
@@ -112,6 +102,8 @@ impl LoginRecipe {
             LoginVariable::Password => password.clone().unwrap_or_default(),
             LoginVariable::Token => self.token().unwrap_or_else(|| TOKEN.to_owned()),
             LoginVariable::Node => node.name.clone(),
+            LoginVariable::Index => node.index.to_string(),
+            LoginVariable::Index0 => (node.index - 1).to_string(),
             LoginVariable::Ip => ip.to_owned(),
             LoginVariable::Port => node.port().to_string(),
         };

@@ -7,7 +7,8 @@ use crate::error::invalid;
 use crate::node::CommandTemplate;
 use crate::node::readiness::milliseconds;
 use crate::node_info::{AddressTemplate, fill_address};
-use crate::template::{Template, Variable, variables};
+use crate::placeholders::{ChangeVariable, ElementVariable};
+use crate::template::{Template, Variable};
 use crate::validated::validated;
 use crate::workload::condition::Pointer;
 use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
@@ -295,31 +296,7 @@ impl MemberRecipe {
 
 type ChangeTemplate = Template<ChangeVariable>;
 
-variables! {
-    enum ChangeVariable {
-        Node = "node",
-        Index = "index",
-        Index0 = "index0",
-        Ip = "ip",
-        Port = "port",
-        Member = "member",
-        MemberIndex = "member_index",
-        MemberIp = "member_ip",
-        MemberJoins = "member_joins",
-        Id = "id",
-    }
-}
-
 type ElementTemplate = Template<ElementVariable>;
-
-variables! {
-    enum ElementVariable {
-        Member = "member",
-        MemberIndex = "member_index",
-        MemberIp = "member_ip",
-        MemberJoins = "member_joins",
-    }
-}
 
 #[cfg(test)]
 mod tests {

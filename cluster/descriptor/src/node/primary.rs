@@ -7,6 +7,7 @@ use crate::database::Database;
 use crate::error::invalid;
 use crate::node::CommandTemplate;
 use crate::node::readiness::{check_not_empty, check_query, milliseconds};
+use crate::node_info::address_values;
 use crate::node_info::{AddressTemplate, fill_address};
 use crate::port::Port;
 use crate::validated::validated;
@@ -14,7 +15,7 @@ use crate::workload::condition::{Body, Conditions, Pointer};
 use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, NodeInfo, compile_pattern};
+use crate::{Invalid, NodeInfo, compile_pattern, plain_text};
 use protocols::connector::HttpRequest;
 use protocols::resp::Reply;
 use regex::bytes::Regex;
@@ -251,6 +252,8 @@ impl PrimaryRecipe {
         ip: Ipv4Addr,
         fill: impl Fn(&CommandTemplate) -> String,
     ) -> PrimaryProbe {
+        let host = ip.to_string();
+        let values = address_values(node, &host);
         match &self.template {
             ProbeTemplate::Http {
                 method,
@@ -261,7 +264,8 @@ impl PrimaryRecipe {
             } => {
                 let fill = |template: &AddressTemplate| fill_address(template, node, &ip.to_string());
                 let request = filled_request(method, url, headers, body.as_ref(), fill);
-                PrimaryProbe::Http(request, expected.clone())
+                let (status, conditions) = (expected.status.clone(), expected.conditions.filled(values));
+                PrimaryProbe::Http(request, HttpCondition { status, conditions })
             }
             ProbeTemplate::Resp {
                 port,
@@ -270,12 +274,15 @@ impl PrimaryRecipe {
             } => PrimaryProbe::Resp(
                 SocketAddrV4::new(ip, node.port_or_first(Some(port))),
                 words.iter().map(fill).collect(),
-                expected.clone(),
+                RespCondition {
+                    reply: expected.reply.clone(),
+                    conditions: expected.conditions.filled(values),
+                },
             ),
             ProbeTemplate::Sql { database, question } => {
                 let database = database.as_ref();
                 let url = database.map_or(String::new(), |database| database.url(node, &ip.to_string()));
-                PrimaryProbe::Sql(url, crate::fill_secrets(question))
+                PrimaryProbe::Sql(url, crate::fill_secrets(&plain_text::fill(question, values)))
             }
             ProbeTemplate::Program(words) => PrimaryProbe::Program(words.iter().map(fill).collect()),
         }

@@ -6,13 +6,15 @@ use crate::database::Database;
 use crate::error::invalid;
 use crate::node::CommandTemplate;
 use crate::node::image::{self, HealthCheck};
+use crate::node_info::address_values;
 use crate::node_info::{AddressTemplate, AddressVariable, fill_address};
+use crate::pattern::Pattern;
 use crate::port::Port;
 use crate::validated::validated;
 use crate::workload::http_operation::check_url;
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, NodeInfo, compile_pattern, fill_secrets};
+use crate::{Invalid, NodeInfo, fill_secrets, plain_text};
 use history::text::visible;
 use protocols::sql;
 use regex::bytes::Regex;
@@ -69,7 +71,7 @@ enum ProbeTemplate {
     Connect(Vec<Port>),
     /// The node has opened the first of its `ports`.
     FirstPort,
-    Log(Regex),
+    Log(Pattern),
 }
 
 /// The readiness probe for one node, and the response that means ready.
@@ -143,7 +145,7 @@ struct RawReadiness {
     exec: Option<Vec<CommandTemplate>>,
     /// RESP: the replies that mean ready.
     reply: Option<ReplySet>,
-    /// TCP: the text, which is sent unchanged.
+    /// TCP: the text to send.
     send: Option<String>,
     /// TCP: a substring of a ready node's response.
     contains: Option<String>,
@@ -227,7 +229,7 @@ impl ProbeTemplate {
             _ => return Err(invalid!("{FORMS}")),
         }
         if let Some(pattern) = &raw.log {
-            return compile_pattern(pattern).map(ProbeTemplate::Log);
+            return Pattern::new::<AddressVariable>(pattern).map(ProbeTemplate::Log);
         }
         if let Some(question) = &raw.sql {
             return Ok(ProbeTemplate::Sql {
@@ -442,6 +444,8 @@ impl Readiness {
         fill: impl Fn(&CommandTemplate) -> String,
         fill_in_node: impl Fn(&[CommandTemplate]) -> Vec<String>,
     ) -> ReadyProbe {
+        let host = ip.to_string();
+        let values = address_values(node, &host);
         let address = |port| SocketAddrV4::new(ip, node.port_or_first(Some(port)));
         match &self.template {
             ProbeTemplate::Get { url, status } => ReadyProbe::Get {
@@ -455,20 +459,20 @@ impl Readiness {
             },
             ProbeTemplate::Text { port, send, contains } => ReadyProbe::Text {
                 address: address(port),
-                send: fill_secrets(send),
-                contains: contains.clone(),
+                send: fill_secrets(&plain_text::fill(send, values)),
+                contains: plain_text::fill(contains, values),
             },
             ProbeTemplate::Sql { database, question } => ReadyProbe::Sql {
                 url: database
                     .as_ref()
                     .map_or(String::new(), |database| database.url(node, &ip.to_string())),
-                question: fill_secrets(question),
+                question: fill_secrets(&plain_text::fill(question, values)),
             },
             ProbeTemplate::Program(words) => ReadyProbe::Program(words.iter().map(fill).collect()),
             ProbeTemplate::Exec(words) => ReadyProbe::Exec(fill_in_node(words)),
             ProbeTemplate::Connect(ports) => ReadyProbe::Connect(ports.iter().map(address).collect()),
             ProbeTemplate::FirstPort => ReadyProbe::Bound(node.port()),
-            ProbeTemplate::Log(pattern) => ReadyProbe::Log(pattern.clone()),
+            ProbeTemplate::Log(pattern) => ReadyProbe::Log(pattern.filled(values).regex),
             ProbeTemplate::Init => ReadyProbe::Init,
             ProbeTemplate::ImageDefault => panic!("the image must be set before its nodes are probed"),
         }

@@ -4,8 +4,9 @@
 
 use crate::error::invalid;
 use crate::node_info::{AddressTemplate, fill_address};
+use crate::placeholders::PathVariable;
 use crate::port::Port;
-use crate::template::{Template, variables};
+use crate::template::Template;
 use crate::{Invalid, NodeInfo};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -39,12 +40,6 @@ pub struct TlsRecipe {
 
 fn yes() -> bool {
     true
-}
-
-variables! {
-    enum PathVariable {
-        Dir = "dir",
-    }
 }
 
 impl TlsRecipe {

@@ -1,7 +1,8 @@
 //! Template variables for a node's commands and peer lists.
 
 use crate::NodeInfo;
-use crate::template::{Template, variables};
+pub(crate) use crate::placeholders::{CommandVariable, PeerVariable};
+use crate::template::Template;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -35,10 +36,10 @@ pub struct PeerList {
     each: Template<PeerVariable>,
     /// The separator between entries. Default: a comma.
     #[serde(default = "comma")]
-    pub(super) separator: String,
+    pub(crate) separator: String,
     /// Whether an argument that is only {peers}, {others} or {role.NAME} becomes one argument for each node.
     #[serde(default)]
-    pub(super) split: bool,
+    pub(crate) split: bool,
 }
 
 impl Default for PeerList {
@@ -61,18 +62,18 @@ fn comma() -> String {
 
 impl PeerList {
     /// The list entry for one node.
-    pub(super) fn part(&self, node: &NodeInfo, ip: Ipv4Addr, joins: &BTreeMap<String, u32>) -> String {
+    pub(crate) fn part(&self, node: &NodeInfo, ip: &str, joins: &BTreeMap<String, u32>) -> String {
         self.each.fill(|variable| match variable {
             PeerVariable::Node => node.name.clone(),
             PeerVariable::Index => node.index.to_string(),
             PeerVariable::Index0 => (node.index - 1).to_string(),
-            PeerVariable::Ip => ip.to_string(),
+            PeerVariable::Ip => ip.to_owned(),
             PeerVariable::Port => node.port().to_string(),
             PeerVariable::Joins => joins_of(joins, &node.name).to_string(),
         })
     }
 
-    pub(super) fn needs_port(&self) -> bool {
+    pub(crate) fn needs_port(&self) -> bool {
         self.each.uses(PeerVariable::Port)
     }
 }
@@ -82,36 +83,3 @@ pub fn joins_of(joins: &BTreeMap<String, u32>, node: &str) -> u32 {
 }
 
 pub type CommandTemplate = Template<CommandVariable>;
-
-variables! {
-    pub enum CommandVariable {
-        Node = "node",
-        Index = "index",
-        Index0 = "index0",
-        Ip = "ip",
-        Port = "port",
-        Data = "data",
-        Dir = "dir",
-        First = "first",
-        Count = "count",
-        Peers = "peers",
-        Others = "others",
-        Harness = "harness",
-        Joins = "joins",
-        Tls = "tls",
-        Brace = "brace",
-    }
-    const IS_WORD: bool = true;
-    const HAS_ROLES: bool = true;
-}
-
-variables! {
-    enum PeerVariable {
-        Node = "node",
-        Index = "index",
-        Index0 = "index0",
-        Ip = "ip",
-        Port = "port",
-        Joins = "joins",
-    }
-}

@@ -4,14 +4,18 @@
 //! *ok* without its value, would make the checker's verdict wrong.
 //!
 //! Read next: `result_location` for the value in a response, `condition` for `where`, `answer/response.rs`
-//! for HTTP, raw text and commands, `answer/sql.rs` for SQL.
+//! for HTTP, raw text and commands, `answer/sql.rs` for SQL, `answer/placeholders.rs` for `{key}` in a rule.
 
+mod placeholders;
 mod response;
 mod sql;
 
 pub(crate) use response::Response;
 
+use crate::Invalid;
 use crate::error::invalid;
+use crate::pattern::Pattern;
+use crate::placeholders::RequestVariable;
 use crate::validated::validated;
 use crate::workload::condition::{Conditions, Pointer};
 use crate::workload::reply::ReplySet;
@@ -19,11 +23,9 @@ use crate::workload::result_location::ResultLocation;
 use crate::workload::row_count::RowCount;
 use crate::workload::sqlstate::SqlStateSet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, compile_pattern};
 use history::text::visible;
 use protocols::resp::Reply;
 use protocols::{Completion, CompletionKind, json};
-use regex::bytes::Regex;
 use schemars::JsonSchema;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -73,7 +75,7 @@ impl TryFrom<Vec<AnswerRule>> for AnswerRules {
 #[derive(Debug, Clone)]
 struct AnswerRule {
     matches: AnswerSet,
-    pattern: Option<Regex>,
+    pattern: Option<Pattern>,
     conditions: Conditions,
     outcome: CompletionKind,
     value: Option<ResultLocation>,
@@ -264,7 +266,11 @@ impl TryFrom<RawRule> for AnswerRule {
         }
         Ok(AnswerRule {
             matches,
-            pattern: raw.pattern.as_deref().map(compile_pattern).transpose()?,
+            pattern: raw
+                .pattern
+                .as_deref()
+                .map(Pattern::new::<RequestVariable>)
+                .transpose()?,
             conditions: Conditions::try_from(raw.conditions)?,
             outcome: raw.outcome,
             value: raw.value,
@@ -277,10 +283,32 @@ impl TryFrom<RawRule> for AnswerRule {
 }
 
 impl AnswerRules {
+    /// The rules of a request without a response.
+    pub(crate) fn none() -> AnswerRules {
+        AnswerRules(Vec::new())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// A single rule, whose result is the first group of a regular expression.
+    pub(crate) fn capturing(pattern: &str) -> Result<AnswerRules, Invalid> {
+        let mut rules = AnswerRules::any_rows();
+        rules.0[0].matches = AnswerSet::Text;
+        rules.0[0].pattern = Some(Pattern::new::<RequestVariable>(pattern)?);
+        match rules.return_value() {
+            true => Ok(rules),
+            false => Err(invalid!(
+                "`log` needs a group for the value, as in 'decided (\\d+)'"
+            )),
+        }
+    }
+
     /// Whether every rule with outcome ok yields a value.
     pub(crate) fn return_value(&self) -> bool {
         let mut ok = self.0.iter().filter(|rule| rule.outcome == CompletionKind::Ok);
-        ok.all(|rule| rule.value.is_some() || rule.empty || rule.captures())
+        !self.is_empty() && ok.all(AnswerRule::has_result)
     }
 
     /// Whether a rule says that an operation had no effect.
@@ -348,7 +376,7 @@ impl AnswerRules {
     fn describe(&self, index: usize) -> MatchedRule {
         let rule = &self.0[index];
         let matches = match &rule.pattern {
-            Some(pattern) => format!("{} with {}", rule.matches, pattern.as_str()),
+            Some(pattern) => format!("{} with {}", rule.matches, pattern.source()),
             None => rule.matches.to_string(),
         };
         let conditions = match rule.conditions.is_empty() {
@@ -395,6 +423,10 @@ impl AnswerRules {
 }
 
 impl AnswerRule {
+    fn has_result(&self) -> bool {
+        self.value.is_some() || self.empty || self.captures()
+    }
+
     /// Builds the completion for a response that matches this rule. `summary` describes the response.
     fn complete(&self, document: Option<&Value>, summary: &str, argument: &Value) -> Completion {
         let find = |pointer: &Option<Pointer>| document?.pointer(&pointer.as_ref()?.0);

@@ -5,7 +5,10 @@
 
 use crate::Invalid;
 use crate::error::invalid;
+use crate::plain_text;
+use crate::template::Variable;
 use crate::validated::validated;
+use crate::workload::values::plain;
 use protocols::json;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -28,6 +31,14 @@ impl TryFrom<String> for Pointer {
                 "{text:?} is not a JSON pointer; an example is \"/value\", and \"\" is the whole document"
             ))
         }
+    }
+}
+
+impl Pointer {
+    /// Replaces the placeholders, with the escapes of RFC 6901, section 3.
+    pub fn filled<V: Variable>(&self, value_of: impl Fn(V) -> String) -> Pointer {
+        let escaped = |variable| value_of(variable).replace('~', "~0").replace('/', "~1");
+        Pointer(plain_text::fill(&self.0, escaped))
     }
 }
 
@@ -76,6 +87,8 @@ pub(crate) struct Conditions(BTreeMap<Pointer, Condition>);
 #[derive(Debug, Clone)]
 enum Condition {
     Equals(Value),
+    /// Is this string, or a number with these digits. A placeholder does not say which of them it stands for.
+    Spells(String),
     /// Equals the value at another pointer, and both exist.
     SameAs(Pointer),
     /// Does not exist.
@@ -124,6 +137,36 @@ impl Conditions {
         self.0.is_empty()
     }
 
+    /// The pointers and the expected strings.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flat_map(|(pointer, condition)| {
+            let expected = match condition {
+                Condition::Equals(Value::String(text)) | Condition::SameAs(Pointer(text)) => {
+                    Some(text.as_str())
+                }
+                _ => None,
+            };
+            [pointer.0.as_str()].into_iter().chain(expected)
+        })
+    }
+
+    /// Replaces the placeholders in the pointers and the expected strings.
+    pub fn filled<V: Variable>(&self, value_of: impl Fn(V) -> String + Copy) -> Conditions {
+        let filled = self.0.iter().map(|(pointer, condition)| {
+            let condition = match condition {
+                Condition::Equals(Value::String(text))
+                    if plain_text::variables::<V>(text).next().is_some() =>
+                {
+                    Condition::Spells(plain_text::fill(text, value_of))
+                }
+                Condition::SameAs(other) => Condition::SameAs(other.filled(value_of)),
+                other => other.clone(),
+            };
+            (pointer.filled(value_of), condition)
+        });
+        Conditions(filled.collect())
+    }
+
     /// Like [`Conditions::hold`], but returns an error that lists the conditions.
     pub fn check(&self, document: &Value) -> Result<(), Invalid> {
         match self.hold(document) {
@@ -150,6 +193,7 @@ impl Conditions {
             let value = |at: &Pointer| document.pointer(&at.0);
             match condition {
                 Condition::Equals(expected) => value(pointer) == Some(expected),
+                Condition::Spells(text) => value(pointer).is_some_and(|value| plain(value) == *text),
                 Condition::SameAs(other) => value(pointer).is_some() && value(pointer) == value(other),
                 // A response that is not JSON, such as an error page, lacks every field.
                 Condition::Absent => value(pointer).is_none() && !document.is_string(),
@@ -166,6 +210,7 @@ impl fmt::Display for Conditions {
             let comma = if index == 0 { "" } else { ", " };
             match condition {
                 Condition::Equals(value) => write!(f, "{comma}{} = {value}", pointer.0)?,
+                Condition::Spells(text) => write!(f, "{comma}{} = {text}", pointer.0)?,
                 Condition::SameAs(other) => write!(f, "{comma}{} = {}", pointer.0, other.0)?,
                 Condition::Absent => write!(f, "{comma}{} is absent", pointer.0)?,
                 Condition::NotNull => write!(f, "{comma}{} is not null", pointer.0)?,

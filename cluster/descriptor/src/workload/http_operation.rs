@@ -3,14 +3,15 @@
 //! `answer` interprets the responses. The harness sends the requests.
 
 use crate::error::invalid;
+pub(crate) use crate::placeholders::RequestVariable;
 use crate::secret::Captured;
-use crate::template::{Template, Variable, json_escaped, variables};
+use crate::template::{Template, Variable, json_escaped};
 use crate::validated::validated;
 use crate::workload::answer::{AnswerRules, Response};
 use crate::workload::preliminary::PreliminaryRequest;
 use crate::workload::steps::{NO_WRITE, StepTemplates};
 use crate::workload::values::plain;
-use crate::{Invalid, MatchedRule, NodeInfo};
+use crate::{Addresses, Invalid, MatchedRule, NodeInfo};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use protocols::Completion;
@@ -46,6 +47,8 @@ pub struct RequestVariables<'a> {
     pub node: &'a NodeInfo,
     /// `{ip}`: the node's address.
     pub ip: &'a str,
+    /// For `{peers}` and the other placeholders about the whole cluster.
+    pub addresses: &'a Addresses,
     /// `{key}`: key of the object. A JSON string in a body, percent-encoded in URL and headers.
     pub key: &'a str,
     /// `{value}`: the argument, as JSON in a body and as percent-encoded JSON in the URL and headers. The
@@ -63,7 +66,7 @@ pub struct RequestVariables<'a> {
 
 impl RequestVariables<'_> {
     /// The plain text of a variable, for a URL or a header. It is not yet encoded.
-    fn text(&self, variable: RequestVariable) -> String {
+    pub(crate) fn text(&self, variable: RequestVariable) -> String {
         match variable {
             RequestVariable::Node => self.node.name.clone(),
             RequestVariable::Index => self.node.index.to_string(),
@@ -73,6 +76,15 @@ impl RequestVariables<'_> {
             RequestVariable::Dir => ".".to_owned(),
             RequestVariable::Value if self.has_bare_strings => plain(self.value),
             RequestVariable::Ip => self.ip.to_owned(),
+            RequestVariable::First => {
+                let mut hosts = self.addresses.hosts().iter();
+                let first = hosts.find(|(node, _)| node.role == self.node.role);
+                first.map_or(self.ip, |(_, ip)| ip).to_owned()
+            }
+            RequestVariable::Count => self.peers(RequestVariable::Peers).len().to_string(),
+            RequestVariable::Peers | RequestVariable::Others => self.addresses.join(&self.peers(variable)),
+            RequestVariable::Harness => self.addresses.harness.clone(),
+            RequestVariable::Brace => "{".to_owned(),
             RequestVariable::Key => self.key.to_owned(),
             RequestVariable::KeyBase64 => BASE64.encode(self.key),
             RequestVariable::Value
@@ -89,6 +101,13 @@ impl RequestVariables<'_> {
                 BASE64.encode(self.argument(variable).to_string())
             }
         }
+    }
+
+    /// The entries of `{peers}` or `{others}`.
+    fn peers(&self, list: RequestVariable) -> Vec<String> {
+        let is_listed = |node: &NodeInfo| list == RequestVariable::Peers || node.name != self.node.name;
+        self.addresses
+            .list(|node| node.role == self.node.role && is_listed(node))
     }
 
     /// The text of a variable in a JSON body, inside or outside a string.
@@ -164,7 +183,7 @@ impl HttpOperation {
         self.call.with_captured(captured).request(variables)
     }
 
-    fn uses(&self, variable: RequestVariable) -> bool {
+    pub(crate) fn uses(&self, variable: RequestVariable) -> bool {
         self.call.uses(variable) || self.before.iter().any(|request| request.uses(variable))
     }
 
@@ -196,6 +215,17 @@ impl HttpOperation {
         self.answers.unmet_by_response(Response::of_http(status, body))
     }
 
+    /// The operation with the placeholders of its response rules replaced, for the response to one request.
+    pub fn for_request(&self, variables: &RequestVariables<'_>) -> Cow<'_, HttpOperation> {
+        match self.answers.for_request(variables) {
+            Some(answers) => Cow::Owned(HttpOperation {
+                answers,
+                ..self.clone()
+            }),
+            None => Cow::Borrowed(self),
+        }
+    }
+
     /// Whether every successful call returns a value.
     pub fn returns_value(&self) -> bool {
         self.answers.return_value()
@@ -203,11 +233,11 @@ impl HttpOperation {
 
     /// The URL, with a sample value for each variable.
     pub(crate) fn sample_url(&self) -> String {
-        self.call.url.0.fill(|_| "1".to_owned())
-    }
-
-    pub(crate) fn needs_port(&self) -> bool {
-        self.uses(RequestVariable::Port)
+        self.call
+            .url
+            .0
+            .with_roles(&|_| Some("1".to_owned()))
+            .fill(|_| "1".to_owned())
     }
 
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
@@ -246,11 +276,17 @@ impl HttpCall {
         };
         // Names and addresses of nodes are safe. Keys and values may contain any character.
         let escaped = |variable| match variable {
-            RequestVariable::Node | RequestVariable::Ip => variables.text(variable),
+            RequestVariable::Node
+            | RequestVariable::Ip
+            | RequestVariable::First
+            | RequestVariable::Peers
+            | RequestVariable::Others => variables.text(variable),
             _ => percent_encode(&text(variable)),
         };
         let encoded = |template: &Template<RequestVariable>| {
-            template.fill_as(&escaped, &text, &|base64| percent_encode(&base64))
+            template
+                .with_role_lists(variables)
+                .fill_as(&escaped, &text, &|base64| percent_encode(&base64))
         };
         // Unlike JSON, form encoding does not quote strings.
         let is_form = self.headers.iter().any(|(name, value)| {
@@ -261,7 +297,8 @@ impl HttpCall {
             RequestVariable::Steps => text(variable),
             _ => variables.json(variable, is_in_string),
         };
-        let body = self.body.as_ref().map(|body| match is_form {
+        let body = self.body.as_ref().map(|body| body.with_role_lists(variables));
+        let body = body.map(|body| match is_form {
             true => body.with_secrets(&percent_encode).fill_json(&json, &text),
             false => body.fill_json(&json, &text),
         });
@@ -280,6 +317,7 @@ impl HttpCall {
 
 /// Checks the URL of a request, with sample values for the variables.
 pub(crate) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), Invalid> {
+    let url = url.with_roles(&|_| Some("1".to_owned()));
     let example = url.with_secrets(&|_| "1".to_owned()).fill(|_| "1".to_owned());
     if !example.starts_with("http://") && !example.starts_with("https://") {
         return Err(invalid!(
@@ -296,31 +334,6 @@ pub(crate) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), Invalid> {
     }
 }
 
-variables! {
-    pub enum RequestVariable {
-        Node = "node",
-        Index = "index",
-        Index0 = "index0",
-        Ip = "ip",
-        Port = "port",
-        Dir = "dir",
-        Key = "key",
-        KeyBase64 = "key_base64",
-        Value = "value",
-        ValueBase64 = "value_base64",
-        Old = "old",
-        OldBase64 = "old_base64",
-        New = "new",
-        NewBase64 = "new_base64",
-        Steps = "steps",
-        From = "from",
-        To = "to",
-        Amount = "amount",
-        Client = "client",
-        Request = "request",
-    }
-}
-
 /// Where the operations of a workload have their keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyPlace {
@@ -332,7 +345,7 @@ pub enum KeyPlace {
 
 impl KeyPlace {
     /// The variables that pass a key to the system.
-    fn variables(self) -> &'static [RequestVariable] {
+    pub(crate) fn variables(self) -> &'static [RequestVariable] {
         use RequestVariable::{Key, KeyBase64, Value, ValueBase64};
         match self {
             KeyPlace::Operation => &[Key, KeyBase64],
@@ -350,12 +363,33 @@ impl RequestTemplate {
 
     /// The text with the values of the variables, without any encoding.
     pub(crate) fn word(&self, variables: &RequestVariables<'_>) -> String {
-        self.fill(|variable| variables.text(variable))
+        self.with_role_lists(variables)
+            .fill(|variable| variables.text(variable))
+    }
+
+    /// Like [`RequestTemplate::word`], but a list of nodes alone may become one word for each node.
+    pub(crate) fn words(&self, variables: &RequestVariables<'_>) -> Vec<String> {
+        let is_split = variables.addresses.format.split && self.is_one_variable();
+        let list = match (&self.variables()[..], &self.roles()[..]) {
+            _ if !is_split => None,
+            ([list @ (RequestVariable::Peers | RequestVariable::Others)], _) => Some(variables.peers(*list)),
+            (_, [role]) => variables.addresses.of_role(role),
+            _ => None,
+        };
+        list.unwrap_or_else(|| vec![self.word(variables)])
+    }
+
+    fn with_role_lists(&self, RequestVariables { addresses, .. }: &RequestVariables<'_>) -> Cow<'_, Self> {
+        match self.roles().is_empty() {
+            true => Cow::Borrowed(self),
+            false => Cow::Owned(self.with_roles(&|role| Some(addresses.join(&addresses.of_role(role)?)))),
+        }
     }
 
     /// The text with the values of the variables as SQL literals.
     pub(crate) fn sql(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> String {
-        self.fill_sql(dialect, |variable| variables.text(variable))
+        self.with_role_lists(variables)
+            .fill_sql(dialect, |variable| variables.text(variable))
     }
 }
 

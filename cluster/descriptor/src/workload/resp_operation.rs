@@ -8,6 +8,7 @@ use crate::{Invalid, MatchedRule, NodeInfo};
 use protocols::Completion;
 use protocols::resp::{self, Reply};
 use serde_json::Value;
+use std::borrow::Cow;
 
 /// Executes a function of a workload with a RESP command.
 #[derive(Debug, Clone)]
@@ -74,6 +75,17 @@ impl RespOperation {
 
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
         self.command.iter().any(|word| word.names_key(place))
+    }
+
+    /// The operation with the placeholders of its response rules replaced, for the response to one request.
+    pub fn for_request(&self, variables: &RequestVariables<'_>) -> Cow<'_, RespOperation> {
+        match self.answers.for_request(variables) {
+            Some(answers) => Cow::Owned(RespOperation {
+                answers,
+                ..self.clone()
+            }),
+            None => Cow::Borrowed(self),
+        }
     }
 
     /// Whether every successful call returns a value.

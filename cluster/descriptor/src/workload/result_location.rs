@@ -4,6 +4,7 @@
 
 use crate::Invalid;
 use crate::error::invalid;
+use crate::placeholders::RequestVariable;
 use crate::validated::validated;
 use crate::workload::condition::Pointer;
 use base64::Engine;
@@ -137,6 +138,19 @@ impl TryFrom<RawLocation> for ResultLocation {
 validated!(ResultLocation from RawLocation, "a JSON pointer, or a table with at, each, encoding and missing");
 
 impl ResultLocation {
+    pub(crate) fn pointers(&self) -> impl Iterator<Item = &Pointer> {
+        [&self.at].into_iter().chain(&self.each)
+    }
+
+    /// Replaces the placeholders of a request.
+    pub(crate) fn filled(&self, value_of: impl Fn(RequestVariable) -> String + Copy) -> ResultLocation {
+        ResultLocation {
+            at: self.at.filled(value_of),
+            each: self.each.as_ref().map(|each| each.filled(value_of)),
+            ..self.clone()
+        }
+    }
+
     /// Reads the result of an operation with this argument.
     ///
     /// # Errors

@@ -15,6 +15,7 @@ use protocols::Completion;
 use protocols::sql::{Dialect, Request, ServerError, StatementResult};
 use schemars::{Schema, json_schema};
 use serde_json::Value;
+use std::borrow::Cow;
 
 /// Executes a function of a workload with SQL statements.
 #[derive(Debug, Clone)]
@@ -150,6 +151,17 @@ impl SqlOperation {
             Statements::One(template) => template.0.names_key(place),
             Statements::Several(templates) => templates.iter().any(|template| template.0.names_key(place)),
             Statements::Steps(steps) => steps.name_key(place),
+        }
+    }
+
+    /// The operation with the placeholders of its response rules replaced, for the response to one request.
+    pub fn for_request(&self, variables: &RequestVariables<'_>) -> Cow<'_, SqlOperation> {
+        match self.answers.for_request(variables) {
+            Some(answers) => Cow::Owned(SqlOperation {
+                answers,
+                ..self.clone()
+            }),
+            None => Cow::Borrowed(self),
         }
     }
 

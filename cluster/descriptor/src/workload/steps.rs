@@ -3,8 +3,9 @@
 //!
 //! `result_location` reads the results of the steps from the response.
 
+use crate::placeholders::StepVariable;
 use crate::secret::Captured;
-use crate::template::{Template, json_escaped, variables};
+use crate::template::{Template, json_escaped};
 use crate::workload::http_operation::{KeyPlace, RequestVariables};
 use history::transaction::Action;
 use protocols::sql::Dialect;
@@ -35,14 +36,6 @@ fn comma() -> String {
 }
 
 type StepTemplate = Template<StepVariable>;
-
-variables! {
-    enum StepVariable {
-        Key = "key",
-        Register = "register",
-        Value = "value",
-    }
-}
 
 /// The error for `steps` without a template for updates.
 pub(crate) const NO_WRITE: &str = "`steps` has no template for updates; add `write`, or `append` for lists";

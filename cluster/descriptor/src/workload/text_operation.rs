@@ -1,5 +1,5 @@
-//! A client operation without a built-in protocol: raw text over TCP or UDP, a command, or a line on the
-//! node's stdin.
+//! A client operation without a built-in protocol: raw text over TCP or UDP, a command, a line on the
+//! node's stdin, arguments of the node, or a look at its output.
 //!
 //! Variables expand to plain text, without quotes or encoding.
 
@@ -12,6 +12,7 @@ use protocols::Completion;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
+use std::borrow::Cow;
 
 /// The transport for a raw text request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -30,6 +31,8 @@ pub(crate) enum TextCall {
     Send(Transport, Option<Port>, RequestTemplate),
     Command(Vec<RequestTemplate>, Option<RequestTemplate>),
     NodeStdin(RequestTemplate),
+    NodeArguments(Vec<RequestTemplate>),
+    NodeOutput,
 }
 
 /// The request of one text operation.
@@ -41,6 +44,10 @@ pub enum TextRequest {
     Command(Vec<String>, String),
     /// Writes text to the node's stdin. The response is a line that the node prints.
     NodeStdin(String),
+    /// Starts the node with these additional arguments.
+    NodeArguments(Vec<String>),
+    /// Sends nothing. The response is a line that the node has printed since its round began.
+    NodeOutput,
 }
 
 /// The response to a text operation.
@@ -75,20 +82,17 @@ impl TextOperation {
                 return Err(invalid!("command is empty; list the program, then its arguments"));
             }
             TextCall::Command(..) => Protocol::Command,
-            TextCall::NodeStdin(_) if answers.can_fail() => {
+            TextCall::NodeArguments(words) if words.is_empty() || !answers.is_empty() => {
                 return Err(invalid!(
-                    "a line of the node's output may belong to another request, so its outcome cannot be \"fail\"; use \"info\""
+                    "`args` needs a list such as [\"{{value}}\"], and no `answers`; describe the printed decision with \
+                     `log` in the function `read`"
                 ));
             }
-            TextCall::Send(..) | TextCall::NodeStdin(_) => Protocol::Text,
+            _ => Protocol::Text,
         };
         answers.check(protocol)?;
         let operation = TextOperation { call, answers };
-        match operation
-            .templates()
-            .iter()
-            .any(|template| template.uses(RequestVariable::Steps))
-        {
+        match operation.uses(RequestVariable::Steps) {
             true => Err(invalid!("{{steps}} is only for HTTP")),
             false => Ok(operation),
         }
@@ -108,10 +112,12 @@ impl TextOperation {
                 fill(text),
             ),
             TextCall::Command(words, input) => TextRequest::Command(
-                words.iter().map(fill).collect(),
+                words.iter().flat_map(|word| word.words(variables)).collect(),
                 input.as_ref().map(fill).unwrap_or_default(),
             ),
             TextCall::NodeStdin(text) => TextRequest::NodeStdin(fill(text)),
+            TextCall::NodeArguments(words) => TextRequest::NodeArguments(words.iter().map(fill).collect()),
+            TextCall::NodeOutput => TextRequest::NodeOutput,
         }
     }
 
@@ -123,6 +129,17 @@ impl TextOperation {
     /// Describes the rule in `answers` that matches a response, if any.
     pub fn matching_rule(&self, response: &TextResponse) -> Option<MatchedRule> {
         self.answers.matching_rule(response.as_response())
+    }
+
+    /// The operation with the placeholders of its response rules replaced, for the response to one request.
+    pub fn for_request(&self, variables: &RequestVariables<'_>) -> Cow<'_, TextOperation> {
+        match self.answers.for_request(variables) {
+            Some(answers) => Cow::Owned(TextOperation {
+                answers,
+                ..self.clone()
+            }),
+            None => Cow::Borrowed(self),
+        }
     }
 
     /// Whether every successful call returns a value.
@@ -145,6 +162,30 @@ impl TextOperation {
         matches!(self.call, TextCall::NodeStdin(_))
     }
 
+    /// Whether the operation starts the node with additional arguments.
+    pub fn starts_node(&self) -> bool {
+        matches!(self.call, TextCall::NodeArguments(_))
+    }
+
+    /// Whether the result is a line that the node has printed earlier.
+    pub fn reads_node_output(&self) -> bool {
+        matches!(self.call, TextCall::NodeOutput)
+    }
+
+    /// Whether the request gets a response.
+    pub fn has_response(&self) -> bool {
+        !self.answers.is_empty()
+    }
+
+    /// Whether each rule with a result applies only to a response that names the key.
+    pub fn results_name_key(&self) -> bool {
+        self.answers.name_key()
+    }
+
+    pub(crate) fn can_fail(&self) -> bool {
+        self.answers.can_fail()
+    }
+
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
         self.templates().iter().any(|template| template.names_key(place))
     }
@@ -158,17 +199,19 @@ impl TextOperation {
     }
 
     pub(crate) fn needs_port(&self) -> bool {
-        matches!(self.call, TextCall::Send(_, None, _))
-            || self
-                .templates()
-                .iter()
-                .any(|template| template.uses(RequestVariable::Port))
+        matches!(self.call, TextCall::Send(_, None, _)) || self.uses(RequestVariable::Port)
+    }
+
+    pub(crate) fn uses(&self, variable: RequestVariable) -> bool {
+        self.templates().iter().any(|template| template.uses(variable))
     }
 
     pub(crate) fn templates(&self) -> Vec<&RequestTemplate> {
         match &self.call {
             TextCall::Send(_, _, text) | TextCall::NodeStdin(text) => vec![text],
             TextCall::Command(words, input) => words.iter().chain(input).collect(),
+            TextCall::NodeArguments(words) => words.iter().collect(),
+            TextCall::NodeOutput => Vec::new(),
         }
     }
 }

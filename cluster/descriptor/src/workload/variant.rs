@@ -18,7 +18,7 @@ use toml::de::{DeTable, DeValue};
 const CLIENT_FIELDS: [&str; 2] = ["client", "functions"];
 
 /// The fields that define a function's request, one per protocol.
-const REQUEST_FIELDS: [&str; 4] = ["url", "command", "sql", "send"];
+const REQUEST_FIELDS: [&str; 6] = ["url", "command", "sql", "send", "args", "log"];
 
 /// Adds the inherited fields to every variant in a descriptor. Values of the wrong type are left for the
 /// deserializer to report.
@@ -48,7 +48,9 @@ pub fn complete(descriptor: &mut DeTable<'_>) {
 fn complete_workload<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
     // A client program replaces all functions, and functions replace the program.
     let has_client = variant.contains_key("client");
-    let has_functions = variant.values().any(|value| is_table(value.get_ref()));
+    let has_functions = variant
+        .iter()
+        .any(|(name, value)| is_function(name.get_ref(), value.get_ref()));
     let has_requests = variant.values().any(|value| match value.get_ref() {
         DeValue::Table(function) => has_request(function),
         _ => false,
@@ -64,7 +66,7 @@ fn complete_workload<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
         let is_replaced = match field {
             "served_by" => has_client || has_requests,
             _ if CLIENT_FIELDS.contains(&field) => has_functions,
-            _ => has_client && is_table(value.get_ref()),
+            _ => has_client && is_function(field, value.get_ref()),
         };
         if !is_replaced {
             variant.insert(name.clone(), value.clone());
@@ -107,8 +109,8 @@ fn has_request(function: &DeTable<'_>) -> bool {
     REQUEST_FIELDS.iter().any(|field| function.contains_key(*field))
 }
 
-fn is_table(value: &DeValue<'_>) -> bool {
-    matches!(value, DeValue::Table(_))
+fn is_function(field: &str, value: &DeValue<'_>) -> bool {
+    field != "peers" && matches!(value, DeValue::Table(_))
 }
 
 #[cfg(test)]

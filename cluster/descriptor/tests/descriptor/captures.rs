@@ -22,6 +22,7 @@ fn second_request(keys: &str, body: &str) -> Result<[String; 3], String> {
     let system = System::parse(&format!("{VALID}{CAS}{keys}"), "kv.toml").unwrap();
     let operation = &requests(&system, "cas-register")["cas"];
     let variables = RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         ip: "h",
         key: "7",

@@ -46,6 +46,7 @@ fn paxos_is_started_with_all_its_peers() {
 #[test]
 fn paxos_propose_and_read_requests_are_built() {
     let variables = RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",
@@ -76,6 +77,7 @@ fn paxos_propose_and_read_requests_are_built() {
 fn keys_and_values_are_escaped_in_url_headers_and_body() {
     let value = json!({"a": "\"}\r\n"});
     let variables = RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",
@@ -99,6 +101,7 @@ fn a_request_can_include_client_and_request_ids() {
     let session = VALID.replace("\"by\": \"{node}\"", "\"session\": [{client}, {request}]");
     let operation = &requests(&System::parse(&session, "kv.toml").unwrap(), "register")["write"];
     let request = operation.request(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",
@@ -118,6 +121,7 @@ fn etcd_compare_and_set_requests_and_responses() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let operations = requests(&etcd, "cas-register");
     let request = operations["cas"].request(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",
@@ -172,6 +176,7 @@ fn a_workload_variant_overrides_only_its_own_fields() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let serializable = requests(&etcd, "register/serializable");
     let variables = RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",

@@ -3,7 +3,7 @@
 //!
 //! Read next: `http`, `resp`, `sql`, `mysql` and `text` for the protocols; `objects` for lists, locks and
 //! transactions; `programs` for client programs; `nodes` and `roles` for heterogeneous nodes; `primary` for
-//! the primary probe; `refusals` for error messages.
+//! the primary probe; `placeholders` for their places; `refusals` for error messages.
 
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
 
@@ -13,6 +13,7 @@ mod logins;
 mod mysql;
 mod nodes;
 mod objects;
+mod placeholders;
 mod primary;
 mod programs;
 mod promises;

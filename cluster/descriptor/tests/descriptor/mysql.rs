@@ -25,6 +25,7 @@ fn mariadb(settings: &[&str]) -> System {
 
 fn request(operation: &SqlOperation, value: &Value) -> Request {
     operation.request(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",

@@ -19,6 +19,7 @@ fn http(descriptor: &str, workload: &str, f: &str) -> HttpOperation {
 /// The request body of an etcd operation on key 7.
 fn request_body(operation: &HttpOperation, value: &Value) -> Value {
     let request = operation.request(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",

@@ -68,7 +68,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         VALID,
         "command =",
         "comand =",
-        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `hook`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, `file`, `version`",
+        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `initial_args`, `after`, `localhost`, `setup`, `hook`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, `file`, `version`",
     );
     assert_rejected(
         VALID,
@@ -268,7 +268,7 @@ fn an_unknown_variable_error_lists_the_variables_of_the_field() {
         "\"v\": {values}",
         "14:8: workload.register.write.body: unknown variable {values}; expected one of {node} {index} {index0} {ip} {port} {dir} {key} \
          {key_base64} {value} {value_base64} {old} {old_base64} {new} {new_base64} {steps} {from} {to} {amount} \
-         {client} {request}",
+         {client} {request} {first} {count} {peers} {others} {harness} {brace}",
     );
     assert_rejected(
         VALID,
@@ -276,7 +276,7 @@ fn an_unknown_variable_error_lists_the_variables_of_the_field() {
         "X-Key = \"{id}\"",
         "13:21: workload.register.write.headers.X-Key: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {dir} \
          {key} {key_base64} {value} {value_base64} {old} {old_base64} {new} {new_base64} {steps} {from} {to} {amount} \
-         {client} {request}",
+         {client} {request} {first} {count} {peers} {others} {harness} {brace}",
     );
 }
 

@@ -49,6 +49,7 @@ fn a_command_is_sent_word_by_word_and_its_replies_are_read() {
     };
     let operation = &operations["write"];
     let sent = operation.command(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",

@@ -48,6 +48,7 @@ fn operations(descriptor: &str, workload: &str) -> BTreeMap<String, SqlOperation
 
 fn request(operation: &SqlOperation, key: &str, value: &Value) -> Request {
     operation.request(&RequestVariables {
+        addresses: &Default::default(),
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
         ip: "10.0.0.1",

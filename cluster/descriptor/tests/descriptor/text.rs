@@ -24,6 +24,7 @@ fn with_variables<T>(value: &Value, fill: impl FnOnce(&RequestVariables<'_>) -> 
         ..NodeInfo::new("n2", 2)
     };
     fill(&RequestVariables {
+        addresses: &Default::default(),
         node,
         ip: "10.0.0.2",
         key: "7",

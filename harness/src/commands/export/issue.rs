@@ -271,7 +271,9 @@ fn shell_command(
     key: &str,
 ) -> Option<String> {
     let node = member.node.as_deref()?;
+    let layout = system.layout(&run.nodes).unwrap_or_default();
     let variables = RequestVariables {
+        addresses: &system.addresses(&run.workload, &layout, str::to_owned, "harness"),
         node: &node_info(system, run, node),
         has_bare_strings: member.f == "propose",
         ip: node,
@@ -309,6 +311,8 @@ fn shell_command(
                 TextRequest::Command(words, input) if input.is_empty() => command(&words),
                 TextRequest::Command(words, input) => piped(&input, command(&words)),
                 TextRequest::NodeStdin(text) => format!("# on the stdin of {node}\n{}", text.trim_end()),
+                TextRequest::NodeArguments(words) => format!("# start {node} with {}", command(&words)),
+                TextRequest::NodeOutput => format!("# see the output of {node}"),
             });
         }
         Operations::Program(_) | Operations::Maelstrom(_) => return None,

@@ -2,8 +2,9 @@
 //! both.
 //!
 //! With `--start`, the descriptor is for the user's own system instead of the example. Nodes that
-//! speak HTTP, RESP or SQL need no client program. The templates are in `templates/lang/`.
+//! speak HTTP, RESP, SQL or text need no client program. The templates are in `templates/lang/`.
 
+use super::text::{self, Channel};
 use super::{protocol, write_new};
 use crate::cli::{InitOptions, Language};
 use crate::plan::workload;
@@ -14,6 +15,12 @@ use std::path::{Path, PathBuf};
 
 const DESCRIPTOR: &str = include_str!("../../../templates/lang/system.toml");
 const SERVER: &str = include_str!("../../../templates/lang/server.py");
+
+/// The port of a node without `--port` and `--ready`.
+pub const DEFAULT_PORT: &str = "7000";
+/// The content of `[node.ready]` without `--ready`.
+const READY_BY_PORT: &str = "# By default: the node has opened its first port. To wait for a line of its output instead:\n\
+                             # log = \"listening\"";
 
 /// How operations reach the nodes.
 #[derive(Clone, Copy)]
@@ -30,6 +37,8 @@ enum Client {
     },
     /// Directly from the harness, with the requests in the descriptor.
     Harness(Protocol),
+    /// Directly from the harness, as lines of text or as commands.
+    Text(Channel),
 }
 
 fn client(language: Language) -> Client {
@@ -76,6 +85,9 @@ fn client(language: Language) -> Client {
         Language::Http => Client::Harness(Protocol::Http),
         Language::Resp => Client::Harness(Protocol::Resp),
         Language::Sql => Client::Harness(Protocol::Sql),
+        Language::Text => Client::Text(Channel::Tcp),
+        Language::Command => Client::Text(Channel::Command),
+        Language::Terminal => Client::Text(Channel::Terminal),
     }
 }
 
@@ -96,7 +108,7 @@ pub fn descriptor_path(options: &InitOptions) -> PathBuf {
 pub fn build_command(language: Language) -> Option<&'static str> {
     match client(language) {
         Client::Program { build, .. } => build,
-        Client::Harness(_) => None,
+        Client::Harness(_) | Client::Text(_) => None,
     }
 }
 
@@ -105,6 +117,7 @@ pub fn example(language: Language) -> Result<String> {
     match client(language) {
         Client::Program { text, .. } => Ok(text.to_owned()),
         Client::Harness(protocol) => protocol::example(protocol),
+        Client::Text(channel) => text::workload(channel, "register"),
     }
 }
 
@@ -159,7 +172,7 @@ pub fn own_workloads(
     let client = client_of_database(language, database);
     let file = match client {
         Client::Program { file, text, .. } => Some((file, text)),
-        Client::Harness(_) => None,
+        Client::Harness(_) | Client::Text(_) => None,
     };
     Ok((workloads(client, workload, false, port)?, file))
 }
@@ -169,15 +182,18 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
     let is_redis = matches!(client, Client::Harness(Protocol::Resp));
     let (name, description, command, ready) = match (&options.start, &options.ready) {
-        (Some(start), Some(ready)) => (
+        (Some(start), ready) if ready.is_some() || !matches!(client, Client::Harness(Protocol::Sql)) => (
             system_name(&options.directory),
             start.as_str(),
             start.split_whitespace().collect::<Vec<_>>(),
-            ready.as_str(),
+            ready.as_deref().unwrap_or_default(),
         ),
         _ if matches!(client, Client::Harness(Protocol::Sql)) => bail!(
             "--lang sql needs the command and the URL of your server, such as --start 'mydb --listen {{ip}}:5432 --dir \
              {{data}}' --ready 'postgres://me@{{ip}}:5432/test'; PostgreSQL and MariaDB are built in: harness test postgres"
+        ),
+        _ if matches!(client, Client::Text(_)) => bail!(
+            "this --lang has no example server; name yours, as in --start 'mydb {{index}} {{port}}' --port 7000"
         ),
         _ if is_redis => (
             "example".to_owned(),
@@ -196,7 +212,10 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
         .iter()
         .any(|word| word.contains("{peers}") || word.contains("{others}"));
     let command: Vec<String> = command.into_iter().map(quoted).collect();
-    let port = port(ready);
+    let port = match ready {
+        "" => Some(options.port.as_deref().unwrap_or(DEFAULT_PORT)),
+        url => port(url),
+    };
     let is_on_localhost = ["://localhost:", "://127.0.0.1:"]
         .iter()
         .any(|host| ready.contains(host));
@@ -218,6 +237,7 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
         );
     }
     let ready = match ready.strip_prefix("resp://") {
+        None if ready.is_empty() => READY_BY_PORT.to_owned(),
         None if setup.is_some() => "sql = \"SELECT 1\"".to_owned(),
         None => format!("url = {}", quoted(ready)),
         Some(_) => match port {
@@ -254,6 +274,7 @@ const REDIS: &str = "redis-server --bind {ip} --port 6379 --protected-mode no --
 fn workloads(client: Client, workload: Option<&str>, is_example: bool, port: Option<&str>) -> Result<String> {
     let command = match client {
         Client::Program { command, .. } => command,
+        Client::Text(channel) => return text::workload(channel, workload.unwrap_or("register")),
         Client::Harness(protocol) => {
             return match workload {
                 None if is_example => protocol::example(protocol),
@@ -351,7 +372,7 @@ fn describe(file: &str, client: Client, options: &InitOptions) -> String {
         ("system.toml", Client::Harness(_)) if is_example => {
             "the descriptor: how to start the nodes, with their requests and responses".to_owned()
         }
-        ("system.toml", Client::Harness(Protocol::Http)) => {
+        ("system.toml", Client::Harness(Protocol::Http) | Client::Text(_)) => {
             "the descriptor: how to start the nodes; replace the made-up requests and responses".to_owned()
         }
         ("system.toml", Client::Harness(_)) => {

@@ -1,6 +1,7 @@
 //! The interactive prompts of `harness init`, which ask for missing options. After an invalid answer the
 //! question is repeated, up to a limit.
 
+use super::lang::DEFAULT_PORT;
 use crate::cli::{InitOptions, Language, parse_workload};
 use crate::plan::workload;
 use anyhow::{Result, anyhow, bail};
@@ -28,7 +29,7 @@ pub fn ask_missing(
         .filter_map(|language| Some(language.to_possible_value()?.get_name().to_owned()))
         .collect();
     let question = format!(
-        "Language of the client program, or http, resp or sql if your nodes need none? {}",
+        "Language of the client program, or the interface of your nodes if they need none? {}",
         languages.join(", ")
     );
     options.lang = Some(ask(&question, "python", answers, screen, |answer| {
@@ -41,7 +42,30 @@ pub fn ask_missing(
         return Ok(options);
     }
     options.start = Some(start);
-    let (question, default, schemes) = match options.lang {
+    if matches!(
+        options.lang,
+        Some(Language::Text | Language::Command | Language::Terminal)
+    ) {
+        let question = "Port on which a node listens? {index} is the number of the node";
+        options.port = Some(ask(question, DEFAULT_PORT, answers, screen, |answer| {
+            Ok(answer.to_owned())
+        })?);
+    } else {
+        options.ready = Some(ask_ready_url(options.lang, answers, screen)?);
+    }
+    let known = workload::ALL.map(|kind| kind.name);
+    let question = format!("Workload? {}", known.join(", "));
+    let workload = ask(&question, "register", answers, screen, parse_workload)?;
+    options.clients_do = Some(workload);
+    Ok(options)
+}
+
+fn ask_ready_url(
+    language: Option<Language>,
+    answers: &mut impl BufRead,
+    screen: &mut impl Write,
+) -> Result<String> {
+    let (question, default, schemes) = match language {
         Some(Language::Resp) => (
             "Address that answers PING when a node is ready?",
             "resp://{ip}:6379",
@@ -58,7 +82,7 @@ pub fn ask_missing(
             &["http://"][..],
         ),
     };
-    let ready = ask(question, default, answers, screen, |answer| {
+    ask(question, default, answers, screen, |answer| {
         match schemes.iter().any(|scheme| answer.starts_with(scheme)) {
             true => Ok(answer.to_owned()),
             false => Err(anyhow!(
@@ -66,13 +90,7 @@ pub fn ask_missing(
                 schemes.join(" or ")
             )),
         }
-    })?;
-    options.ready = Some(ready);
-    let known = workload::ALL.map(|kind| kind.name);
-    let question = format!("Workload? {}", known.join(", "));
-    let workload = ask(&question, "register", answers, screen, parse_workload)?;
-    options.clients_do = Some(workload);
-    Ok(options)
+    })
 }
 
 /// Returns the address of the harness's repository, quoted for a shell, or `None` if the user sets it later.
@@ -149,7 +167,8 @@ mod tests {
         let options = options.unwrap();
         assert_eq!((options.lang, options.start), (Some(Language::Python), None));
         assert!(
-            screen.contains("python, go, shell, rust, java, http, resp, sql [python]"),
+            screen
+                .contains("python, go, shell, rust, java, http, resp, sql, text, command, terminal [python]"),
             "{screen}"
         );
     }

@@ -8,9 +8,25 @@ const VALUES_MAX: usize = 1000;
 pub const DEPTH_MAX: usize = 16;
 
 /// Suggests the location of an expected value in a document, plain or encoded. Null is too common to be
-/// meaningful, so it counts only with `match_null`, which is set if the current pointer matched nothing.
-pub fn hint(document: &Value, expected: &[Value], match_null: bool) -> Option<String> {
-    let values = values(document);
+/// meaningful, so it counts only with `match_null`, which is set if the current pointer matched nothing. A
+/// member that is named after the operation's `key` becomes `{key}`.
+pub fn hint(document: &Value, expected: &[Value], match_null: bool, key: Option<&Value>) -> Option<String> {
+    let mut values = values(document);
+    for (pointer, _) in &mut values {
+        let parts: Vec<&str> = pointer.split('/').collect();
+        let part = |index: usize| {
+            let is_member = document
+                .pointer(&parts[..index].join("/"))
+                .is_some_and(Value::is_object);
+            let is_key = key.map(Value::to_string).as_deref() == Some(parts[index]);
+            if is_member && is_key {
+                "{key}"
+            } else {
+                parts[index]
+            }
+        };
+        *pointer = (0..parts.len()).map(part).collect::<Vec<_>>().join("/");
+    }
     let plain = values
         .iter()
         .find(|(_, value)| (match_null || !value.is_null()) && expected.contains(value));

@@ -1,6 +1,6 @@
 //! Choice of the workload of a run, and validation of its descriptor section.
 
-use super::{ALL, Kind, custom, maelstrom};
+use super::{ALL, Kind, custom, interfaces, maelstrom};
 use anyhow::{Context, Result, bail};
 use checker::Model;
 use descriptor::{KeyPlace, Operations, System, Values, WATCH_ALL, suggest};
@@ -130,8 +130,16 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
     let without_value = described
         .returning
         .iter()
+        // A read can tell the result of a proposal.
+        .filter(|function| kind.model != Model::Decree || **function != "propose" || !operations.has("read"))
         .filter(|function| operations.has(function) && !operations.returns_value(function));
     let without_value = without_value.map(|function| {
+        if kind.model == Model::Decree && *function == "propose" {
+            return format!(
+                "[workload.{section}.propose] returns no value, so nothing tells the decision; add value = \"/pointer\" or a \
+                 group in `match` to its \"ok\" answer, or describe [workload.{section}.read]"
+            );
+        }
         format!(
             "[workload.{section}.{function}]: the answer with outcome \"ok\" has no value, but the checker needs the result \
              of a {function}; add value = \"/pointer\", a group in `match`, or empty = true if the result is null"
@@ -142,12 +150,9 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         bail!("{system_name}: {}", problems.join("; "));
     }
     let recipe = &system.workloads[&section];
-    let is_for_decrees =
-        recipe.values != Values::default() || recipe.reads_may_lag || operations.use_node_stdin();
+    let is_for_decrees = recipe.values != Values::default() || recipe.reads_may_lag;
     if is_for_decrees && kind.model != Model::Decree {
-        bail!(
-            "{system_name}: [workload.{section}]: `values`, `reads_may_lag` and the stdin of the node are only for decrees"
-        );
+        bail!("{system_name}: [workload.{section}]: `values` and `reads_may_lag` are only for decrees");
     }
     let chosen = Chosen {
         values: recipe.values.clone(),
@@ -157,12 +162,8 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         kind,
         operations,
     };
-    if chosen.operations.use_node_stdin() && !chosen.is_keyless() {
-        bail!(
-            "{system_name}: [workload.{}]: a line of the node's output names no key, so `stdin` cannot contain {{key}}",
-            chosen.section
-        );
-    }
+    interfaces::check(&chosen, system)
+        .with_context(|| format!("{system_name}: [workload.{}]", chosen.section))?;
     if let Some(reason) = chosen.need_for_keys(system).filter(|_| chosen.is_keyless()) {
         bail!(
             "{system_name}: [workload.{}]: no request contains {{key}}, but {reason}; add {{key}} to the requests",

@@ -1,8 +1,10 @@
 //! Converts the results of operations on decrees to the form that the history records.
 
+use super::printed::PrintedDecisions;
 use super::{Failure, Outcome};
 use crate::process::mutex::lock;
-use descriptor::{Values, WorkloadRecipe};
+use cluster::Cluster;
+use descriptor::{Operation, TextOperation, TextResponse, Values, WorkloadRecipe};
 use history::EventType;
 use results::text::visible;
 use serde_json::Value;
@@ -16,6 +18,7 @@ pub struct DecreeResults {
     pub values: Values,
     reads_may_lag: bool,
     rounds: Mutex<Rounds>,
+    printed: Mutex<PrintedDecisions>,
     /// Changes when a round ends.
     ends: watch::Sender<()>,
 }
@@ -27,6 +30,8 @@ struct Rounds {
     /// Values of earlier rounds. If a node returns one of them, the reset has failed.
     earlier: HashSet<Value>,
     ended: u64,
+    /// The nodes that a proposal of the current round has started.
+    started: HashSet<String>,
     /// The nodes that have returned only one value since the run began, with that value. Once the first round
     /// has ended, only values that it did not propose remain: they may be left from before the run.
     constants: HashMap<String, Option<Value>>,
@@ -52,8 +57,13 @@ impl Rounds {
 }
 
 impl DecreeResults {
-    pub fn new(recipe: &WorkloadRecipe) -> DecreeResults {
+    pub fn new(recipe: &WorkloadRecipe, cluster: &Cluster) -> DecreeResults {
+        let printed = match recipe.operations.get("read") {
+            Some(Operation::Text(read)) if read.reads_node_output() => PrintedDecisions::new(cluster),
+            _ => PrintedDecisions::default(),
+        };
         DecreeResults {
+            printed: Mutex::new(printed),
             values: recipe.values.clone(),
             reads_may_lag: recipe.reads_may_lag,
             ..DecreeResults::default()
@@ -65,6 +75,16 @@ impl DecreeResults {
         lock(&self.rounds).current.insert(value.clone());
     }
 
+    /// Reserves the only start of a node in this round for a proposal. Returns false if another proposal has it.
+    pub(super) fn claim_start(&self, node: &str) -> bool {
+        lock(&self.rounds).started.insert(node.to_owned())
+    }
+
+    /// A line with a decision that a node has printed in this round.
+    pub(super) fn printed(&self, node: &str, read: &TextOperation) -> Option<TextResponse> {
+        lock(&self.printed).read(node, read)
+    }
+
     /// Ends a round, and all operations that still wait for a response.
     pub fn end_round(&self) {
         self.ends.send_replace(());
@@ -73,7 +93,9 @@ impl DecreeResults {
     /// Begins the next round. Values from a fixed list are reused, so only the first round's values count as
     /// earlier values, and only during the second round.
     pub fn next_round(&self) {
+        lock(&self.printed).clear();
         let mut rounds = lock(&self.rounds);
+        rounds.started.clear();
         let current = std::mem::take(&mut rounds.current);
         if rounds.ended == 0 {
             let constants = &mut rounds.constants;

@@ -9,7 +9,6 @@ use super::exchange::Tap;
 use super::failure::ProgramError;
 use super::fault_control::FaultControl;
 use super::{ClientSpec, Failure, Outcome};
-use crate::process;
 use anyhow::{Result, bail};
 use cluster::process::{LineError, OutputState, Program, ProgramSpec, describe_status};
 use descriptor::ClientCommand;
@@ -39,24 +38,29 @@ const EXCERPT_CHARS_MAX: usize = 200;
 #[derive(Clone)]
 pub struct ClientProgram {
     pub command: ClientCommand,
-    argv: Vec<String>,
     pub(super) spec: ClientSpec,
 }
 
 impl ClientProgram {
-    /// Fills in the variables of a command.
-    pub fn new(command: &ClientCommand, spec: &ClientSpec) -> Result<ClientProgram> {
-        let harness = process::program()?;
-        let mut argv = command.argv(&spec.descriptor_dir, &harness.display().to_string());
-        // The program runs in another directory, so a relative path has to become absolute.
-        if argv[0].contains('/') {
-            argv[0] = std::path::absolute(&argv[0])?.display().to_string();
-        }
-        Ok(ClientProgram {
+    pub fn new(command: &ClientCommand, spec: &ClientSpec) -> ClientProgram {
+        ClientProgram {
             command: command.clone(),
-            argv,
             spec: spec.clone(),
-        })
+        }
+    }
+
+    /// The command for a client of one node.
+    fn argv(&self, node: &str, ip: &str) -> Result<Vec<String>> {
+        let ClientProgram { command, spec } = self;
+        let mut argv = command.argv(&spec.descriptor_dir, spec.info(node), ip, &spec.addresses);
+        let program = argv
+            .first_mut()
+            .ok_or_else(|| anyhow::anyhow!("the command is empty"))?;
+        // The program runs in another directory, so a relative path has to become absolute.
+        if program.contains('/') {
+            *program = std::path::absolute(&*program)?.display().to_string();
+        }
+        Ok(argv)
     }
 
     /// Creates a client's connection to a node. The program is not started yet.
@@ -151,7 +155,7 @@ impl ProgramConnection {
             self.fault_control.program_ended();
         }
         self.close().await;
-        let ClientProgram { argv, spec, .. } = &self.program;
+        let (argv, spec) = (self.program.argv(&self.node, &self.ip)?, &self.program.spec);
         let mut program = Program::start_with(
             &spec.access[&self.node].environment(),
             &ProgramSpec {

@@ -1,11 +1,16 @@
-//! Clients without a built-in protocol: a text over TCP or UDP, a command, or a line on the node's stdin.
+//! Clients without a built-in protocol: a text over TCP or UDP, a command, or the terminal or the arguments
+//! of the node.
 //!
 //! Every operation uses a new socket or process, so a late response cannot be mistaken for the response to
-//! the next operation. The stdin of a node is the exception, and only serves decrees.
+//! the next operation. The stdin of a node is the exception.
 //!
-//! Read next: `socket` for TCP and UDP.
+//! Read next: `socket` for TCP and UDP, `terminal` for the stdin.
 
 mod socket;
+mod terminal;
+
+pub use terminal::Terminals;
+pub(super) use terminal::follow;
 
 use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::Tap;
@@ -13,11 +18,11 @@ use super::framing::Ending;
 use super::uptime::Uptime;
 use super::{ClientSpec, Failure, Outcome};
 use cluster::process::{ClientCall, ProgramSpec, describe_status};
-use cluster::{Access, LinePattern};
+use cluster::{Access, Cluster, StartError};
 use descriptor::{RequestVariables, TextOperation, TextRequest, TextResponse, Transport};
 use protocols::{Completion, CompletionKind};
-use serde_json::Value;
 use std::path::Path;
+use std::sync::Arc;
 
 /// One operation of a client.
 pub(super) struct TextCall<'a> {
@@ -59,10 +64,10 @@ impl TextCall<'_> {
             }
             TextRequest::NodeStdin(text) => {
                 tap.record(|it| it.sent = text.clone().into());
-                response_by(deadline, self.through_stdin(&text, &mut response))
-                    .await
-                    .and_then(|result| result)
+                self.through_stdin(&text, &mut response, deadline).await
             }
+            TextRequest::NodeArguments(arguments) => self.start_node(arguments).await,
+            TextRequest::NodeOutput => self.read_output(&mut response),
         };
         tap.record(|it| it.received.clone_from(&response.text));
         match received {
@@ -72,6 +77,9 @@ impl TextCall<'_> {
                     && !response.text.is_empty()
                     && self.kind_of(&response).is_none() => {}
             received => received?,
+        }
+        if !self.operation.has_response() {
+            return Ok(Outcome::done(None));
         }
         tap.record(|it| it.rule = self.operation.matching_rule(&response));
         Ok(self.judge(&response).into())
@@ -142,33 +150,29 @@ impl TextCall<'_> {
         self.uptime.check()
     }
 
-    /// Writes to the node's stdin, and waits until the node prints a line that a rule matches.
-    async fn through_stdin(&self, text: &str, response: &mut TextResponse) -> Result<(), Outcome> {
-        let cluster = self
-            .spec
-            .cluster
-            .upgrade()
-            .ok_or_else(|| Outcome::failed("the run is over"))?;
-        let node = &self.variables.node.name;
-        let mut lines = cluster.follow_log(node, LinePattern::new("").expect("it matches every line"));
-        cluster.write_stdin(node, text).map_err(Outcome::failed)?;
-        while self.kind_of(response).is_none() {
-            let printed = lines
-                .recv()
-                .await
-                .ok_or_else(|| Outcome::unknown("the run is over"))?;
-            response.text = printed.line.into();
-        }
-        // The last line of a node may lack its end.
-        self.uptime.check()?;
-        // A decision is true for every request, but "undecided" may be the late response to an earlier one.
-        let completion = self.judge(response);
-        if self.variables.value.is_null()
-            && completion.value == Some(Value::Null)
-            && completion.captured.is_none()
+    /// Starts the node with the arguments of a proposal.
+    async fn start_node(&self, arguments: Vec<String>) -> Result<(), Outcome> {
+        match self
+            .cluster()?
+            .start_proposer(&self.variables.node.name, arguments)
+            .await
         {
-            return Err(Outcome::failed("the node printed no value yet").caused_by(Failure::NotLearned));
+            // The node may have finished its proposal already.
+            Ok(_) | Err(StartError::Exited { .. }) => Ok(()),
+            Err(error) => Err(Outcome::unknown(error)),
         }
-        Ok(())
+    }
+
+    /// Takes a decision that the node has printed.
+    fn read_output(&self, response: &mut TextResponse) -> Result<(), Outcome> {
+        let decrees = self.spec.decrees.as_ref();
+        let printed = decrees.and_then(|decrees| decrees.printed(&self.variables.node.name, self.operation));
+        *response = printed.ok_or_else(terminal::not_learned)?;
+        terminal::check_length(response)
+    }
+
+    fn cluster(&self) -> Result<Arc<Cluster>, Outcome> {
+        let cluster = self.spec.cluster.upgrade();
+        cluster.ok_or_else(|| Outcome::failed("the run is over"))
     }
 }

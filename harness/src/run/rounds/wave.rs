@@ -70,9 +70,11 @@ impl<'a> Proposers<'a> {
     pub async fn race(&mut self, round: u64) {
         self.batch += 1;
         let (plan, mut count) = (self.plan, 0);
-        let certain = self.rng.random_range(0..plan.servers.len());
-        for (index, server) in plan.servers.iter().enumerate() {
-            let first = if index == certain { 1.0 } else { PROPOSAL };
+        let is_proposer = |server: &&String| plan.info(server).serves("propose");
+        let proposers: Vec<_> = plan.servers.iter().filter(is_proposer).collect();
+        let certain = proposers[self.rng.random_range(0..proposers.len())];
+        for server in &plan.servers {
+            let first = if server == certain { 1.0 } else { PROPOSAL };
             for (f, probability) in [("propose", first), ("propose", SECOND_PROPOSAL), ("read", READ)] {
                 let delay_ms =
                     log_uniform(&mut self.rng, DELAY_MS) * u64::from(self.rng.random_bool(DELAYED));
@@ -81,8 +83,12 @@ impl<'a> Proposers<'a> {
                 }
             }
         }
-        let deadline = Instant::now() + self.wave_timeout();
-        self.collect(count, deadline, deadline).await;
+        let (start, deadline) = (Instant::now(), Instant::now() + self.wave_timeout());
+        let first_success = self.collect(count, deadline, deadline).await;
+        // Only a race includes the start of the nodes, and only the first round has no faults.
+        if plan.operations.start_nodes() && round == 1 {
+            self.latency = self.latency.or(first_success.map(|time| time - start));
+        }
     }
 
     /// Without faults: proposes through every server until one proposal succeeds, then reads through every server.
@@ -96,10 +102,11 @@ impl<'a> Proposers<'a> {
         let mut pause = RETRY_PAUSE;
         while Instant::now() < deadline && self.decrees.survivor().is_none() {
             if let Some(latency) = self.through_all(round, "propose", deadline).await {
-                self.latency = Some(
-                    self.latency
-                        .map_or(latency, |earlier| (earlier * 3 + latency) / 4),
-                );
+                self.latency = Some(match self.latency {
+                    Some(earlier) if self.plan.operations.start_nodes() => earlier,
+                    Some(earlier) => (earlier * 3 + latency) / 4,
+                    None => latency,
+                });
                 break;
             }
             tokio::time::sleep_until(deadline.min(Instant::now() + pause)).await;
@@ -138,11 +145,12 @@ impl<'a> Proposers<'a> {
         Some(first_success - start)
     }
 
-    /// Begins an operation after a delay. Returns false if the system lacks the function, or all clients of the server
+    /// Begins an operation after a delay. Returns false if the server lacks the function, or all clients of the server
     /// are busy.
     fn begin(&mut self, round: u64, server: &str, f: &'static str, delay: Duration) -> bool {
         let idle = self.idle.iter().position(|client| client.node() == server);
-        let Some(index) = idle.filter(|_| self.plan.operations.has(f)) else {
+        let Some(index) = idle.filter(|_| self.plan.operations.has(f) && self.plan.info(server).serves(f))
+        else {
             return false;
         };
         let argument = match f {

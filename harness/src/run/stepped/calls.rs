@@ -8,10 +8,11 @@ use cluster::Cluster;
 use descriptor::Values;
 use history::EventType;
 use serde_json::Value;
+use std::sync::Arc;
 use std::time::Duration;
 use steps::{Call, Outcome, Trace};
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
 /// Longer than any round.
@@ -30,6 +31,8 @@ pub struct Calls<'a> {
     values: Vec<(i64, Value)>,
     /// The position in a list of values that all proposals of the round use.
     only_value: Option<u64>,
+    /// Wakes the clients that read after each step, to learn the result of their proposals.
+    steps: Arc<watch::Sender<()>>,
 }
 
 struct OpenCall {
@@ -57,11 +60,14 @@ impl<'a> Calls<'a> {
             open: Vec::new(),
             values: Vec::new(),
             only_value: None,
+            steps: Arc::default(),
         };
-        calls.reconnect(&ClientSpec {
+        let spec = ClientSpec {
             timeout: CLIENT_TIMEOUT,
+            steps: Some(Arc::clone(&calls.steps)),
             ..spec.clone()
-        })?;
+        };
+        calls.reconnect(&spec)?;
         Ok(calls)
     }
 
@@ -86,10 +92,13 @@ impl<'a> Calls<'a> {
     }
 
     /// Starts a proposal, or a read if there is no value. If all clients of the node are busy, the oldest gives up.
-    pub fn start(&mut self, trace: &mut Trace, node: usize, value: Option<i64>) {
+    /// A call that is not possible fails without a request.
+    pub fn start(&mut self, trace: &mut Trace, node: usize, value: Option<i64>, is_possible: bool) {
         let name = &self.plan.nodes[node];
         let f = value.map_or("read", |_| self.update);
-        if !self.idle.iter().any(|client| client.node() == name)
+        let is_served = is_possible && self.plan.operations.has(f) && self.plan.info(name).serves(f);
+        if is_served
+            && !self.idle.iter().any(|client| client.node() == name)
             && let Some(oldest) = self
                 .open
                 .iter()
@@ -107,7 +116,7 @@ impl<'a> Calls<'a> {
             outcome: Outcome::Pending,
         });
         let client = self.idle.iter().position(|client| client.node() == name);
-        let Some(client) = client.filter(|_| self.plan.operations.has(f)) else {
+        let Some(client) = client.filter(|_| is_served) else {
             // A step file can ask for a call that the system does not serve.
             let call = &mut trace.calls[index];
             return (call.ended, call.outcome) = (Some(call.started), Outcome::Fail);
@@ -168,6 +177,11 @@ impl<'a> Calls<'a> {
     pub fn canonical(&self, number: i64) -> Value {
         let known = self.values.iter().find(|(known, _)| *known == number);
         known.map_or(number.into(), |(_, value)| self.number_of(value))
+    }
+
+    /// Lets the clients that wait for a decision read again. Returns whether there are any.
+    pub fn read_again(&self) -> bool {
+        self.steps.send(()).is_ok()
     }
 
     pub fn has_response(&self) -> bool {

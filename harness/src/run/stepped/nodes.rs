@@ -5,6 +5,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use cluster::network::HeldNetwork;
 use cluster::{Backend, Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StoppedClocks};
 use disk::{Aim, LossPolicy};
+use std::cell::Cell;
 use std::time::{Duration, Instant};
 use steps::{Crash, LogLine};
 use tokio::runtime::Handle;
@@ -37,6 +38,8 @@ pub struct Nodes<'a> {
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
     logs: Vec<UnboundedReceiver<LogMatch>>,
+    /// Whether a message has arrived outside a step.
+    has_delivered: Cell<bool>,
 }
 
 impl<'a> Nodes<'a> {
@@ -51,6 +54,7 @@ impl<'a> Nodes<'a> {
             network: cluster.network().hold()?,
             clocks: cluster.stop_clocks()?,
             elapsed: Duration::ZERO,
+            has_delivered: Cell::new(false),
             logs: cluster.nodes().iter().map(follow).collect(),
         })
     }
@@ -70,7 +74,46 @@ impl<'a> Nodes<'a> {
     /// Starts all nodes, and lets them run without faults for a moment.
     pub fn start_all(&mut self) -> Result<()> {
         self.start(self.cluster.start_all(), None)??;
-        self.warm_up()
+        self.has_delivered.set(false);
+        let has_standbys = self.start_standbys()?;
+        self.warm_up()?;
+        if has_standbys && self.has_delivered.get() {
+            bail!(
+                "the nodes exchange messages before any proposal, so a restart with `args` could lose state"
+            );
+        }
+        Ok(())
+    }
+
+    /// Starts the nodes that propose at their start and also vote, for now without a proposal. Otherwise the
+    /// first proposal would find no quorum. Returns whether there are such nodes.
+    fn start_standbys(&mut self) -> Result<bool> {
+        let cluster = self.cluster;
+        let is_standby = |(node, name): &(usize, &String)| {
+            cluster.starts_with_proposal(name) && !self.runs_only_to_propose(*node)
+        };
+        let standbys = cluster.nodes().iter().enumerate().filter(is_standby);
+        let standbys: Vec<String> = standbys.map(|(_, name)| name.clone()).collect();
+        if standbys.is_empty() {
+            return Ok(false);
+        }
+        let starts = self.start(cluster.start_together(&standbys), None)?;
+        match starts.iter().find(|(_, start)| start.is_err()) {
+            Some((name, _)) => bail!(
+                "{name} does not start without a proposal; if it is no acceptor, give it a role with `votes = false`"
+            ),
+            None => Ok(true),
+        }
+    }
+
+    /// Whether a node proposes at its start and does not vote. It stays down until its proposal.
+    pub fn runs_only_to_propose(&self, node: usize) -> bool {
+        let info = &self.cluster.layout()[node];
+        let role = info
+            .role
+            .as_ref()
+            .and_then(|role| self.cluster.system().roles.get(role));
+        self.cluster.starts_with_proposal(&info.name) && role.is_some_and(|role| !role.votes)
     }
 
     /// Lets time pass, and delivers all messages.
@@ -103,6 +146,8 @@ impl<'a> Nodes<'a> {
         let sent = self.network.take_events().sent;
         sent.iter().for_each(|message| self.network.deliver(message.id));
         self.network.exchange();
+        self.has_delivered
+            .set(self.has_delivered.get() || !sent.is_empty());
         !sent.is_empty()
     }
 

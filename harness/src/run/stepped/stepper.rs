@@ -169,8 +169,11 @@ impl<'a> ClusterStepper<'a> {
     fn step(&mut self, action: Action) -> Result<()> {
         self.nodes.advance(STEP_TIME);
         match action {
-            Action::Propose { node, value } => self.calls.start(&mut self.trace, node, Some(value)),
-            Action::Read { node } => self.calls.start(&mut self.trace, node, None),
+            Action::Propose { node, value } => {
+                let is_possible = self.prepare_proposal(node)?;
+                self.calls.start(&mut self.trace, node, Some(value), is_possible);
+            }
+            Action::Read { node } => self.calls.start(&mut self.trace, node, None, true),
             Action::Deliver { message } => return self.deliver(message).and_then(|()| self.record(action)),
             Action::Duplicate { message } => self.duplicate(message),
             Action::Drop { message } => self.nodes.network.lose(self.ids[message]),
@@ -187,6 +190,26 @@ impl<'a> ClusterStepper<'a> {
         }
         self.nodes.settle()?;
         self.record(action)
+    }
+
+    /// Makes room for a proposal that starts its node, and returns whether the node can propose. A running process
+    /// is replaced only if it has received nothing, so that it has no state to lose.
+    fn prepare_proposal(&mut self, node: usize) -> Result<bool> {
+        if !self.plan.operations.start_nodes() || !self.plan.layout[node].serves("propose") {
+            return Ok(true);
+        }
+        let has_arrived =
+            |message: &Message| message.to == node && matches!(message.fate, Fate::Delivered(_));
+        let has_state = !self.nodes.runs_only_to_propose(node) && self.trace.messages.iter().any(has_arrived);
+        if has_state || self.has_proposed(node) {
+            return Ok(false);
+        }
+        self.nodes.crash(node, Crash::Kill).map(|()| true)
+    }
+
+    fn has_proposed(&self, node: usize) -> bool {
+        let mut calls = self.trace.calls.iter();
+        calls.any(|call| call.node == node && call.argument.is_some())
     }
 
     /// Delivers a message and its receipt, and waits until the nodes are idle.
@@ -242,6 +265,9 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn restart(&mut self, node: usize) -> Result<()> {
+        if self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
+            return Ok(());
+        }
         self.nodes.advance(RESTART_TIME);
         self.nodes.restart(node)
     }
@@ -271,7 +297,12 @@ impl<'a> ClusterStepper<'a> {
 
     /// Adds a step to the trace, with everything that has happened in it.
     fn record(&mut self, action: Action) -> Result<()> {
-        let (step, events) = (self.trace.steps.len(), self.take_events()?);
+        let (step, mut events) = (self.trace.steps.len(), self.take_events()?);
+        if self.calls.read_again() {
+            self.nodes.settle()?;
+            self.events = events;
+            events = self.take_events()?;
+        }
         for sent in events.sent {
             let text = content::text(&sent.payload);
             self.ids.push(sent.id);

@@ -102,7 +102,7 @@ impl AnswerRule {
         let has_text = || {
             self.pattern
                 .as_ref()
-                .is_none_or(|pattern| response.search(pattern).is_some())
+                .is_none_or(|pattern| response.search(&pattern.regex).is_some())
         };
         response.is_in(&self.matches) && self.conditions.hold(document) && has_text()
     }
@@ -110,7 +110,7 @@ impl AnswerRule {
     /// The text of the first group of `match`, if that group is the result. The inner `None` is for a group
     /// that did not participate in the match.
     fn captured(&self, response: Response<'_>) -> Option<Option<String>> {
-        response.search(self.pattern.as_ref().filter(|_| self.captures())?)
+        response.search(&self.pattern.as_ref().filter(|_| self.captures())?.regex)
     }
 
     /// Whether the result is the first group of `match`.
@@ -118,7 +118,7 @@ impl AnswerRule {
         let has_group = self
             .pattern
             .as_ref()
-            .is_some_and(|pattern| pattern.captures_len() > 1);
+            .is_some_and(|pattern| pattern.regex.captures_len() > 1);
         has_group && self.outcome == CompletionKind::Ok && self.value.is_none() && !self.empty
     }
 }

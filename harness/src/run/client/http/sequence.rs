@@ -120,6 +120,7 @@ mod tests {
         // Without responses, the listener is dropped, so the connection is refused.
         let server = (!texts.is_empty()).then(move || tokio::spawn(serve(listener, vec![texts])));
         let variables = RequestVariables {
+            addresses: &Default::default(),
             node: &NodeInfo::new("n1", 1),
             ip: "127.0.0.1",
             key: "7",

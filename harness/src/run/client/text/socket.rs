@@ -39,6 +39,9 @@ impl TextCall<'_> {
         let had_faults = self.has_faults();
         let sent = timeout_at(deadline, stream.send(text.as_bytes())).await;
         sent.map_err(|_| Outcome::timed_out())?.map_err(unknown)?;
+        if !self.operation.has_response() {
+            return Ok(());
+        }
         // The response at the time of the half-close.
         let mut earlier: Option<TextResponse> = None;
         let ending = loop {
@@ -110,6 +113,9 @@ impl TextCall<'_> {
         let (mut lease, socket) = udp_ports::bind(bind_deadline).await.map_err(Outcome::failed)?;
         let sent = socket.send_to(text.as_bytes(), address).await;
         sent.map_err(Outcome::failed)?;
+        if !self.operation.has_response() {
+            return Ok(());
+        }
         lease.awaits_response = true;
         let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
         while self.kind_of(response).is_none() {

@@ -1,0 +1,85 @@
+//! The table of placeholders: each place in a descriptor, with the placeholders that are valid there.
+//!
+//! Most keys are a [`Template`](crate::template::Template) of one of these places, and refuse every other name
+//! in braces. `plain_text` covers the remaining keys, such as regular expressions and JSON pointers.
+
+use crate::template::Variable;
+
+/// Defines an enum for each place, and implements [`Variable`] for it.
+macro_rules! places {
+    ($($(#[$doc:meta])* $place:ident $([$($flag:ident),+])? { $($variable:ident = $name:literal),+ $(,)? })+) => {
+        $(
+            $(#[$doc])*
+            #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+            pub enum $place {
+                $($variable,)+
+            }
+
+            impl Variable for $place {
+                const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
+                $($(const $flag: bool = true;)+)?
+            }
+        )+
+
+        /// Whether a placeholder of this name is valid in any place.
+        pub fn exists(name: &str) -> bool {
+            $($place::named(name).is_some())||+
+        }
+    };
+}
+
+places! {
+    /// The commands, environment variables and files of a node.
+    CommandVariable [IS_WORD, HAS_ROLES] {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port",
+        Data = "data", Dir = "dir", First = "first", Count = "count", Peers = "peers", Others = "others",
+        Harness = "harness", Joins = "joins", Tls = "tls", Brace = "brace",
+    }
+    /// `each` in a list of peers.
+    PeerVariable {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port", Joins = "joins",
+    }
+    /// A port.
+    PortVariable { Index = "index", Index0 = "index0", First = "port" }
+    /// The probes of a node and their conditions, the URL of its database, and the name in its certificate.
+    AddressVariable { Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port" }
+    /// The files of `[node.tls]`.
+    PathVariable { Dir = "dir" }
+    /// The request and the headers of `[node.login]`.
+    LoginVariable {
+        User = "user", Password = "password", Token = "token",
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port",
+    }
+    /// The requests of `[node.member]`.
+    ChangeVariable {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port",
+        Member = "member", MemberIndex = "member_index", MemberIp = "member_ip", MemberJoins = "member_joins",
+        Id = "id",
+    }
+    /// The expected values in an element of the member list.
+    ElementVariable {
+        Member = "member", MemberIndex = "member_index", MemberIp = "member_ip", MemberJoins = "member_joins",
+    }
+    /// The requests of a workload, and their response rules.
+    RequestVariable [HAS_ROLES] {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port", Dir = "dir",
+        Key = "key", KeyBase64 = "key_base64", Value = "value", ValueBase64 = "value_base64",
+        Old = "old", OldBase64 = "old_base64", New = "new", NewBase64 = "new_base64",
+        Steps = "steps", From = "from", To = "to", Amount = "amount", Client = "client", Request = "request",
+        First = "first", Count = "count", Peers = "peers", Others = "others", Harness = "harness",
+        Brace = "brace",
+    }
+    /// One step of a transaction.
+    StepVariable { Key = "key", Register = "register", Value = "value" }
+    /// The command of a client program.
+    ClientVariable [IS_WORD, HAS_ROLES] {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port", Dir = "dir",
+        First = "first", Count = "count", Peers = "peers", Others = "others", Harness = "harness",
+        Brace = "brace",
+    }
+    /// The arguments that give a proposal to a node. Paths and addresses belong in the node's own command.
+    ProposalVariable [IS_WORD] {
+        Node = "node", Index = "index", Index0 = "index0", Port = "port",
+        Value = "value", ValueBase64 = "value_base64", Brace = "brace",
+    }
+}
