@@ -12,9 +12,9 @@ macro_rules! pages {
 }
 
 pages! {
-    "tutorials/first-run" "tutorials/your-paxos"
+    "tutorials/first-run" "tutorials/your-paxos" "tutorials/plugging-in-a-system"
 
-    "how-to/installing" "how-to/plugging-in-a-system" "how-to/client-programs" "how-to/images" "how-to/compose"
+    "how-to/installing" "how-to/client-programs" "how-to/images" "how-to/compose"
     "how-to/registries" "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
     "how-to/stepped-rounds" "how-to/reproducing" "how-to/hunting" "how-to/ci" "how-to/kubernetes" "how-to/cargo-test" "how-to/own-history"
     "how-to/own-model"
