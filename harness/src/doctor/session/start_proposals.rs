@@ -46,7 +46,8 @@ impl Session {
             );
             rating = Rating::Failed;
         }
-        if let Some(violation) = Oracle::from_file(&self.history, self.workload.kind.model, key)?.violation()
+        if let Some(violation) =
+            Oracle::from_file(&self.history, self.workload.kind.model, key, &[])?.violation()
         {
             let line = "the nodes decide one of the proposed values: they do not";
             report.fail(line, &Evidence::default().text("because", &violation));
