@@ -4,11 +4,11 @@ use crate::place::Place;
 use serde_json::{Value, json};
 use test_support::{FUSE, NAMESPACES, PYTHON, require};
 
-fn place_with(descriptor: &str) -> Place {
+fn place_with(descriptor: &str) -> (Place, String) {
     let place = Place::new();
     place.write("clues.py", include_str!("clues.py"));
-    place.write("system.toml", descriptor);
-    place
+    let path = place.write("system.toml", descriptor);
+    (place, path)
 }
 
 /// The table of messages in the latest report.
@@ -22,7 +22,7 @@ fn messages(place: &Place) -> String {
 #[ignore = "needs namespaces, Python"]
 fn the_report_has_http_bodies_and_the_output_during_an_operation() {
     require(&[NAMESPACES, PYTHON]);
-    let place = place_with(
+    let (place, path) = place_with(
         r#"name = "drop"
         description = "drops its writes"
         nodes = 1
@@ -41,7 +41,7 @@ fn the_report_has_http_bodies_and_the_output_during_an_operation() {
         "#,
     );
     let options = "--nemesis none --op-limit 30 --rate 100 --recovery-time 0.2 --seed 1 --capture";
-    place.expect(1, &format!("test system.toml {options}"));
+    place.expect(1, &format!("test {path} {options}"));
     let messages = messages(&place);
     assert!(messages.contains("200 replicated=too-few-copies"), "{messages}");
     assert!(messages.contains("POST /") && !messages.contains("Cache-Control"));
@@ -52,7 +52,7 @@ fn the_report_has_http_bodies_and_the_output_during_an_operation() {
 #[ignore = "needs namespaces, Python"]
 fn on_localhost_each_message_has_its_sender_and_receiver() {
     require(&[NAMESPACES, PYTHON]);
-    let place = place_with(
+    let (place, path) = place_with(
         r#"name = "pair"
         description = "two nodes that never agree"
         nodes = 2
@@ -66,7 +66,7 @@ fn on_localhost_each_message_has_its_sender_and_receiver() {
         "#,
     );
     let options = "--nemesis none --steps off --capture --fail-fast --time-limit 20";
-    place.expect(1, &format!("test system.toml {options}"));
+    place.expect(1, &format!("test {path} {options}"));
     let messages = messages(&place);
     for route in ["client → n1", "n1 → n2", "n2 → n1", "n2 → client"] {
         assert!(messages.contains(route), "{route}: {messages}");

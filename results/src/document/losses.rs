@@ -190,6 +190,8 @@ impl Results {
     /// The sentence about lost data, or else about earlier faults if none was active during the first violation.
     pub(super) fn cause_sentence(&self) -> Option<String> {
         let calm = self.violations.first().filter(|row| row.between.is_empty());
+        // The steps of a round are its whole story.
+        let calm = calm.filter(|_| self.stepped_violation().is_none());
         self.losses_sentence()
             .or_else(|| self.earlier_faults(calm?.window_s))
     }
