@@ -10,10 +10,11 @@ use crate::objects::object::{Object, ParsedCall};
 use crate::proof::format::{plain, value};
 use crate::{AnyModel, CheckError, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde_json::Value as Json;
 use smallvec::SmallVec;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::hash::{BuildHasher, Hash, Hasher};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// The specification of a custom model. Each key of a history is a separate object. Failed operations have no
 /// effect, and operations with an unknown outcome may have none.
@@ -79,12 +80,14 @@ impl Custom {
 impl ObjectType for Custom {
     fn new_check<'h>(&'h self, history: &'h History, _: &Settings) -> Result<BoxedCheck<'h>, CheckError> {
         let is_pure = |f: &String| self.call(|machine| Ok(machine.is_pure(f))) == Some(true);
+        let mut memo = Memo::default();
+        let initial = memo.intern(self.call(|machine| machine.initial()).iter().map(text).collect());
         let object = Machine {
             custom: self,
             history,
-            initial: self.call(|machine| machine.initial()).iter().map(text).collect(),
+            initial,
             is_pure: history.functions.iter().map(is_pure).collect(),
-            known: RwLock::default(),
+            memo: RwLock::new(memo),
         };
         Ok(boxed(history, object))
     }
@@ -98,7 +101,45 @@ impl ObjectType for Custom {
 type States = SmallVec<[Arc<str>; 1]>;
 /// The number of a function, and its argument.
 type Input = (u8, Value);
-type Transition = (Arc<str>, Input, Option<Value>);
+type Transition = (u32, Input, Option<Value>);
+
+/// A set of states in the [`Memo`]. The search copies and compares it for every step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct StateSet {
+    index: u32,
+    /// Hash of the texts. The index depends on the timing of threads, and the order of a search must not.
+    hash: u32,
+    bytes: u32,
+}
+
+impl Hash for StateSet {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u32(self.hash);
+    }
+}
+
+#[derive(Default)]
+struct Memo {
+    sets: Vec<States>,
+    interned: FxHashMap<States, StateSet>,
+    next: FxHashMap<Transition, Option<StateSet>>,
+}
+
+impl Memo {
+    fn intern(&mut self, states: States) -> StateSet {
+        if let Some(set) = self.interned.get(&states) {
+            return *set;
+        }
+        let set = StateSet {
+            index: self.sets.len() as u32,
+            hash: FxBuildHasher.hash_one(&states) as u32,
+            bytes: states.iter().map(|state| state.len()).sum::<usize>() as u32,
+        };
+        self.sets.push(states.clone());
+        self.interned.insert(states, set);
+        set
+    }
+}
 
 fn text(state: &Json) -> Arc<str> {
     let mut state = state.clone();
@@ -109,27 +150,46 @@ fn text(state: &Json) -> Arc<str> {
 struct Machine<'h> {
     custom: &'h Custom,
     history: &'h History,
-    initial: States,
+    initial: StateSet,
     /// By function number.
     is_pure: Vec<bool>,
-    known: RwLock<FxHashMap<Transition, States>>,
+    memo: RwLock<Memo>,
 }
 
 impl Machine<'_> {
-    fn next(&self, transition: Transition) -> States {
-        if let Some(next) = self
-            .known
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(&transition)
-        {
-            return next.clone();
+    fn memo(&self) -> RwLockReadGuard<'_, Memo> {
+        self.memo.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn memo_mut(&self) -> RwLockWriteGuard<'_, Memo> {
+        self.memo.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn states(&self, set: &StateSet) -> States {
+        self.memo().sets[set.index as usize].clone()
+    }
+
+    /// The states after an operation. A set of several states uses the remembered steps of its members.
+    fn successors(&self, set: &StateSet, input: &Input, output: Option<&Value>) -> States {
+        let states = self.states(set);
+        if let [state] = states.as_slice() {
+            return self.ask(state, input, output);
         }
-        let (state, (f, input), output) = &transition;
+        let mut successors = States::new();
+        for state in states {
+            let member = self.memo_mut().intern(States::from_buf([state]));
+            if let Some(next) = SequentialSpec::step(self, &member, input, output) {
+                successors.extend(self.states(&next));
+            }
+        }
+        successors
+    }
+
+    fn ask(&self, state: &Arc<str>, (f, input): &Input, output: Option<&Value>) -> States {
         let step = Step {
             function: &self.history.functions[usize::from(*f)],
             input: self.history.values.to_json(*input),
-            output: output.map(|output| self.history.values.to_json(output)),
+            output: output.map(|output| self.history.values.to_json(*output)),
         };
         let next = self.custom.call(|machine| {
             let next = machine.next(
@@ -149,37 +209,39 @@ impl Machine<'_> {
             }
             Ok(next)
         });
-        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        known
-            .entry(transition)
-            .or_insert(next.unwrap_or_default())
-            .clone()
+        next.unwrap_or_default()
     }
 }
 
 impl SequentialSpec for Machine<'_> {
     type Input = Input;
     type Output = Value;
-    type State = States;
+    type State = StateSet;
 
-    fn initial(&self) -> States {
-        self.initial.clone()
+    fn initial(&self) -> StateSet {
+        self.initial
     }
 
-    fn step(&self, states: &States, input: &Input, output: Option<&Value>) -> Option<States> {
-        let next = |state: &Arc<str>| self.next((state.clone(), *input, output.copied()));
-        let mut next: States = states.iter().flat_map(next).collect();
-        next.sort_unstable();
-        next.dedup();
-        (!next.is_empty()).then_some(next)
+    fn step(&self, set: &StateSet, input: &Input, output: Option<&Value>) -> Option<StateSet> {
+        let transition = (set.index, *input, output.copied());
+        let known = self.memo().next.get(&transition).copied();
+        if let Some(next) = known {
+            return next;
+        }
+        let mut states = self.successors(set, input, output);
+        states.sort_unstable();
+        states.dedup();
+        let mut memo = self.memo_mut();
+        let next = (!states.is_empty()).then(|| memo.intern(states));
+        *memo.next.entry(transition).or_insert(next)
     }
 
     fn is_pure(&self, (f, _): &Input, _: Option<&Value>) -> bool {
         self.is_pure[usize::from(*f)]
     }
 
-    fn state_bytes(&self, states: &States) -> usize {
-        size_of::<States>() + states.iter().map(|state| state.len()).sum::<usize>()
+    fn state_bytes(&self, set: &StateSet) -> usize {
+        size_of::<States>() + set.bytes as usize
     }
 
     fn show_input(&self, (f, input): &Input) -> String {
@@ -195,8 +257,8 @@ impl SequentialSpec for Machine<'_> {
         value(&self.history.values, *output)
     }
 
-    fn show_state(&self, states: &States) -> Option<String> {
-        Some(plain(&states.join(" or ")))
+    fn show_state(&self, set: &StateSet) -> Option<String> {
+        Some(plain(&self.states(set).join(" or ")))
     }
 }
 
