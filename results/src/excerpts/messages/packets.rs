@@ -81,7 +81,9 @@ pub fn read(directory: &Path, end_ns: u64, mut visit: impl FnMut(Packet<'_>)) ->
                             return Some(endpoints);
                         }
                         let is_known = |it: &Packet<'_>| it.flow.from.max(it.flow.to) < endpoints.len();
-                        packet(&block, at_ns).filter(is_known).map(&mut visit);
+                        if let Some(packet) = packet(&block, at_ns).filter(is_known) {
+                            visit(packet);
+                        }
                     }
                     _ => {}
                 }
