@@ -23,8 +23,8 @@ mod variables;
 pub(crate) mod version;
 
 pub use descriptor::PORTS_MAX;
+pub use variables::NodeVariables;
 pub(super) use variables::{CommandTemplate, CommandVariable};
-pub use variables::{NodeVariables, PeerList};
 
 use crate::Invalid;
 use crate::database::Database;
@@ -40,6 +40,7 @@ use crate::node::readiness::{Readiness, ReadyProbe};
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::tls::TlsRecipe;
 use crate::node::version::VersionRecipe;
+use crate::peer_list::PeerList;
 use crate::port::Port;
 use crate::secret::Captured;
 use crate::template::Template;

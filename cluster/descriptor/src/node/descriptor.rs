@@ -1,6 +1,6 @@
 //! Parses and validates the `[node]` table of a descriptor.
 
-use super::variables::{CommandTemplate, PeerList};
+use super::variables::CommandTemplate;
 use super::{Database, DirectorySync, FileRecipe, MemberRecipe, NodeRecipe, PrimaryRecipe, Readiness};
 use crate::Invalid;
 use crate::error::invalid;
@@ -11,6 +11,7 @@ use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::tls::TlsRecipe;
 use crate::node::version::{self, VersionRecipe};
 use crate::node::{file, image};
+use crate::peer_list::PeerList;
 use crate::port::Port;
 use crate::validated::validated;
 use schemars::JsonSchema;

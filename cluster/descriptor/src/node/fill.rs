@@ -1,9 +1,9 @@
 //! Expands the variables in a node's commands.
 
-use super::variables::joins_of;
-use super::{CommandLine, CommandTemplate, CommandVariable, NodeRecipe, NodeVariables, PeerList};
+use super::{CommandLine, CommandTemplate, CommandVariable, NodeRecipe, NodeVariables};
 use crate::NodeInfo;
 use crate::node::image;
+use crate::peer_list::{PeerList, joins_of};
 use std::collections::BTreeMap;
 
 /// The value of `{peers}`, `{others}` or `{role.NAME}`.
