@@ -3,12 +3,14 @@
 //! A machine may have several next states. The search therefore works on sets of states: an order is legal as
 //! long as some state remains.
 
+mod metered;
+
 use crate::model::Definition;
 use crate::objects::check::boxed;
 use crate::objects::checker::{BoxedCheck, ObjectType};
 use crate::objects::object::{Object, ParsedCall};
 use crate::proof::format::{plain, value};
-use crate::{AnyModel, CheckError, SequentialSpec, Settings};
+use crate::{AnyModel, Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde_json::Value as Json;
@@ -88,6 +90,7 @@ impl ObjectType for Custom {
             initial,
             is_pure: history.functions.iter().map(is_pure).collect(),
             memo: RwLock::new(memo),
+            reached: history.keys.iter().map(|_| metered::Reached::default()).collect(),
         };
         Ok(boxed(history, object))
     }
@@ -154,6 +157,8 @@ struct Machine<'h> {
     /// By function number.
     is_pure: Vec<bool>,
     memo: RwLock<Memo>,
+    /// By key.
+    reached: Vec<metered::Reached>,
 }
 
 impl Machine<'_> {
@@ -238,6 +243,10 @@ impl SequentialSpec for Machine<'_> {
 
     fn is_pure(&self, (f, _): &Input, _: Option<&Value>) -> bool {
         self.is_pure[usize::from(*f)]
+    }
+
+    fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
+        self.metered_search(calls, budget)
     }
 
     fn state_bytes(&self, set: &StateSet) -> usize {

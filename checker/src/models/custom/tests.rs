@@ -75,3 +75,39 @@ fn a_model_that_fails_gives_an_error_and_no_verdict() {
         );
     }
 }
+
+/// A list whose only function appends an element and returns the list.
+struct Log;
+
+impl StateMachine for Log {
+    fn initial(&self) -> Result<Value, String> {
+        Ok(json!([]))
+    }
+
+    fn next(&self, list: &Value, step: &Step<'_>) -> Result<Vec<Value>, String> {
+        let mut list = list.clone();
+        list.as_array_mut().unwrap().push(step.input.clone());
+        let is_legal = step.output.as_ref().is_none_or(|output| *output == list);
+        Ok(Vec::from_iter(is_legal.then_some(list)))
+    }
+}
+
+#[test]
+fn shrinking_ends_without_a_time_limit_if_every_order_has_another_state() {
+    let mut lines = String::new();
+    for element in 1..=14_u32 {
+        // The last response lacks the first element.
+        let list = Vec::from_iter((1 + element / 14)..=element);
+        for (kind, value) in [("invoke", json!(element)), ("ok", json!(list))] {
+            let event = json!({"process": 0, "type": kind, "f": "log", "value": value});
+            lines += &format!("{event}\n");
+        }
+    }
+    let history = history::read_bytes(lines.as_bytes()).unwrap();
+    let analysis = AnyModel::custom("log", Log).check(&history, &Settings::default());
+    let analysis = analysis.unwrap();
+    assert_eq!(
+        (analysis.verdict, analysis.violations.len()),
+        (Verdict::Invalid, 1)
+    );
+}
