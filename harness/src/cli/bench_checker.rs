@@ -1,7 +1,6 @@
 //! Options of `harness bench checker`.
 
 use super::values::{parse_duration, parse_size};
-use crate::plan::config::parse_model;
 use clap::{Args, Subcommand, ValueEnum};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -70,7 +69,7 @@ pub struct MeasuredCheckOptions {
     /// History file
     pub file: PathBuf,
     /// Model of the objects
-    #[arg(long, value_name = "NAME", value_parser = parse_model)]
+    #[arg(long, value_name = "NAME", value_parser = |name: &str| checker::Model::from_name(name).ok_or("unknown model"))]
     pub model: checker::Model,
     /// Time limit of the check
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
