@@ -96,10 +96,11 @@ impl WorkloadRecipe {
             let Operation::Text(operation) = operation else {
                 continue;
             };
-            if operation.starts_node() && !(is_decree && function == "propose") {
+            let is_proposal = is_decree && function == "propose";
+            if operation.starts_node() && !is_proposal {
                 return Err(invalid!("{function}: only `propose` can have `args`"));
             }
-            if !operation.has_response() && !(is_decree && function == "propose") {
+            if !operation.has_response() && !is_proposal {
                 return Err(invalid!("{function}: missing field `answers`"));
             }
             if operation.reads_node_output() && !(is_decree && function == "read") {

@@ -64,17 +64,18 @@ impl LossesRow {
     pub(super) fn new(history: &History, analysis: &AnyAnalysis, faults: &[FaultRow]) -> Option<LossesRow> {
         let mut all = intervals(history, analysis);
         let (from_ns, to_ns) = most_common(&all)?;
-        let is_common = |interval: &Interval<'_>| interval.from_ns() <= from_ns && to_ns <= interval.to_ns();
-        all.sort_by_key(|interval| (!is_common(interval), std::cmp::Reverse(interval.from_ns())));
+        let is_common =
+            |interval: &Interval<'_>| interval.start_ns() <= from_ns && to_ns <= interval.end_ns();
+        all.sort_by_key(|interval| (!is_common(interval), std::cmp::Reverse(interval.start_ns())));
         let window_s = [from_ns, to_ns].map(seconds);
         let active: Vec<&FaultRow> = faults.iter().filter(|it| it.overlaps(window_s)).collect();
         let object = |interval: &Interval<'_>| LossRow {
             key: bounded(history, history.keys[interval.seen.key as usize]),
             value: interval.value.clone(),
-            seen_s: seconds(interval.from_ns()),
+            seen_s: seconds(interval.start_ns()),
             was_read: history::functions::is_read(history.function_name(interval.seen)),
             seen_on: history.node_name(interval.seen).map(str::to_owned),
-            missed_s: seconds(interval.to_ns()),
+            missed_s: seconds(interval.end_ns()),
             missed_on: history.node_name(interval.missed).map(str::to_owned),
         };
         let mut row = LossesRow {
@@ -115,7 +116,7 @@ impl LossesRow {
 
 /// The first interval that the most intervals contain.
 fn most_common(intervals: &[Interval<'_>]) -> Option<(u64, u64)> {
-    let edges = |interval: &Interval<'_>| [(interval.from_ns(), false), (interval.to_ns(), true)];
+    let edges = |interval: &Interval<'_>| [(interval.start_ns(), false), (interval.end_ns(), true)];
     let mut edges: Vec<(u64, bool)> = intervals.iter().flat_map(edges).collect();
     edges.sort_unstable();
     let (mut open, mut most, mut best) = (0_i64, 0, None);

@@ -21,11 +21,11 @@ pub struct Interval<'a> {
 }
 
 impl Interval<'_> {
-    pub fn from_ns(&self) -> u64 {
+    pub fn start_ns(&self) -> u64 {
         self.seen.start_ns
     }
 
-    pub fn to_ns(&self) -> u64 {
+    pub fn end_ns(&self) -> u64 {
         self.missed.end_ns
     }
 }
@@ -80,7 +80,7 @@ impl<'a> Object<'a> {
         } else {
             None
         };
-        interval.filter(|interval| interval.from_ns() <= interval.to_ns())
+        interval.filter(|interval| interval.start_ns() <= interval.end_ns())
     }
 
     /// The last read must have returned a value that is older than an acknowledged update.
