@@ -195,7 +195,7 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 21] = [
+const CHECKS: [(&str, &str); 22] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -248,6 +248,10 @@ const CHECKS: [(&str, &str); 21] = [
     (
         "rounds decided",
         "in a run of rounds, at least half of them decided a value that a second operation returned too",
+    ),
+    (
+        "stepped rounds decided",
+        "in a run with only stepped rounds, one of them decided a value that a second operation returned too",
     ),
     (
         "recovered",
