@@ -225,7 +225,7 @@ fn kill_9_of_the_harness_leaves_no_node() {
 /// machine.
 fn without(place: &Place, removal: &str, arguments: &[&str]) -> Output {
     let script = format!(r#"{removal} && exec "$@""#);
-    let output = Command::new("unshare")
+    let output = test_support::isolate(&mut Command::new("unshare"))
         .args([
             "--user",
             "--map-root-user",
