@@ -247,7 +247,7 @@ fn a_program_that_is_never_idle_gets_timed_rounds() {
     assert_eq!(place.results()["checks"][0]["verdict"], "valid");
     assert!(!place.history().operations.is_empty());
     let text = place.expect(0, &test.replacen("test", "doctor", 1));
-    assert!(text.contains("so a test has stepped rounds"), "{text}");
+    assert!(text.contains("✓ the nodes become idle"), "{text}");
 }
 
 #[test]
