@@ -119,7 +119,7 @@ fn etcd_is_valid_for_all_its_workloads() {
     two_at_a_time(OBJECTS, |(workload, functions)| {
         let place = Place::new();
         // The other tests have several members.
-        let what = "test etcd --nemesis kill --time-limit 3 --evidence relaxed --node-count 1 --rate 200 --seed 31 \
+        let what = "test etcd --nemesis kill --time-limit 5 --evidence relaxed --node-count 1 --rate 200 --seed 31 \
                     --progress none --workload";
         let arguments: Vec<&str> = what.split(' ').chain([workload]).collect();
         place.run_test(&arguments);
