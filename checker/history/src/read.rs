@@ -157,7 +157,7 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
         Syntax::Json if json_objects::has_rows(head, import) => Shape::JsonRows,
         Syntax::Json if json_objects::spans_lines(start) => Shape::JsonEvents,
         Syntax::Json => Shape::JsonLines,
-        // Any bytes would pass as a table, even those of a compressed file.
+        // Any bytes would pass as a table, even a compressed file.
         Syntax::Csv => format().map(|_| Shape::Table(Table::assume(head, is_known)))?,
         Syntax::Edn => Shape::Edn,
         Syntax::JepsenLog => Shape::Log,

@@ -15,7 +15,7 @@ enum Supported {
     Nothing,
     Address,
     Request,
-    /// Those of a request, and `{step}`.
+    /// The placeholders of a request, and `{step}`.
     Result,
 }
 

@@ -1,7 +1,7 @@
 //! Splits EDN into forms, and maps into fields.
 //!
 //! [`extent`] finds the end of each form, so that a file of any size is read form by form, and [`value`]
-//! converts a form to JSON. Fields that nobody converts may be anything that Clojure prints.
+//! converts a form to JSON. Unconverted fields may be anything that Clojure prints.
 //!
 //! The parser is custom because EDN crates build the tree of a whole document, and a history in one vector
 //! can be larger than memory.

@@ -2,7 +2,7 @@
 //!
 //! After such a proposal, the client reads until a node has a value, and the history records that value as the
 //! result of the proposal. This is sound: the value was decided before the operation ended, so the proposal
-//! has won or can never win. A value that nobody proposed reaches the checker like any other result. If no read
+//! has won or can never win. A value that no client proposed reaches the checker like any result. If no read
 //! returns a value in time, the outcome is unknown, and the proposal may take effect at any later time.
 
 use super::exchange::Tap;
@@ -26,7 +26,7 @@ impl Client {
         {
             return receipt;
         }
-        // The exchange of the operation is that of the proposal.
+        // The operation keeps the proposal's exchange.
         let tap = std::mem::replace(&mut self.tap, Tap::new(false));
         let mut last_error = None;
         let decision = timeout_at(deadline, self.learn(key, &mut last_error)).await;
