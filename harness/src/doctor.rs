@@ -138,6 +138,7 @@ impl Target {
                 bail!("{name} has no [workload]; `harness list workloads` prints the supported ones");
             }
         }
+        system.need_values_only_for(&Vec::from_iter(workloads.iter().map(|it| it.name.as_str())));
         let named = system.default_nodes();
         let nodes: Vec<String> = match options.node_count {
             None if !named.is_empty() => named,

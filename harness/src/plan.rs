@@ -141,6 +141,7 @@ impl Plan {
         let servers = layout.iter().filter(|node| node.serves_clients);
         let servers: Vec<String> = servers.map(|node| node.name.clone()).collect();
         let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
+        system.need_values_only_for(&[chosen.section.as_str()]);
         systems::check_client_access(&system, &chosen.operations)?;
         let has_rounds = chosen.is_keyless() && chosen.kind.model == Model::Decree && !config.no_rounds;
         if chosen.operations.start_nodes() && !has_rounds {

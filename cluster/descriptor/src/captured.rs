@@ -10,8 +10,12 @@
 //! The clients are the requests of functions and `[node.login]`, and the `setup` of `[node.database]`. The
 //! check reads the TOML document, which has the positions for errors. Values of the wrong type are left for
 //! the deserializer to report.
+//!
+//! A hook may still not run, as with an attached service. So a cluster also looks for [missing
+//! values](System::missing_value) before its clients start.
 
 use crate::secret::Secret;
+use crate::{System, texts};
 use std::collections::BTreeSet;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -61,6 +65,61 @@ pub(crate) fn check(descriptor: &DeTable<'_>) -> Result<(), Located> {
         }
     }
     Ok(())
+}
+
+/// A `{captured.NAME}` for which the clients need the value of a hook.
+#[derive(Debug, Clone)]
+pub struct NeededValue {
+    /// The NAME.
+    pub name: String,
+    /// The table that uses the value, such as `node.login`.
+    pub table: String,
+    workload: Option<String>,
+}
+
+/// All values that the clients need from hooks.
+pub(crate) fn needed_values(descriptor: &DeTable<'_>) -> Vec<NeededValue> {
+    let mut needed = Vec::new();
+    let mut add = |workload: Option<&str>, table: &str, value: Entry<'_, '_>, own: &Names| {
+        let texts = texts::of_value(value);
+        let names = texts.iter().flat_map(|text| Secret::captured_in(text.text));
+        needed.extend(names.filter(|name| !own.contains(name)).map(|name| NeededValue {
+            name,
+            table: table.to_owned(),
+            workload: workload.map(str::to_owned),
+        }));
+    };
+    let of_node = descriptor.get("node").into_iter().flat_map(entries);
+    for (key, value) in of_node.filter(|(key, _)| ["login", "database"].contains(key)) {
+        add(None, &format!("node.{key}"), value, &Names::new());
+    }
+    for (name, workload) in descriptor.get("workload").into_iter().flat_map(entries) {
+        for (f, function) in entries(workload) {
+            let (table, mut own) = (format!("workload.{name}.{f}"), Names::new());
+            for request in list(function, "before") {
+                add(Some(name), &table, request, &own);
+                own.extend(captures(request));
+            }
+            add(Some(name), &table, function, &own);
+        }
+    }
+    needed
+}
+
+impl System {
+    /// Declares that the clients use only these workloads, so that the values of other workloads may be missing.
+    pub fn need_values_only_for(&mut self, workloads: &[&str]) {
+        let is_needed =
+            |value: &NeededValue| value.workload.as_deref().is_none_or(|it| workloads.contains(&it));
+        self.needed_values.retain(is_needed);
+    }
+
+    /// A value that the clients need, and that no hook has captured.
+    pub fn missing_value(&self) -> Option<&NeededValue> {
+        self.needed_values
+            .iter()
+            .find(|value| !Secret::is_captured(&value.name))
+    }
 }
 
 /// Checks requests that follow each other. Returns the names that have values after the last request.

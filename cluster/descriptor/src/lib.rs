@@ -35,11 +35,13 @@ mod settings;
 pub mod suggest;
 mod template;
 pub mod text_file;
+mod texts;
 mod validated;
 mod when;
 mod workload;
 
 pub use addresses::Addresses;
+pub use captured::NeededValue;
 pub use database::Database;
 pub use error::Invalid;
 pub use layout::all_ports;
@@ -145,6 +147,9 @@ pub struct System {
     /// The secrets that the descriptor refers to; see [`System::load_secrets`].
     #[serde(skip)]
     pub secrets: BTreeSet<Secret>,
+    /// The captured values that the clients use; see [`System::missing_value`].
+    #[serde(skip)]
+    pub needed_values: Vec<NeededValue>,
     /// Workloads by name. Each has an operation for every function, or a client program.
     #[serde(default, rename = "workload")]
     pub workloads: BTreeMap<String, WorkloadRecipe>,
@@ -331,7 +336,9 @@ impl System {
         settings.complete(document.get_mut());
         let secrets = when::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         captured::check(document.get_ref()).map_err(|(offset, reason)| at(offset, reason))?;
+        let needed_values = captured::needed_values(document.get_ref());
         plain_text::check(document.get_ref())
+            .and_then(|()| workload::calls::check(document.get_ref()))
             .map_err(|(offset, field, reason)| error_at(position(&filled, offset), field, reason))?;
         let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
@@ -362,6 +369,7 @@ impl System {
         Ok(System {
             text: text.to_owned(),
             secrets,
+            needed_values,
             ..system
         })
     }

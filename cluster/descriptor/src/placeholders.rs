@@ -3,21 +3,33 @@
 //! Most keys are a [`Template`](crate::template::Template) of one of these places, and refuse every other name
 //! in braces. `plain_text` covers the remaining keys, such as regular expressions and JSON pointers.
 
-use crate::template::Variable;
+use crate::template::{FIELD_PREFIX, Variable};
 
-/// Defines an enum for each place, and implements [`Variable`] for it.
+/// Defines an enum for each place, and implements [`Variable`] for it. `+ Field` adds a variant for `{value.PATH}`.
 macro_rules! places {
-    ($($(#[$doc:meta])* $place:ident $([$($flag:ident),+])? { $($variable:ident = $name:literal),+ $(,)? })+) => {
+    ($(
+        $(#[$doc:meta])* $place:ident $([$($flag:ident),+])?
+        { $($variable:ident = $name:literal),+ $(,)? } $(+ $field:ident)?
+    )+) => {
         $(
             $(#[$doc])*
             #[derive(Debug, Clone, Copy, PartialEq, Eq)]
             pub enum $place {
                 $($variable,)+
+                $($field(&'static str),)?
             }
 
             impl Variable for $place {
                 const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
                 $($(const $flag: bool = true;)+)?
+                $(const FIELD: Option<fn(&'static str) -> Self> = Some(Self::$field);)?
+
+                fn name(self) -> &'static str {
+                    match self {
+                        $(Self::$variable => $name,)+
+                        $(Self::$field(name) => name,)?
+                    }
+                }
             }
         )+
 
@@ -68,7 +80,7 @@ places! {
         Steps = "steps", From = "from", To = "to", Amount = "amount", Client = "client", Request = "request",
         First = "first", Count = "count", Peers = "peers", Others = "others", Harness = "harness",
         Brace = "brace",
-    }
+    } + Field
     /// One step of a transaction.
     StepVariable { Key = "key", Register = "register", Value = "value" }
     /// The command of a client program.
@@ -81,5 +93,18 @@ places! {
     ProposalVariable [IS_WORD] {
         Node = "node", Index = "index", Index0 = "index0", Port = "port",
         Value = "value", ValueBase64 = "value_base64", Brace = "brace",
+    }
+}
+
+impl RequestVariable {
+    /// The part of the argument that the placeholder denotes, as a path such as `seats.0`.
+    pub(crate) fn part(self) -> Option<&'static str> {
+        match self {
+            RequestVariable::Old | RequestVariable::OldBase64 => Some("0"),
+            RequestVariable::New | RequestVariable::NewBase64 => Some("1"),
+            RequestVariable::From | RequestVariable::To | RequestVariable::Amount => Some(self.name()),
+            RequestVariable::Field(name) => name.strip_prefix(FIELD_PREFIX),
+            _ => None,
+        }
     }
 }

@@ -6,8 +6,9 @@
 use crate::placeholders::{self, AddressVariable, RequestVariable};
 use crate::secret::Secret;
 use crate::suggest;
-use crate::template::{Variable, split_role, unknown_variable, variable_name};
-use toml::de::{DeTable, DeValue};
+use crate::template::{FIELD_PREFIX, Variable, split_base64, split_role, unknown_variable, variable_name};
+use crate::texts::{self, Text};
+use toml::de::DeTable;
 
 /// The placeholders that a key supports.
 #[derive(Clone, Copy, PartialEq)]
@@ -19,20 +20,22 @@ enum Supported {
     Result,
 }
 
-/// Keys that are no templates. An entry applies to every text whose path contains these keys in a row.
-const KEYS: [(&str, Supported); 36] = [
+/// Keys that are no templates. An entry applies to every text whose [path](general_path) contains these keys in a
+/// row. A test compares this table with the schema.
+const KEYS: &[(&str, Supported)] = &[
+    ("workload.calls", Supported::Nothing),
     ("answers.value", Supported::Result),
     ("answers.match", Supported::Request),
     ("answers.where", Supported::Request),
     ("answers.error", Supported::Request),
     ("answers.revision", Supported::Request),
     ("answers.redelivered", Supported::Request),
-    ("ready.send", Supported::Address),
-    ("ready.contains", Supported::Address),
-    ("ready.sql", Supported::Address),
-    ("ready.log", Supported::Address),
-    ("primary.where", Supported::Address),
-    ("primary.sql", Supported::Address),
+    ("node.ready.send", Supported::Address),
+    ("node.ready.contains", Supported::Address),
+    ("node.ready.sql", Supported::Address),
+    ("node.ready.log", Supported::Address),
+    ("node.primary.where", Supported::Address),
+    ("node.primary.sql", Supported::Address),
     ("answers.reply", Supported::Nothing),
     ("ready.reply", Supported::Nothing),
     ("primary.reply", Supported::Nothing),
@@ -41,6 +44,9 @@ const KEYS: [(&str, Supported); 36] = [
     ("watch.events", Supported::Nothing),
     ("watch-all.events", Supported::Nothing),
     ("database.setup", Supported::Nothing),
+    ("login.user", Supported::Nothing),
+    ("login.password", Supported::Nothing),
+    ("login.token", Supported::Nothing),
     ("request.token", Supported::Nothing),
     ("before.match", Supported::Nothing),
     ("before.capture", Supported::Nothing),
@@ -50,13 +56,35 @@ const KEYS: [(&str, Supported); 36] = [
     ("list.id", Supported::Nothing),
     ("peers.separator", Supported::Nothing),
     ("steps.separator", Supported::Nothing),
+    ("node.after", Supported::Nothing),
+    ("node.aliases", Supported::Nothing),
     ("node.user", Supported::Nothing),
     ("node.image", Supported::Nothing),
     ("node.volumes", Supported::Nothing),
+    ("node.nodes", Supported::Nothing),
+    ("node.serves_clients", Supported::Nothing),
+    ("also.name", Supported::Nothing),
+    ("version.name", Supported::Nothing),
+    ("version.from", Supported::Nothing),
     ("version.image", Supported::Nothing),
+    ("workload.consistency", Supported::Nothing),
+    ("workload.functions", Supported::Nothing),
+    ("workload.isolation", Supported::Nothing),
+    ("workload.values", Supported::Nothing),
     ("needs", Supported::Nothing),
     ("client_needs", Supported::Nothing),
     ("version_args", Supported::Nothing),
+];
+
+/// The entries of [`KEYS`] in which secrets are replaced.
+const WITH_SECRETS: [&str; 7] = [
+    "node.ready.send",
+    "node.ready.sql",
+    "node.primary.sql",
+    "database.setup",
+    "login.user",
+    "login.password",
+    "login.token",
 ];
 
 /// Top-level keys with prose, or with texts that are checked where they are used.
@@ -109,34 +137,15 @@ pub(crate) fn check(descriptor: &DeTable<'_>) -> Result<(), (usize, String, Stri
         .and_then(|roles| roles.get_ref().as_table());
     let roles = roles.into_iter().flat_map(|roles| roles.keys());
     let roles: Vec<&str> = roles.map(|name| name.get_ref().as_ref()).collect();
-    let mut values: Vec<_> = descriptor
-        .iter()
-        .map(|(key, value)| (key.get_ref().to_string(), value))
-        .filter(|(key, _)| !UNCHECKED.contains(&key.as_str()))
-        .collect();
-    let mut texts = Vec::new();
-    while let Some((path, value)) = values.pop() {
-        match value.get_ref() {
-            DeValue::String(text) => texts.push((value.span().start, path, text.as_ref())),
-            DeValue::Array(elements) => values.extend(elements.iter().map(|it| (path.clone(), it))),
-            DeValue::Table(table) => {
-                for (key, value) in table.iter() {
-                    // The keys of `where` are pointers.
-                    texts.push((key.span().start, path.clone(), key.get_ref().as_ref()));
-                    values.push((format!("{path}.{}", key.get_ref()), value));
-                }
-            }
-            _ => {}
-        }
+    let texts = texts::of_table(descriptor).into_iter();
+    for text in texts.filter(|text| !UNCHECKED.contains(&text.path[0])) {
+        let checked = check_references(text.text, &roles).and_then(|()| check_text(&text));
+        checked.map_err(|reason| (text.offset, text.path.join("."), reason))?;
     }
-    texts.sort();
-    texts.into_iter().try_for_each(|(offset, path, text)| {
-        let checked = check_references(text, &roles).and_then(|()| check_text(&path, text));
-        checked.map_err(|reason| (offset, path, reason))
-    })
+    Ok(())
 }
 
-/// Checks `{role.NAME}` and `{login.KEY}`. After a `$` they may be variables of the program.
+/// Checks the placeholders with a dot, such as `{role.NAME}`. After a `$` they may be variables of the program.
 fn check_references(text: &str, roles: &[&str]) -> Result<(), String> {
     for (start, _) in text.match_indices('{') {
         let rest = &text[start..];
@@ -149,45 +158,83 @@ fn check_references(text: &str, roles: &[&str]) -> Result<(), String> {
                 false => format!("{{role.{role}}}: {}", suggest::unknown("role", role, roles)),
             });
         }
-        if let Some(name) = ["{login.user}", "{login.password}"]
-            .iter()
-            .find(|it| rest.starts_with(**it))
-        {
-            return Err(format!(
-                "{name} needs [node.login]; use it there or in [when.login]"
-            ));
-        }
+        let inside = rest[1..].split_once('}').map_or("", |(inside, _)| inside);
+        let is_word = !inside.contains(|c: char| c.is_whitespace() || c == '{');
+        let problem = match inside.split_once('.').filter(|_| is_word) {
+            Some(("login", "user" | "password")) => "needs [node.login]; use it there or in [when.login]",
+            Some(("login", _)) => "does not exist; only {login.user} and {login.password} do",
+            Some(("settings", _)) => "does not work in the value of a setting",
+            Some(("env" | "captured", _)) if Secret::split(rest).is_none() => {
+                "is not replaced, because its name may contain only letters, digits and _"
+            }
+            _ => continue,
+        };
+        return Err(format!("{{{inside}}} {problem}"));
     }
     Ok(())
 }
 
-fn check_text(path: &str, text: &str) -> Result<(), String> {
+/// A path without the name of its workload, and with `node` in place of a role or an override.
+fn general_path(path: &[&str]) -> String {
+    let path = match path {
+        ["role" | "override", _, rest @ ..] => [&["node"], rest].concat(),
+        ["workload", _, rest @ ..] => [&["workload"], rest].concat(),
+        _ => path.to_vec(),
+    };
+    path.join(".")
+}
+
+/// The entry of [`KEYS`] for a text. `None` if the text is a template.
+fn entry_of(text: &Text<'_>) -> Option<(&'static str, Supported)> {
+    let path = general_path(&text.path);
     let enclosed = format!(".{path}.");
-    let is_key = |key: &str| match key.contains('.') {
+    let applies = |key: &str| match key.contains('.') {
         true => enclosed.contains(&format!(".{key}.")),
         false => path == key,
     };
-    let Some((key, supported)) = KEYS.iter().find(|(key, _)| is_key(key)) else {
+    let is_plain = match text.path[..] {
+        [.., "hook" | "before", "where"] => false,
+        [.., "where", _, "same_as"] => true,
+        _ => text.is_key,
+    };
+    let entry = KEYS.iter().copied().find(|(key, _)| applies(key));
+    entry.or(is_plain.then_some(("", Supported::Nothing)))
+}
+
+fn check_text(text: &Text<'_>) -> Result<(), String> {
+    let Some((key, supported)) = entry_of(text) else {
         return Ok(());
     };
-    let names = supported.names();
+    let (text, names) = (text.text, supported.names());
     let is_sql = key.ends_with(".sql") || key.ends_with(".setup");
-    let is_pointer = text.starts_with('/') && *supported != Supported::Nothing && key.starts_with("answers.");
-    for (start, name) in names_in(text).filter(|(_, name)| !names.contains(name)) {
+    let is_pointer = text.starts_with('/') && supported != Supported::Nothing && key.starts_with("answers.");
+    let is_supported = |name: &str| {
+        names.contains(&if name.starts_with(FIELD_PREFIX) {
+            "value"
+        } else {
+            name
+        })
+    };
+    for (start, name) in names_in(text).filter(|(_, name)| !is_supported(name)) {
         // PostgreSQL writes arrays and JSON paths as '{value}'.
         let is_array = is_sql && text[..start].ends_with('\'') && AddressVariable::named(name).is_none();
-        if (placeholders::exists(name) || is_pointer && *key != "answers.match") && !is_array {
+        if (placeholders::exists(name) || is_pointer && key != "answers.match") && !is_array {
             return Err(unknown_variable(name, names).to_string());
         }
     }
-    let has_secrets = is_sql || *key == "ready.send";
-    let secret = Secret::all_in(text).next().filter(|_| !has_secrets);
-    let role = text
-        .match_indices('{')
-        .find_map(|(start, _)| split_role(&text[start..]));
-    match (secret, role) {
-        (Some(secret), _) => Err(format!("{secret} is not replaced in this key")),
-        (_, Some((role, _))) => Err(unknown_variable(&format!("role.{role}"), names).to_string()),
-        (None, None) => Ok(()),
+    if let Some(secret) = Secret::all_in(text)
+        .next()
+        .filter(|_| !WITH_SECRETS.contains(&key))
+    {
+        return Err(format!("{secret} is not replaced in this key"));
     }
+    for rest in text.match_indices('{').map(|(start, _)| &text[start..]) {
+        if let Some((role, _)) = split_role(rest) {
+            return Err(unknown_variable(&format!("role.{role}"), names).to_string());
+        }
+        if split_base64(rest).is_some() {
+            return Err(unknown_variable("base64(…)", names).to_string());
+        }
+    }
+    Ok(())
 }

@@ -92,9 +92,15 @@ impl Secret {
 
     /// The names in the `{captured.NAME}` of a text that have no published value.
     pub(crate) fn missing_in(text: &str) -> Vec<String> {
+        Secret::captured_in(text)
+            .filter(|name| !Secret::is_captured(name))
+            .collect()
+    }
+
+    /// Whether a hook has published the value of `{captured.NAME}`.
+    pub(crate) fn is_captured(name: &str) -> bool {
         let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
-        let is_missing = |name: &String| !values.contains_key(&Secret::captured(name.clone()));
-        Secret::captured_in(text).filter(is_missing).collect()
+        values.contains_key(&Secret::captured(name.to_owned()))
     }
 
     /// The reference with its value, if `captured` has one.

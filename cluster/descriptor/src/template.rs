@@ -4,6 +4,7 @@
 //! plain text, so JSON needs no escaping: `{"value": {value}}`. Every field of a descriptor has its
 //! own set of variables in `placeholders`, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
 //! text in parentheses after its variables are replaced. Every field also accepts secrets; see `secret`.
+//! In a request, `{value.PATH}` is a part of the argument.
 
 use super::validated::validated;
 use crate::Invalid;
@@ -14,9 +15,14 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use protocols::secret::{hide_temporary, is_in};
 use protocols::sql::Dialect;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
 
 /// Placeholder for a variable while a template is validated.
 pub const MARK: char = '\0';
+
+/// The beginning of the name in `{value.PATH}`.
+pub const FIELD_PREFIX: &str = "value.";
 
 /// The set of variables that a field supports.
 pub trait Variable: Copy + PartialEq + 'static {
@@ -28,7 +34,15 @@ pub trait Variable: Copy + PartialEq + 'static {
     /// Whether the field supports `{role.NAME}`.
     const HAS_ROLES: bool = false;
 
+    /// Makes the variable with a name such as `value.seat`, if the field supports such names.
+    const FIELD: Option<fn(&'static str) -> Self> = None;
+
+    fn name(self) -> &'static str;
+
     fn named(name: &str) -> Option<Self> {
+        if name.starts_with(FIELD_PREFIX) {
+            return Self::FIELD.map(|field| field(interned(name)));
+        }
         let found = Self::ALL.iter().find(|(known, _)| *known == name);
         found.map(|(_, variable)| *variable)
     }
@@ -36,6 +50,19 @@ pub trait Variable: Copy + PartialEq + 'static {
     fn names() -> impl Iterator<Item = &'static str> {
         Self::ALL.iter().map(|(name, _)| *name)
     }
+}
+
+/// Keeps one copy of each name for the rest of the process, so that variables are `Copy`. All names come from
+/// descriptors.
+fn interned(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(&known) = names.get(name) {
+        return known;
+    }
+    let name: &'static str = name.to_owned().leak();
+    names.insert(name);
+    name
 }
 
 /// The error for a name that is not among the valid ones of its place.
@@ -84,13 +111,7 @@ impl<V: Variable> std::fmt::Display for Template<V> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.iter().try_for_each(|part| match part {
             Part::Text(text) => f.write_str(text),
-            Part::Variable(variable) => {
-                let name = V::ALL
-                    .iter()
-                    .find(|(_, known)| known == variable)
-                    .map_or("", |(name, _)| name);
-                write!(f, "{{{name}}}")
-            }
+            Part::Variable(variable) => write!(f, "{{{}}}", variable.name()),
             Part::Role(name) => write!(f, "{{role.{name}}}"),
             Part::Secret(secret) => write!(f, "{secret}"),
             Part::Base64(inner) => write!(f, "{}{inner}{}", BASE64_MARKS[0], BASE64_MARKS[1]),
@@ -140,7 +161,8 @@ impl<V: Variable> Template<V> {
                 rest = after;
                 continue;
             }
-            let Some(name) = variable_name(from_brace) else {
+            let is_foreign = |name: &str| name.contains('.') && V::FIELD.is_none() && before.ends_with('$');
+            let Some(name) = variable_name(from_brace).filter(|name| !is_foreign(name)) else {
                 literal.push('{');
                 rest = &from_brace[1..];
                 continue;
@@ -323,7 +345,7 @@ impl<V: Variable> Template<V> {
 }
 
 /// Splits `{base64(inner)}rest` into the inner text and the rest.
-fn split_base64(text: &str) -> Option<(&str, &str)> {
+pub fn split_base64(text: &str) -> Option<(&str, &str)> {
     text.strip_prefix(BASE64_MARKS[0])?.split_once(BASE64_MARKS[1])
 }
 
@@ -355,10 +377,14 @@ pub fn json_escaped(text: &str) -> String {
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// The name of the variable at the start of a text, as in `{name}...`.
+/// The name of the variable at the start of a text, as in `{name}...` or `{value.PATH}...`.
 pub fn variable_name(text: &str) -> Option<&str> {
     let inside = text.strip_prefix('{')?;
     let name = &inside[..inside.find('}')?];
+    if let Some(path) = name.strip_prefix(FIELD_PREFIX) {
+        let is_allowed = |b: u8| b.is_ascii_alphanumeric() || b"-_.".contains(&b);
+        return path.bytes().all(is_allowed).then_some(name);
+    }
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_';
     let is_name = name.bytes().all(is_allowed) && name.starts_with(|c: char| c.is_ascii_lowercase());
     is_name.then_some(name)
@@ -376,6 +402,10 @@ mod tests {
 
     impl Variable for Letter {
         const ALL: &'static [(&'static str, Self)] = &[("a", Letter::A), ("b", Letter::B)];
+
+        fn name(self) -> &'static str {
+            Self::ALL[self as usize].0
+        }
     }
 
     fn fill(text: &str) -> String {

@@ -50,7 +50,11 @@ pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<BTreeSet<Secret>,
     while let Some(value) = values.pop() {
         let offset = value.span().start;
         match value.get_mut() {
-            DeValue::Table(table) => values.extend(table.iter_mut().map(|(_, value)| value)),
+            DeValue::Table(table) => {
+                // The keys of `where` are pointers.
+                secrets.extend(table.keys().flat_map(|key| Secret::all_in(key.get_ref())));
+                values.extend(table.iter_mut().map(|(_, value)| value));
+            }
             DeValue::Array(elements) => values.extend(elements.iter_mut()),
             DeValue::String(text) => {
                 if let Some(login) = &login {

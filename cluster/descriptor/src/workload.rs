@@ -6,6 +6,7 @@
 //! `docs/how-to/client-programs.md` for the client program protocol.
 
 pub(crate) mod answer;
+pub(crate) mod calls;
 pub(crate) mod capture;
 pub(crate) mod condition;
 pub(crate) mod custom;

@@ -9,7 +9,9 @@ use super::readiness::describe_failure;
 use super::{NodeState, Shared, StartError};
 use crate::process::{ClientCall, ProgramSpec, describe_status};
 use crate::threads::lock;
-use descriptor::{Captured, CommandLine, Hook, HookCall, HookEvent, NodeVariables, UnexpectedResponse};
+use descriptor::{
+    Captured, CommandLine, Hook, HookCall, HookEvent, NeededValue, NodeVariables, UnexpectedResponse,
+};
 use history::text::visible;
 use protocols::connector::HttpResponse;
 use std::sync::Mutex;
@@ -142,7 +144,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Runs the `ready` hooks, and checks that the login has all its values.
+    /// Runs the `ready` hooks, and checks that the clients have all their values.
     pub(super) async fn run_ready_hooks(&self) -> Result<(), StartError> {
         for (node, hook) in self.hooks(HookEvent::Ready) {
             let (limit, last_failure) = (self.hook_timeout(node, hook), LastFailure::default());
@@ -151,17 +153,31 @@ impl Shared {
                     .await?,
             );
         }
-        let login = self.spec.system.node.login.as_ref();
-        let Some(name) = login.and_then(|login| login.missing_value()) else {
+        let Some(NeededValue { name, table, .. }) = self.spec.system.missing_value() else {
             return Ok(());
+        };
+        let remedy = match table.as_str() {
+            "node.login" => "pass --set login.token='{env.NAME}'",
+            _ => "write {env.NAME} instead",
         };
         Err(StartError::SetUp {
             node: self.nodes[0].name.clone(),
-            command: "[node.login]".to_owned(),
+            command: format!("[{}]", visible(table, REASON_CHARS_MAX)),
             reason: format!(
-                "no hook has captured {name}; an attached service needs --set login.token='{{env.NAME}}'"
+                "{}; {remedy}, or capture the value in a \"ready\" hook",
+                self.not_captured(name)
             ),
         })
+    }
+
+    /// The reason why `{captured.NAME}` has no value.
+    fn not_captured(&self, name: &str) -> String {
+        match self.nodes.iter().all(|node| node.machine.starts_programs()) {
+            true => format!("no hook has captured {name}"),
+            false => {
+                format!("no hook has captured {name}, because an attached service skips \"setup\" hooks")
+            }
+        }
     }
 
     fn hook_timeout(&self, node: &Node, hook: &Hook) -> Duration {
@@ -227,9 +243,7 @@ impl Shared {
         captured: &Captured,
     ) -> Result<Captured, UnexpectedResponse> {
         if let Some(name) = hook.missing_value(captured) {
-            return Err(UnexpectedResponse::Condition(format!(
-                "no hook has captured {name}"
-            )));
+            return Err(UnexpectedResponse::Condition(self.not_captured(&name)));
         }
         let values = node.values(&self.network, &Membership::all(&self.layout));
         let mut variables: NodeVariables<'_> = values.variables();

@@ -51,6 +51,7 @@ pub use job::Resources;
 pub use sql::sql_script;
 pub use subscription::{Ended, Subscription, SubscriptionSource};
 
+use crate::plan::model;
 use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use anyhow::{Context, Result};
@@ -547,7 +548,7 @@ impl Client {
         let (key, argument) = (keys.key(key), &*keys.argument(argument));
         let variables = RequestVariables {
             node: self.spec.info(&self.node),
-            has_bare_strings: self.spec.decrees.is_some(),
+            has_bare_strings: self.spec.decrees.is_some() || self.spec.model.is_some_and(model::is_custom),
             ip: &self.ip,
             addresses: &self.spec.addresses,
             key: &key.to_string(),

@@ -129,6 +129,19 @@ fn a_hook_that_does_not_succeed_ends_the_start_with_its_reason() {
             "the hook POST http://{ip}:{port}/unseal: ",
         ),
         (
+            "[workload.cas-register.read]\nmethod = \"GET\"",
+            // The override drops the hook that captures the path.
+            r#"[override.n1]
+            hook = [
+              { on = "setup", method = "POST", url = "http://{ip}:{port}/init", capture = { key = "/keys/0", token = "/token" } },
+              { on = "start", method = "POST", url = "http://{ip}:{port}/unseal", body = '{"key": "{captured.key}"}' },
+            ]
+            [workload.cas-register.read]
+            method = "GET"
+            headers.path = "{captured.path}""#,
+            "[workload.cas-register.read], in n1: no hook has captured path",
+        ),
+        (
             "{ length = 3 }",
             "{ length = 4 }\ntimeout_ms = 500",
             r#"/members, in n1: "#,

@@ -21,9 +21,18 @@ pub fn template(text: &str) -> String {
     let is_variable = |inside: &str| {
         let after =
             inside.trim_start_matches(|c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
-        let is_special = ["base64(", "settings.", "role.", "env.", "file(", "captured."]
-            .iter()
-            .any(|start| inside.starts_with(start));
+        let is_special = [
+            "base64(",
+            "settings.",
+            "role.",
+            "env.",
+            "file(",
+            "captured.",
+            "login.",
+            "value.",
+        ]
+        .iter()
+        .any(|start| inside.starts_with(start));
         inside.starts_with(|c: char| c.is_ascii_lowercase()) && (after.starts_with('}') || is_special)
     };
     let mut template = String::new();

@@ -9,19 +9,6 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use std::num::NonZeroU16;
 
-/// Functions for which clients do more than send a request.
-const RESERVED: [&str; 9] = [
-    "acquire",
-    "compact",
-    "dequeue",
-    "enqueue",
-    "propose",
-    "release",
-    "txn",
-    "watch",
-    "watch-all",
-];
-
 pub(crate) type ModelCommand = Vec<String>;
 
 /// The operations and the model of a user's workload.
@@ -47,8 +34,8 @@ impl CustomWorkload {
                 "`calls` needs `model`, a program and its arguments, such as [\"python3\", \"{{dir}}/model.py\"]"
             ));
         }
-        if model.iter().any(|word| word.replace("{dir}", "").contains('{')) {
-            return Err(invalid!("the only placeholder in `model` is {{dir}}"));
+        if let Some(word) = model.iter().find(|word| word.replace("{dir}", "").contains('{')) {
+            return Err(invalid!("{word:?}: the only placeholder in `model` is {{dir}}"));
         }
         if calls.is_empty() {
             return Err(invalid!("`model` needs `calls`, such as [{{ f = \"read\" }}]"));
@@ -57,11 +44,6 @@ impl CustomWorkload {
             if !is_plain_name(f) {
                 return Err(invalid!(
                     "calls: the function {f:?} may contain only letters, digits, - and _"
-                ));
-            }
-            if RESERVED.contains(&f.as_str()) {
-                return Err(invalid!(
-                    "calls: clients treat `{f}` as a function of a built-in workload; choose another name"
                 ));
             }
         }
@@ -126,6 +108,22 @@ impl<'de> Deserialize<'de> for Draw {
 }
 
 impl Draw {
+    /// The parts that a drawn value can have, as paths such as `seats.0`.
+    pub(crate) fn parts(&self) -> Vec<String> {
+        let children: Vec<(String, &Draw)> = match self {
+            Draw::OneOf(choices) => return choices.iter().flat_map(Draw::parts).collect(),
+            Draw::List(items) => (0..).map(|index: usize| index.to_string()).zip(items).collect(),
+            Draw::Table(fields) => fields.iter().map(|(name, it)| (name.clone(), it)).collect(),
+            Draw::Constant(_) | Draw::Unique | Draw::Range(..) => Vec::new(),
+        };
+        let mut parts = Vec::new();
+        for (name, child) in children {
+            parts.extend(child.parts().iter().map(|part| format!("{name}.{part}")));
+            parts.push(name);
+        }
+        parts
+    }
+
     /// The TOML parser limits the depth of the recursion.
     fn parse(value: &Value) -> Result<Draw, Invalid> {
         let all = |items: &[Value]| items.iter().map(Draw::parse).collect::<Result<Vec<_>, _>>();

@@ -59,7 +59,7 @@ pub struct RequestVariables<'a> {
     pub client: u64,
     /// `{request}`: the request ID, which increases with each request.
     pub request: u64,
-    /// Whether a string argument is written without quotes outside a JSON body. Lock owners keep their
+    /// Whether a string in the argument is written without quotes outside a JSON body. Lock owners keep their
     /// quotes.
     pub has_bare_strings: bool,
 }
@@ -74,7 +74,6 @@ impl RequestVariables<'_> {
             RequestVariable::Port => self.node.port().to_string(),
             // Commands run in the descriptor's directory.
             RequestVariable::Dir => ".".to_owned(),
-            RequestVariable::Value if self.has_bare_strings => plain(self.value),
             RequestVariable::Ip => self.ip.to_owned(),
             RequestVariable::First => {
                 let mut hosts = self.addresses.hosts().iter();
@@ -92,7 +91,11 @@ impl RequestVariables<'_> {
             | RequestVariable::New
             | RequestVariable::From
             | RequestVariable::To
-            | RequestVariable::Amount => self.argument(variable).to_string(),
+            | RequestVariable::Amount
+            | RequestVariable::Field(_) => match self.argument(variable) {
+                Value::String(text) if self.has_bare_strings => text.clone(),
+                part => part.to_string(),
+            },
             RequestVariable::Client => self.client.to_string(),
             RequestVariable::Request => self.request.to_string(),
             // HttpOperation::request fills it in, because it has the templates of the steps.
@@ -114,8 +117,8 @@ impl RequestVariables<'_> {
     fn json(&self, variable: RequestVariable, is_in_string: bool) -> String {
         match (variable, is_in_string) {
             (RequestVariable::Key, false) => Value::from(self.key).to_string(),
-            (RequestVariable::Value, false) => self.value.to_string(),
-            (RequestVariable::Value, true) => json_escaped(&plain(self.value)),
+            (_, false) if is_argument(variable) => self.argument(variable).to_string(),
+            (_, true) if is_argument(variable) => json_escaped(&plain(self.argument(variable))),
             (_, false) => self.text(variable),
             (_, true) => json_escaped(&self.text(variable)),
         }
@@ -123,15 +126,18 @@ impl RequestVariables<'_> {
 
     /// The argument, or the part of it that a variable denotes.
     fn argument(&self, variable: RequestVariable) -> &Value {
-        match variable {
-            RequestVariable::Old | RequestVariable::OldBase64 => &self.value[0],
-            RequestVariable::New | RequestVariable::NewBase64 => &self.value[1],
-            RequestVariable::From => &self.value["from"],
-            RequestVariable::To => &self.value["to"],
-            RequestVariable::Amount => &self.value["amount"],
-            _ => self.value,
-        }
+        let steps = variable.part().into_iter().flat_map(|path| path.split('.'));
+        steps.fold(self.value, |value, step| match step.parse::<usize>() {
+            Ok(index) if value.is_array() => &value[index],
+            _ => &value[step],
+        })
     }
+}
+
+/// Whether a variable is the argument or a part of it, without an encoding.
+fn is_argument(variable: RequestVariable) -> bool {
+    use RequestVariable::{Amount, Field, From, New, Old, To, Value};
+    matches!(variable, Value | Old | New | From | To | Amount | Field(_))
 }
 
 /// Builds a request from templates that share one set of variables and need no encoding.
@@ -293,7 +299,7 @@ impl HttpCall {
             name.0 == "content-type" && value.0.to_string().contains("x-www-form-urlencoded")
         });
         let json = |variable, is_in_string| match variable {
-            RequestVariable::Value if is_form && variables.has_bare_strings => escaped(variable),
+            _ if is_argument(variable) && is_form && variables.has_bare_strings => escaped(variable),
             RequestVariable::Steps => text(variable),
             _ => variables.json(variable, is_in_string),
         };

@@ -167,11 +167,172 @@ fn a_placeholder_in_the_wrong_place_is_refused_with_its_key() {
             "unknown variable {role.a}",
         ),
         (propose("args = ['{data}']"), "unknown variable {data}"),
+        (propose("send = '{value.a}'"), "is for workloads with `calls`"),
+        (
+            rule("where = { '/a' = '{base64({key})}' }"),
+            "unknown variable {base64(…)}",
+        ),
+        ("env = { 'A{index}' = 'b' }".to_owned(), "{index} is not replaced"),
+        ("args = ['{value.a}']".to_owned(), "unknown variable {value.a}"),
+        ("args = ['{env.A-B}']".to_owned(), "only letters, digits and _"),
+        (
+            "args = ['{captured.a.b}']".to_owned(),
+            "only letters, digits and _",
+        ),
+        (
+            "args = ['{login.token}']".to_owned(),
+            "{login.token} does not exist",
+        ),
+        (
+            "args = ['{settings.a}']\n[settings]\na = '{settings.b}'\nb = 'c'".to_owned(),
+            "does not work in the value of a setting",
+        ),
+        (
+            "hook = [{ on = 'ready', url = 'http://a/', where.'/a'.same_as = '/{node}' }]".to_owned(),
+            "{node} is not replaced",
+        ),
     ] {
         let error = parse(&tables).unwrap_err();
         assert!(error.contains(words), "{error}");
     }
     parse("database = { url = 'postgres://a@{ip}:1/a', setup = [\"SELECT doc #> '{value}'\"] }").unwrap();
+}
+
+/// For each string that a schema allows, the smallest document with `text` in that place.
+fn documents(root: &Value, schema: &Value, text: &str) -> Vec<Value> {
+    let inner = |schema| documents(root, schema, text);
+    let mut found = Vec::new();
+    if let Some(reference) = schema["$ref"].as_str() {
+        found.extend(inner(root.pointer(&reference[1..]).unwrap()));
+    }
+    for choices in ["anyOf", "oneOf"]
+        .iter()
+        .filter_map(|key| schema[*key].as_array())
+    {
+        found.extend(choices.iter().flat_map(inner));
+    }
+    let is_enum = schema.get("enum").or(schema.get("const")).is_some();
+    if *schema == json!(true) || schema["type"].to_string().contains("string") && !is_enum {
+        found.push(json!(text));
+    }
+    found.extend(
+        schema
+            .get("items")
+            .into_iter()
+            .flat_map(inner)
+            .map(|it| json!([it])),
+    );
+    let properties = schema["properties"].as_object().into_iter().flatten();
+    let properties = properties.map(|(key, schema)| (key.as_str(), schema));
+    for (key, value) in properties.chain(schema.get("additionalProperties").map(|it| ("a", it))) {
+        for document in inner(value) {
+            // The conditions of a hook or of a request are read only if its required keys exist.
+            let mut table = match (key, &schema["properties"]) {
+                ("where", keys) if keys.get("on").is_some() => json!({"on": "ready", "url": "http://a/"}),
+                ("where", keys) if keys.get("read_only").is_some() => json!({"url": "http://a/"}),
+                _ => json!({}),
+            };
+            table[key] = document;
+            found.push(table);
+        }
+    }
+    found
+}
+
+#[test]
+fn no_key_keeps_a_placeholder_literal() {
+    // No place has both of these placeholders.
+    let (schema, text) = (descriptor::schema(), "/{amount}{member_ip}");
+    let documents = documents(&schema, &schema, text);
+    assert!(documents.len() > 200, "{}", documents.len());
+    let is_prose = |key: &&str| ["name", "description", "install", "settings", "when"].contains(key);
+    let is_refused = |document: &Value| {
+        let error = System::parse(&toml::to_string(document).unwrap(), "a.toml").unwrap_err();
+        error.reason.contains("{amount}") || error.reason.contains("{member_ip}")
+    };
+    let kept = documents.iter().filter(|document| {
+        let key = document.as_object().unwrap().keys().next().unwrap();
+        !is_prose(&key.as_str()) && !is_refused(document)
+    });
+    assert_eq!(Vec::from_iter(kept.map(Value::to_string)), [""; 0]);
+}
+
+const CALLS: &str = "[workload.a]\nmodel = ['m']\n\
+                     calls = [{ f = 'move', argument = { to = 'x', path = [1, { one_of = [2, { deep = 3 }] }] } }]\n";
+
+#[test]
+fn a_request_has_the_parts_of_its_argument() {
+    let request = "method = 'POST'\nurl = 'http://a/{value.to}/{value.path.1.deep}'\n\
+                   body = '{\"a\": {value.to}, \"b\": \"{to}!\", \"c\": {value.path}}'\n\
+                   answers = [{ status = 200, outcome = 'ok', value = '/{value.to}' }]";
+    let system = parse(&format!("{CALLS}[workload.a.move]\n{request}")).unwrap();
+    let layout = system.layout(&nodes()).unwrap();
+    let variables = RequestVariables {
+        node: &layout[0],
+        ip: "A",
+        addresses: &system.addresses("a", &layout, str::to_uppercase, "h"),
+        key: "7",
+        value: &json!({"to": "a/\"b", "path": [1, {"deep": 3}]}),
+        client: 0,
+        request: 0,
+        has_bare_strings: true,
+    };
+    let operation = &crate::requests(&system, "a")["move"];
+    let request = operation.request(&variables);
+    assert_eq!(request.url, "http://a/a%2F%22b/3");
+    assert_eq!(
+        request.body.unwrap(),
+        r#"{"a": "a/\"b", "b": "a/\"b!", "c": [1,{"deep":3}]}"#
+    );
+    let completion = operation.for_request(&variables).judge(200, br#"{"a/\"b": 4}"#);
+    assert_eq!(completion.value, Some(json!(4)));
+}
+
+#[test]
+fn a_function_must_fit_its_calls() {
+    let send = |text: &str| format!("{CALLS}[workload.a.move]\nsend = '{text}'\n{OK}");
+    let parts = "{value} {value.path} {value.path.0} {value.path.1} {value.path.1.deep} {value.to}";
+    for (tables, words) in [
+        (
+            send("{value.too}"),
+            format!("has no {{value.too}}; expected one of {parts}"),
+        ),
+        (
+            send("{old}"),
+            "workload.a.move.send: the `argument` of move in `calls` has no {old}".to_owned(),
+        ),
+        (
+            send("").replace("move", "release"),
+            "such as `release-one`".to_owned(),
+        ),
+        (
+            send("").replace("move", "order"),
+            "such as `order-one`".to_owned(),
+        ),
+    ] {
+        let error = parse(&tables).unwrap_err();
+        assert!(error.contains(&words), "{error}");
+    }
+}
+
+#[test]
+fn the_values_that_clients_need_from_hooks_are_known() {
+    let hook = "hook = [{ on = 'setup', url = 'http://a/', capture = { unique_a = '', unique_b = '' } }]";
+    let read =
+        "method = 'GET'\nurl = 'http://a/{captured.unique_a}'\nanswers = [{ status = 200, outcome = 'ok' }]";
+    let before = "before = [{ url = 'http://a/', capture.unique_a = '' }]";
+    let database = "database = { url = 'postgres://a@{ip}:1/a', setup = ['{captured.unique_b}'] }";
+    let missing = |tables: &str, workload: &str| {
+        let mut system = parse(&format!(
+            "{hook}\n{tables}\n[workload.a.read]\n{read}\n[workload.b.read]\n{read}\n{before}"
+        ))
+        .unwrap();
+        system.need_values_only_for(&[workload]);
+        system.missing_value().map(|value| value.table.clone())
+    };
+    assert_eq!(missing("", "a").as_deref(), Some("workload.a.read"));
+    assert_eq!(missing("", "b"), None);
+    assert_eq!(missing(database, "b").as_deref(), Some("node.database"));
 }
 
 #[test]

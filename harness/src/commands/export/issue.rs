@@ -272,10 +272,14 @@ fn shell_command(
 ) -> Option<String> {
     let node = member.node.as_deref()?;
     let layout = system.layout(&run.nodes).unwrap_or_default();
+    let is_custom = system
+        .workloads
+        .get(&run.workload)
+        .is_some_and(|it| it.custom.is_some());
     let variables = RequestVariables {
         addresses: &system.addresses(&run.workload, &layout, str::to_owned, "harness"),
         node: &node_info(system, run, node),
-        has_bare_strings: member.f == "propose",
+        has_bare_strings: member.f == "propose" || is_custom,
         ip: node,
         key,
         value: &member.input,
