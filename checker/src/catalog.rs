@@ -15,6 +15,17 @@ impl AnyModel {
     pub fn from_name(name: &str) -> Option<AnyModel> {
         AnyModel::all().find(|model| model.names().contains(&name))
     }
+
+    /// The variant of the frozen enum, if the model has one.
+    pub fn variant(self) -> Option<Model> {
+        Model::ALL.into_iter().find(|variant| self == *variant)
+    }
+}
+
+impl PartialEq<Model> for AnyModel {
+    fn eq(&self, variant: &Model) -> bool {
+        *self == variant.any()
+    }
 }
 
 impl Model {

@@ -2,6 +2,7 @@
 
 pub mod paths;
 pub mod renamed;
+pub mod stored;
 
 use crate::catalog::inference::fitting_exactly;
 use crate::model::Orders;

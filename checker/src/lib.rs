@@ -66,6 +66,7 @@ pub use linearizable_core::{budget, spec};
 pub use budget::{Budget, Limit, Limits, ShrinkBudget};
 pub use catalog::kinds::is_same_bug;
 pub use compat::paths::{analysis, anomalies, call, elements, eventual, online, profile, watch};
+pub use compat::stored::{expected_rule, kind_name};
 pub use compat::{counterexample_events, fitting, witness, witnesses, witnesses_with};
 pub use history::{DeliveryOrder, Promises, Redelivery};
 pub use isolation::Level as IsolationLevel;
@@ -87,9 +88,9 @@ pub use verdict::analysis::{
 };
 pub use verdict::consistency::Consistency;
 pub use verdict::error::{AnyCheckError, CheckError};
-pub use verdict::kind::{Family, Kind, Scope, kind_name};
+pub use verdict::kind::{Family, Kind, Scope};
 pub use verdict::label::Label;
-pub use verdict::sentence::{EXPECTED, Span, SpanKind, expected_rule};
+pub use verdict::sentence::{EXPECTED, Span, SpanKind};
 pub use verdict::severity::{Finding, Severity};
 pub use verdict::variant::Model;
 

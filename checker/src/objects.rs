@@ -3,7 +3,7 @@
 //! A model implements [`object::Object`], and gets its [`Checker`](crate::model::Checker) from `object!`. The
 //! modules `elements`, `names`, `overlap`, `recorded`, `rollback`, `stop` and `tally` are helpers for models.
 //!
-//! Read next: [`checker`] for the steps of a check, `keys` for linearizability, `weaker` for the other
+//! Read next: [`job`] for the steps of a check, `keys` for linearizability, `weaker` for the other
 //! consistency models.
 
 mod algorithms;
@@ -14,7 +14,8 @@ mod earliest;
 pub mod elements;
 mod findings;
 mod initial;
-pub mod keys;
+pub mod job;
+mod keys;
 pub mod names;
 pub mod object;
 pub mod overlap;

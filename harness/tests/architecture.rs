@@ -400,13 +400,14 @@ fn matching_lines(src: &str, allowed: &[&str], pattern: &Regex) -> Vec<String> {
 fn only_the_models_name_a_particular_model() {
     let names = Vec::from_iter(checker::AnyModel::all().map(checker::AnyModel::name)).join("|");
     let pattern = format!(
-        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})""#
+        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|match .*model\.(name|noun|variant)\(\)"#
     );
     let pattern = Regex::new(&pattern).expect("the pattern is valid");
     for line in [
         "model == Model::Bank",
         "use crate::models::bank;",
         r#"header.model == "decree""#,
+        "match analysis.model.noun() {",
     ] {
         assert!(pattern.is_match(line), "{line}");
     }
@@ -424,32 +425,47 @@ fn only_the_models_name_a_particular_model() {
 }
 
 #[test]
+fn in_the_checker_only_the_models_name_a_function() {
+    let functions = history::functions::ALL.iter();
+    let names = functions.flat_map(|function| function.aliases.iter().copied().chain([function.name]));
+    let pattern = format!(r#""({})""#, Vec::from_iter(names).join("|"));
+    let pattern = Regex::new(&pattern).expect("the pattern is valid");
+    assert!(pattern.is_match(r#"matches!(f, "get" | "pop")"#));
+    assert_eq!(
+        // A local counterexample has only the printed input of a call, and words a plain `read` differently.
+        matching_lines("checker/src", &["models", "proof/local/explain.rs"], &pattern),
+        [""; 0],
+        "declare it in the model's `Definition`, or ask `history::functions`"
+    );
+}
+
+#[test]
 fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
     let test =
         r"\.(starts_with|ends_with|strip_prefix|strip_suffix|trim_start_matches|r?split(_once)?|contains)\(";
-    let pattern = format!(r#"\bcode{test}|\bsentence{test}"|{test}(checker::)?(EXPECTED\)|"Expected)"#);
+    let pattern = format!(
+        r#"\bcode{test}|\b(sentence|rule\.value){test}"|{test}(checker::)?(EXPECTED\)|"Expected)|expected_rule\("#
+    );
     let pattern = Regex::new(&pattern).expect("the pattern is valid");
     for line in [
         r#"code.ends_with(".lost")"#,
         "it.starts_with(checker::EXPECTED)",
         r#"sentence.starts_with("A")"#,
+        r#"rule.value.starts_with("no ")"#,
+        "expected_rule(sentence)",
     ] {
         assert!(pattern.is_match(line), "{line}");
     }
     let found = [
-        // `kind_name` formats a code, and `expected_rule` reads the stored form of a rule.
-        matching_lines(
-            "checker/src",
-            &["verdict/kind.rs", "verdict/sentence.rs"],
-            &pattern,
-        ),
+        matching_lines("checker/src", &["compat/stored.rs"], &pattern),
         matching_lines("checker/evidence/src", &[], &pattern),
-        matching_lines("results/src", &[], &pattern),
+        // `ViolationRow::rule` reads the rule from `results.json`, which has no field for it.
+        matching_lines("results/src", &["document/violation.rs"], &pattern),
         matching_lines("harness/src", &[], &pattern),
     ];
     assert_eq!(
         found.concat(),
         [""; 0],
-        "use `checker::Kind::of` or `checker::expected_rule` instead"
+        "use `checker::Kind::of` or `ViolationRow::rule` instead"
     );
 }

@@ -2,15 +2,13 @@
 
 use super::Checker;
 use super::results::{CheckedResults, Update};
-use crate::{AnyModel, CheckError, Family, Kind, Model, Promises};
+use crate::{AnyModel, CheckError, Family, Kind, Promises};
 use history::History;
 
 /// Everything about a model. A model starts from [`Definition::new`], and sets the fields that differ.
 pub(crate) struct Definition {
     /// Name on the command line and in files, followed by its aliases.
     pub names: &'static [&'static str],
-    /// The name in the frozen enum. New models have none.
-    pub variant: Option<Model>,
     /// One-line description, which names the operations.
     pub about: &'static str,
     /// See [`AnyModel::noun`].
@@ -24,9 +22,9 @@ pub(crate) struct Definition {
     pub capabilities: &'static [Capability],
     /// The functions that a history may call; `None` for any.
     pub functions: Option<&'static [&'static str]>,
-    /// The updates whose results the model does not check; see `updates!`.
+    /// The updates that may have no result, and how to read their results; see `updates!`.
     pub updates: &'static [Update],
-    /// Exceptions to `updates`.
+    /// Single results of `updates` that are no problem.
     pub checked_results: Option<CheckedResults>,
     /// Rejects a history from another tool whose arguments or results have an unclear meaning.
     pub validate_foreign: fn(&History) -> Result<(), CheckError>,
@@ -34,6 +32,8 @@ pub(crate) struct Definition {
     pub kinds: &'static [&'static [Kind]],
     /// The violation if the last reads of an object lack acknowledged data.
     pub loss: &'static Family,
+    /// Whether violations of a sequential object list the weaker consistency models that still hold.
+    pub checks_guarantees: bool,
     pub inference: Inference,
     /// A model that is not inferred if this model is.
     pub displaces: Option<AnyModel>,
@@ -52,7 +52,6 @@ impl Definition {
     pub const fn new(checker: &'static dyn Checker) -> Definition {
         Definition {
             names: &[],
-            variant: None,
             about: "",
             noun: "object",
             null_meaning: "null",
@@ -65,6 +64,7 @@ impl Definition {
             validate_foreign: |_| Ok(()),
             kinds: &[],
             loss: &Family::LOST_UPDATE,
+            checks_guarantees: true,
             inference: Inference::Never,
             displaces: None,
             for_initial_value: None,
@@ -131,4 +131,6 @@ pub enum Capability {
     PlainValues,
     /// [`crate::eventual::stable_latencies`] measures how fast elements spread.
     StableLatency,
+    /// The objects are the entries of one key-value store, so reports count them as keys.
+    StoreEntries,
 }

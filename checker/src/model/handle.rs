@@ -3,13 +3,13 @@
 use super::{Checker, Definition, Orders, Task, results};
 use crate::verdict::{kind, severity};
 use crate::{
-    Analysis, AnyCheckError, Capability, CheckError, Consistency, Family, Finding, Kind, Model, Scope,
-    Settings, Violation, Watch,
+    Analysis, AnyCheckError, Capability, CheckError, Consistency, Family, Finding, Kind, Scope, Settings,
+    Violation, Watch,
 };
 use history::{Event, History};
 use std::time::Instant;
 
-/// Any model: a variant of [`Model`], a newer built-in model, or a [custom](AnyModel::custom) one.
+/// Any model: a variant of [`Model`](crate::Model), a newer built-in model, or a [custom](AnyModel::custom) one.
 ///
 /// ```
 /// use checker::{AnyModel, Scope, Settings, Verdict};
@@ -34,11 +34,6 @@ impl AnyModel {
     /// The name, followed by its aliases.
     pub fn names(self) -> &'static [&'static str] {
         self.0.names
-    }
-
-    /// The variant of the frozen enum, if the model has one.
-    pub fn variant(self) -> Option<Model> {
-        self.0.variant
     }
 
     /// One-line description.
@@ -239,12 +234,6 @@ impl Eq for AnyModel {}
 // A check keeps its state to itself, except for the first error of a custom model.
 impl std::panic::UnwindSafe for AnyModel {}
 impl std::panic::RefUnwindSafe for AnyModel {}
-
-impl PartialEq<Model> for AnyModel {
-    fn eq(&self, variant: &Model) -> bool {
-        self.variant() == Some(*variant)
-    }
-}
 
 impl std::fmt::Debug for AnyModel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -12,10 +12,9 @@
 //!
 //! Read next: `results` for results that a model does not check.
 
-use super::results;
-use super::results::AMBIGUOUS;
+use super::results::{self, AMBIGUOUS};
 use crate::{AnyCheckError, AnyModel, Settings};
-use history::functions::{self, Effect};
+use history::functions::{self, Effect, Returns};
 use history::{History, Operation, Outcome, Value};
 
 /// A response that does not fit the model, although its operation does.
@@ -106,41 +105,22 @@ impl AnyModel {
     }
 }
 
-/// Error messages, each with advice on how to record the event correctly.
 const NEVER_ADDED: &str = "it returned false, which was never added: record null if it was empty, or `fail` if the operation had no effect";
-const NO_ID: &str = "`ok` without an id: record the id, or `fail` if none was generated";
 
-/// The problem with a response, if it is wrong in every state of the object.
+/// The problem with an acknowledged update that returned `false`, unless `false` is an ordinary value there.
 pub(crate) fn contradiction(history: &History, operation: &Operation) -> Option<&'static str> {
     let output = operation.output;
-    if operation.outcome != Outcome::Ok || output.as_integer().is_some() {
+    if output.as_integer().is_some() || output.is_null() || history.values.json(output) != "false" {
         return None;
     }
-    let f = history.function_name(operation);
-    if output.is_null() {
-        return (f == "generate").then_some(NO_ID);
-    }
-    if history.values.json(output) != "false" {
-        return None;
-    }
-    match f {
-        "write" | "put" | "append" | "add" | "inc" | "dec" | "enqueue" | "insert" | "push" | "cas"
-        | "acquire" | "release" => (output != operation.input).then_some(AMBIGUOUS),
-        // `false` may be an ordinary value of this history.
-        "propose" | "generate" => (!is_input(history, operation)).then_some(AMBIGUOUS),
-        _ if functions::effect(f) == Some(Effect::Take) => {
-            (!is_input(history, operation)).then_some(NEVER_ADDED)
-        }
+    let is_input = || history.operations.iter().any(|other| other.input == output);
+    let function = functions::find(history.function_name(operation))?;
+    match (function.effect, function.returns) {
+        (Effect::Take, _) => (!is_input()).then_some(NEVER_ADDED),
+        (Effect::Update, Returns::Required) => (!is_input()).then_some(AMBIGUOUS),
+        (Effect::Update | Effect::Conditional, _) => (output != operation.input).then_some(AMBIGUOUS),
         _ => None,
     }
-}
-
-/// Whether the output of an operation is also the input of some operation.
-fn is_input(history: &History, operation: &Operation) -> bool {
-    history
-        .operations
-        .iter()
-        .any(|other| other.input == operation.output)
 }
 
 #[cfg(test)]

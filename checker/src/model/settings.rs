@@ -77,17 +77,11 @@ pub struct Settings {
 
 impl From<Options> for Settings {
     fn from(options: Options) -> Settings {
-        let Options {
-            limits,
-            shrink,
-            algorithm,
-            strict_fail,
-        } = options;
         Settings {
-            limits,
-            shrink,
-            algorithm,
-            strict_fail,
+            limits: options.limits,
+            shrink: options.shrink,
+            algorithm: options.algorithm,
+            strict_fail: options.strict_fail,
             ..Settings::default()
         }
     }

@@ -14,10 +14,12 @@ mod decomposition;
 pub(crate) mod definition;
 mod explain;
 
+use crate::model::responses;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop;
 use crate::proof::format::{plain, plain_beside};
 use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings, search};
+use history::functions::{self, Returns};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::Arc;
@@ -228,6 +230,12 @@ impl<'h> Object<'h> for AppendString<'h> {
             }
             (Outcome::Ok, _) => Some((input, Some(Response::Done))),
         })
+    }
+
+    /// Functions with a result get a more specific error from `parse`.
+    fn contradiction(history: &History, operation: &Operation) -> Option<&'static str> {
+        let has_result = || functions::returns(history.function_name(operation)) != Returns::Nothing;
+        responses::contradiction(history, operation).filter(|_| !has_result())
     }
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {

@@ -30,13 +30,13 @@ mod total_queue;
 
 use crate::models::collection::summary::{CollectionKind, summarize};
 use crate::objects::names;
-use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop::{self, Stop};
 use crate::proof::explain::Explanation;
-use crate::proof::{self, format};
+use crate::proof::format;
 use crate::search::{self, SearchResult};
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CheckError, Kind, SequentialSpec, Settings, Violation};
+use crate::{Budget, CheckError, Kind, SequentialSpec, Settings};
 use elements::Elements;
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -293,16 +293,6 @@ impl<'h, D: Discipline> Object<'h> for Collection<'h, D> {
             Ok(None) => (D::SEARCH, D::search(self, calls, budget)),
             Err(limit) => (D::MONITOR, SearchResult::not_begun(limit, calls)),
         }
-    }
-
-    fn explain(
-        &self,
-        part: &KeyHistory<'_, Self>,
-        suspects: &[u32],
-        budget: &Budget,
-    ) -> Result<Violation, String> {
-        let (subject, erased) = (self.subject(part), part.erased());
-        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {

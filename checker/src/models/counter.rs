@@ -226,7 +226,7 @@ impl<'h> Object<'h> for Counter<'h> {
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let (subject, erased) = (self.subject(part), part.erased());
+        let (subject, erased) = (self.subject(part), part.erased);
         let began = Instant::now();
         if suspects.len() > SHRINK_MAX && evidence::is_proof(&part.calls, suspects) {
             let core = Core {

@@ -273,7 +273,9 @@ impl SequentialSpec for Machine<'_> {
 
 impl<'h> Object<'h> for Machine<'h> {
     // The machine gives every result its meaning.
-    const HAS_USUAL_FUNCTIONS: bool = false;
+    fn contradiction(_: &History, _: &Operation) -> Option<&'static str> {
+        None
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let output = (operation.outcome == Outcome::Ok).then_some(operation.output);

@@ -25,7 +25,6 @@ pub(crate) mod definition;
 mod explain;
 pub mod online;
 
-use crate::consistency::RemainingGuarantees;
 use crate::objects::names;
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
 use crate::proof::format::value;
@@ -136,11 +135,6 @@ impl<'h> Object<'h> for Decree<'h> {
 
     fn name(&self, history: &History, key: u32) -> String {
         names::with_noun(history, key, "The decree", "Decree")
-    }
-
-    // No weaker consistency model is useful for a decree that was decided twice or undone.
-    fn remaining_guarantees(&self, _: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> RemainingGuarantees {
-        RemainingGuarantees::default()
     }
 
     fn explain(&self, part: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> Result<Violation, String> {

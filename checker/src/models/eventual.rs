@@ -25,7 +25,7 @@ pub use latency::stable_latencies;
 use super::counter::{Counter, definition::COUNTER};
 use super::set::{Set, definition::SET};
 use crate::model::{Checker, Orders, Task, core_events};
-use crate::objects::{check::boxed, keys};
+use crate::objects::{check::boxed, job::Job};
 use crate::{AnyAnalysis, CheckError, MalformedResponse, Scope, Violation, Watch};
 use history::timeline::phases;
 use history::{Event, History, Operation, Outcome, Phase, Value};
@@ -85,14 +85,8 @@ impl Checker for Eventual {
     }
 }
 
-fn check_set(
-    Task {
-        model,
-        history,
-        settings,
-    }: Task<'_>,
-    watch: &Watch,
-) -> Result<AnyAnalysis, CheckError> {
+fn check_set(task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+    let (history, settings) = (task.history, task.settings);
     // The summary needs all reads, including those that the reduced history drops.
     let complete = with_set_functions(history);
     let whole = boxed(&complete, Set::new(&complete, settings)?);
@@ -101,7 +95,15 @@ fn check_set(
     }
     let reduced = reduced(&Eventual::Set, history);
     let check = boxed(&reduced, Set::new(&reduced, settings)?);
-    let mut analysis = keys::check_all(&reduced, model, &*check, settings, watch)?;
+    let mut analysis = Job::new(
+        Task {
+            history: &reduced,
+            ..task
+        },
+        &*check,
+        watch,
+    )
+    .analyse()?;
     analysis.census = whole.element_summary();
     for violation in &mut analysis.violations {
         explain::explain(history, violation);

@@ -23,6 +23,7 @@ pub(crate) mod functions;
 pub(crate) mod op_table;
 mod refute;
 mod relevant;
+pub(crate) mod results;
 pub(crate) mod zones;
 
 use crate::objects::object::{Access, Object, ParsedCall};

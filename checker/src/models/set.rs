@@ -16,6 +16,7 @@ mod explain;
 mod members;
 mod scan;
 
+use crate::model::responses;
 use crate::objects::elements::{Elements, array_elements, array_text};
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::tally::{Observation, Tally};
@@ -252,6 +253,10 @@ impl<'h> Object<'h> for Set<'h> {
             }
         };
         Ok(Some((input, response)))
+    }
+
+    fn contradiction(history: &History, operation: &Operation) -> Option<&'static str> {
+        responses::contradiction(history, operation).filter(|_| history.function_name(operation) == "add")
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {

@@ -7,8 +7,8 @@
 
 pub(crate) mod definition;
 
-use crate::consistency::RemainingGuarantees;
-use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::model::responses;
+use crate::objects::object::{Object, ParsedCall};
 use crate::objects::recorded;
 use crate::proof::explain::Explanation;
 use crate::proof::format::{client, gap, value};
@@ -129,9 +129,12 @@ impl<'h> Object<'h> for UniqueIds<'h> {
         })
     }
 
-    // Uniqueness has no weaker consistency model.
-    fn remaining_guarantees(&self, _: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> RemainingGuarantees {
-        RemainingGuarantees::default()
+    fn contradiction(history: &History, operation: &Operation) -> Option<&'static str> {
+        const NO_ID: &str = "`ok` without an id: record the id, or `fail` if none was generated";
+        let has_no_id = operation.output.is_null();
+        has_no_id
+            .then_some(NO_ID)
+            .or_else(|| responses::contradiction(history, operation))
     }
 }
 

@@ -17,8 +17,7 @@ mod parse;
 mod relevant;
 mod values;
 
-use crate::consistency::RemainingGuarantees;
-use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::objects::object::{Object, ParsedCall};
 use crate::proof::format::value;
 use crate::{Budget, Call, CheckError, Explanation, SearchResult, SequentialSpec, Settings, Violation};
 use history::{History, Operation, Value};
@@ -261,11 +260,6 @@ impl<'h> Object<'h> for VersionedRegister<'h> {
             .then(|| values::refute(self.initial, calls, budget))
             .flatten();
         refuted.unwrap_or_else(|| narrowed::decide(self.initial(), calls, budget))
-    }
-
-    /// Claims nothing, because the weaker consistency models would take the impure reads for updates.
-    fn remaining_guarantees(&self, _: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> RemainingGuarantees {
-        RemainingGuarantees::default()
     }
 
     fn with_found_initial(&self, violation: &Violation) -> Option<(Self, String)> {

@@ -1,24 +1,22 @@
 //! Counts the objects that each algorithm decided.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 /// Number of objects that each algorithm decided. Shared by the worker threads.
 #[derive(Debug, Default)]
-pub(crate) struct AlgorithmCounts(Mutex<Vec<(&'static str, usize)>>);
+pub(crate) struct AlgorithmCounts(Mutex<BTreeMap<&'static str, usize>>);
 
 impl AlgorithmCounts {
     pub fn count(&self, name: &'static str) {
         // A panic cannot leave the counts half written.
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match counts.iter_mut().find(|(other, _)| *other == name) {
-            Some((_, count)) => *count += 1,
-            None => counts.push((name, 1)),
-        }
+        *counts.entry(name).or_default() += 1;
     }
 
     /// Names of the algorithms, most used first, with counts if there are several.
     pub fn names(self, default: &str) -> String {
-        let mut counts = self.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = Vec::from_iter(self.0.into_inner().unwrap_or_else(PoisonError::into_inner));
         counts.sort_by_key(|(name, count)| (std::cmp::Reverse(*count), *name));
         match counts.as_slice() {
             [] => default.to_owned(),

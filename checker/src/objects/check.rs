@@ -1,37 +1,32 @@
 //! A type-erased check of one history against one object.
 
-use crate::objects::damage::{self, Damage};
-use crate::objects::earliest;
-use crate::objects::object::{self, Access, KeyHistory, Object};
+use super::checker::BoxedCheck;
+use super::damage::Damage;
+use super::earliest;
+use super::object::{Access, KeyHistory, Object};
 use crate::proof::counterexample::Context;
 use crate::proof::{shrink, verify};
-use crate::search::calls::metered_search;
-use crate::search::erased::{ErasedCall, ErasedCalls};
+use crate::search::erased::ErasedCalls;
 use crate::spec::is_pure;
 use crate::verdict::elements::ElementSummary;
 use crate::{
     Algorithm, Budget, Call, CallOf, CheckError, Inconclusive, SearchResult, Undecided, Violation, search,
 };
-use history::{History, NEVER, Note, Operation, Phase};
+use history::{History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
 use rustc_hash::FxHashMap;
-use std::cell::OnceCell;
 
-pub(crate) fn boxed<'h>(history: &'h History, model: impl Object<'h> + 'h) -> Box<dyn ObjectCheck<'h> + 'h> {
+pub(crate) fn boxed<'h>(history: &'h History, model: impl Object<'h> + 'h) -> BoxedCheck<'h> {
     Box::new(ModelCheck { history, model })
 }
 
 /// Reads from this time on show the final state. It is the start of the final phase, or 0 in a history
 /// without phases. `None` if the run was stopped before its final phase.
 pub(crate) fn final_phase_start_ns(history: &History) -> Option<u64> {
-    let phases = history.notes.iter().filter_map(|(start_ns, note)| match note {
-        Note::Phase(phase) => Some((*phase, *start_ns)),
-        _ => None,
-    });
-    let mut phases = phases.peekable();
-    if phases.peek().is_none() {
-        return Some(0);
-    }
-    phases.find_map(|(phase, start_ns)| (phase == Phase::Final).then_some(start_ns))
+    let has_phases = history
+        .notes
+        .iter()
+        .any(|(_, note)| matches!(note, Note::Phase(_)));
+    timeline::phase_start_ns(history, Phase::Final).or((!has_phases).then_some(0))
 }
 
 pub(crate) enum KeyVerdict {
@@ -56,17 +51,28 @@ pub(crate) struct Contradiction {
     pub until: u32,
 }
 
-/// Creates the budget for checking weaker consistency models, given the number of calls of the key.
-pub(crate) type ConsistencyBudget<'a> = &'a dyn Fn(usize) -> Budget;
+impl Contradiction {
+    pub fn new<I, O>(key: u32, calls: &[Call<I, O>], damage: Damage, suspects: Vec<u32>) -> Contradiction {
+        let invocations = suspects.iter().map(|index| calls[*index as usize].invoke);
+        Contradiction {
+            key,
+            damage,
+            until: NEVER,
+            last_invoke: invocations.max().unwrap_or(0),
+            suspects,
+        }
+    }
+}
 
 /// A history and its model. The parameter `operations` always holds the operation numbers of one
 /// key, in the order of their invocations.
-pub(crate) trait ObjectCheck<'h>: Sync {
+pub(crate) trait ObjectCheck: Sync {
     /// Name of the algorithm that is used by default.
     fn algorithm(&self) -> &'static str;
 
     fn accepts_all(&self) -> bool;
 
+    /// The problem with a response, if the model would accept the operation without it.
     fn response_problem(&self, operation: &Operation) -> Option<&'static str>;
 
     /// Checks that the model accepts all operations of the history, and their responses.
@@ -84,21 +90,20 @@ pub(crate) trait ObjectCheck<'h>: Sync {
         budget: &Budget,
     ) -> Result<(&'static str, KeyVerdict), CheckError>;
 
-    /// The type-erased calls of these operations; `None` if the model rejects them.
-    fn erased(&self, operations: &[u32]) -> Option<ErasedCalls<'_>>;
+    /// The type-erased calls of operations that the model has accepted before.
+    fn erased(&self, operations: &[u32]) -> ErasedCalls<'_>;
 
     /// Returns a legal order of the operations, as their numbers.
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError>;
 
-    /// Explains a contradiction, and checks weaker consistency models if `consistency_budget` is given.
-    /// `erased` holds the calls of the operations, if the caller has already built them.
+    /// Explains a contradiction. `erased` holds the calls of the operations.
     fn explain(
         &self,
         contradiction: &Contradiction,
         operations: &[u32],
-        erased: Option<ErasedCalls<'_>>,
+        erased: &ErasedCalls<'_>,
+        states_rule: bool,
         budget: &Budget,
-        consistency_budget: Option<ConsistencyBudget<'_>>,
     ) -> Result<Violation, String>;
 
     /// Returns the operations that an exported counterexample needs in addition to its core.
@@ -114,7 +119,7 @@ pub(crate) trait ObjectCheck<'h>: Sync {
     fn element_summary(&self) -> Option<ElementSummary>;
 
     /// See [`Object::with_found_initial`].
-    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn ObjectCheck<'h> + 'h>, String)>;
+    fn with_found_initial(&self, violation: &Violation) -> Option<(BoxedCheck<'_>, String)>;
 }
 
 struct ModelCheck<'h, M> {
@@ -122,7 +127,7 @@ struct ModelCheck<'h, M> {
     model: M,
 }
 
-impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck<'h> for ModelCheck<'h, M> {
+impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
     fn algorithm(&self) -> &'static str {
         M::ALGORITHM
     }
@@ -133,7 +138,8 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck<'h> for ModelCheck<'h, M> {
     }
 
     fn response_problem(&self, operation: &Operation) -> Option<&'static str> {
-        object::response_problem(&self.model, self.history, operation)
+        let problem = M::contradiction(self.history, operation).or_else(|| self.model.parse(operation).err());
+        problem.filter(|_| self.accepts_without_response(operation))
     }
 
     fn validate(&self) -> Result<(), CheckError> {
@@ -155,24 +161,23 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck<'h> for ModelCheck<'h, M> {
         };
         let verdict = match result {
             SearchResult::Legal { order } => {
-                verify::linearization(&self.model, &calls, &order).map_err(|problem| {
-                    CheckError::Disagreement {
-                        key: self.history.key_name(key),
-                        problem,
-                    }
-                })?;
+                let verified = verify::linearization(&self.model, &calls, &order);
+                verified.map_err(|problem| CheckError::disagreement(self.history, key, problem))?;
                 KeyVerdict::Valid
             }
             SearchResult::Illegal { suspects } => {
-                KeyVerdict::Invalid(contradiction(key, &calls, Damage::Reads, suspects))
+                KeyVerdict::Invalid(Contradiction::new(key, &calls, Damage::Reads, suspects))
             }
             SearchResult::Unknown(search) => KeyVerdict::Unknown(undecided(key, search, &calls)),
         };
         Ok((algorithm, verdict))
     }
 
-    fn erased(&self, operations: &[u32]) -> Option<ErasedCalls<'_>> {
-        Some(ErasedCalls::new(&self.model, &self.parse_calls(operations).ok()?))
+    fn erased(&self, operations: &[u32]) -> ErasedCalls<'_> {
+        let calls = self
+            .parse_calls(operations)
+            .expect("the operations were accepted before");
+        ErasedCalls::new(&self.model, &calls)
     }
 
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError> {
@@ -187,44 +192,32 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck<'h> for ModelCheck<'h, M> {
         &self,
         contradiction: &Contradiction,
         operations: &[u32],
-        erased: Option<ErasedCalls<'_>>,
+        erased: &ErasedCalls<'_>,
+        states_rule: bool,
         budget: &Budget,
-        consistency_budget: Option<ConsistencyBudget<'_>>,
     ) -> Result<Violation, String> {
-        let key_history = |calls, erased| KeyHistory {
-            spec: &self.model,
-            history: self.history,
-            key: contradiction.key,
-            operations,
-            calls,
-            erased,
+        let explain = |calls: Vec<CallOf<M>>, erased: &ErasedCalls<'_>, suspects: &[u32]| {
+            let key_history = KeyHistory {
+                history: self.history,
+                key: contradiction.key,
+                operations,
+                calls,
+                erased,
+                states_rule,
+            };
+            self.model.explain(&key_history, suspects, budget)
         };
-        let erased = erased.map_or_else(OnceCell::new, OnceCell::from);
         let calls = self.parse_calls(operations).map_err(|error| error.to_string())?;
-        let (mut violation, whole) = match contradiction.until {
-            NEVER => {
-                let whole = key_history(calls, erased);
-                (
-                    self.model.explain(&whole, &contradiction.suspects, budget)?,
-                    whole,
-                )
-            }
-            until => {
-                let (prefix_indices, beginning) = earliest::up_to(&self.model, &calls, until);
-                let suspects = contradiction.suspects.iter();
-                let suspects = suspects.filter_map(|index| prefix_indices.binary_search(index).ok());
-                let suspects: Vec<u32> = suspects.map(|index| index as u32).collect();
-                let beginning = key_history(beginning, OnceCell::new());
-                let mut violation = self.model.explain(&beginning, &suspects, budget)?;
-                earliest::count_others(&self.model, &mut violation, &calls, &prefix_indices);
-                (violation, key_history(calls, erased))
-            }
-        };
-        if let Some(consistency_budget) = consistency_budget.filter(|_| !budget.is_late()) {
-            let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
-            let budget = consistency_budget(whole.calls.len());
-            violation.still = self.model.remaining_guarantees(&whole, &core, &budget);
+        if contradiction.until == NEVER {
+            return explain(calls, erased, &contradiction.suspects);
         }
+        let (prefix_indices, prefix) = earliest::up_to(&self.model, &calls, contradiction.until);
+        let suspects = contradiction.suspects.iter();
+        let suspects = suspects.filter_map(|index| prefix_indices.binary_search(index).ok());
+        let suspects: Vec<u32> = suspects.map(|index| index as u32).collect();
+        let erased = ErasedCalls::new(&self.model, &prefix);
+        let mut violation = explain(prefix, &erased, &suspects)?;
+        earliest::count_others(&self.model, &mut violation, &calls, &prefix_indices);
         Ok(violation)
     }
 
@@ -282,65 +275,48 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck<'h> for ModelCheck<'h, M> {
         self.model.element_summary()
     }
 
-    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn ObjectCheck<'h> + 'h>, String)> {
+    fn with_found_initial(&self, violation: &Violation) -> Option<(BoxedCheck<'_>, String)> {
         let (model, value) = self.model.with_found_initial(violation)?;
-        let history = self.history;
-        Some((Box::new(ModelCheck { history, model }), value))
+        Some((boxed(self.history, model), value))
     }
 }
 
 impl<'h, M: Object<'h>> ModelCheck<'h, M> {
+    /// Parses operations into calls, in the order of their invocations.
     fn parse_calls(&self, operations: &[u32]) -> Result<Vec<CallOf<M>>, CheckError> {
-        object::parse_calls(&self.model, self.history, operations)
+        let mut calls = Vec::with_capacity(operations.len());
+        for number in operations {
+            let operation = &self.history.operations[*number as usize];
+            let (invoke, complete) = (operation.invoke, operation.complete);
+            let is_ok = operation.outcome == Outcome::Ok;
+            if is_ok && let Some(problem) = M::contradiction(self.history, operation) {
+                return Err(CheckError::malformed(complete, problem));
+            }
+            let malformed = |problem| {
+                let is_in_response = is_ok && self.accepts_without_response(operation);
+                CheckError::malformed(if is_in_response { complete } else { invoke }, problem)
+            };
+            if let Some((input, output)) = self.model.parse(operation).map_err(malformed)? {
+                calls.push(Call {
+                    input,
+                    output,
+                    invoke,
+                    complete,
+                    number: *number,
+                });
+            }
+        }
+        Ok(calls)
     }
-}
 
-/// Assesses the worst damage in an illegal history, and returns a contradiction that shows it.
-pub(crate) fn assess(
-    erased: &ErasedCalls<'_>,
-    found: Contradiction,
-    client_at_end: &dyn Fn(&ErasedCall) -> Option<u64>,
-    budget: &Budget,
-) -> Contradiction {
-    let (spec, calls) = (erased.spec(), erased.calls());
-    let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
-    let (damage, suspects) = damage::assess(spec, calls, &found.suspects, client_at_end, &search);
-    if found.suspects.is_empty() {
-        // Some algorithms return no suspects, and find the contradiction only when explaining it.
-        return Contradiction { damage, ..found };
-    }
-    contradiction(found.key, calls, damage, suspects)
-}
-
-/// Looks for the earliest contradiction that shows the same damage.
-pub(crate) fn earliest(erased: &ErasedCalls<'_>, found: Contradiction, budget: &Budget) -> Contradiction {
-    let (spec, calls) = (erased.spec(), erased.calls());
-    let is_part = |call: &ErasedCall| found.damage == Damage::Reads || !damage::is_read(spec, call);
-    let part = (0u32..).zip(calls).filter(|(_, call)| is_part(call));
-    let (indices, part): (Vec<u32>, Vec<ErasedCall>) = part.map(|(index, call)| (index, *call)).unzip();
-    let ends = found.suspects.iter().map(|index| calls[*index as usize].complete);
-    let last = ends.filter(|end| *end != NEVER).max().unwrap_or(0);
-    let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
-    // An explanation that finds the contradiction itself needs all calls.
-    let earlier = earliest::find(spec, &part, last, search);
-    let Some((until, suspects)) = earlier.filter(|(_, suspects)| !suspects.is_empty()) else {
-        return found;
-    };
-    let suspects = suspects.iter().map(|index| indices[*index as usize]);
-    Contradiction {
-        until,
-        ..contradiction(found.key, calls, found.damage, suspects.collect())
-    }
-}
-
-fn contradiction<I, O>(key: u32, calls: &[Call<I, O>], damage: Damage, suspects: Vec<u32>) -> Contradiction {
-    let invocations = suspects.iter().map(|index| calls[*index as usize].invoke);
-    Contradiction {
-        key,
-        damage,
-        until: NEVER,
-        last_invoke: invocations.max().unwrap_or(0),
-        suspects,
+    fn accepts_without_response(&self, operation: &Operation) -> bool {
+        let unknown = Operation {
+            output: Value::NULL,
+            complete: NEVER,
+            outcome: Outcome::Info,
+            ..*operation
+        };
+        self.model.parse(&unknown).is_ok()
     }
 }
 

@@ -1,19 +1,17 @@
 //! The [`Checker`] of sequential objects.
 
 use super::check::ObjectCheck;
-use super::{keys, weaker};
+use super::job::Job;
+use super::weaker;
 use crate::model::{Checker, Orders, Task, responses};
 use crate::proof::counterexample;
 use crate::search::groups::Groups;
-use crate::{
-    AnyAnalysis, Budget, CheckError, Consistency, Limits, MalformedResponse, Scope, Settings, Violation,
-    Watch,
-};
+use crate::{AnyAnalysis, Budget, CheckError, Limits, MalformedResponse, Scope, Settings, Violation, Watch};
 use history::{Event, History, Operation};
 use std::borrow::Cow;
 use std::ops::Range;
 
-pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck<'h> + 'h>;
+pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck + 'h>;
 
 /// Creates the object for a history. The check is type-erased, but its searches are monomorphized.
 pub(crate) trait ObjectType: Sync {
@@ -62,17 +60,10 @@ pub(crate) use object;
 
 impl<T: ObjectType> Checker for T {
     fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
-        let Task {
-            model,
-            history,
-            settings,
-        } = task;
-        let check = self.new_check(history, settings)?;
-        if settings.consistency != Consistency::Linearizable && model.supports(settings.consistency) {
-            return weaker::check(history, model, &*check, settings, watch);
-        }
-        let mut analysis = keys::check_all(history, model, &*check, settings, watch)?;
-        weaker::check_equal_times(history, &*check, settings, watch, &mut analysis)?;
+        let check = self.new_check(task.history, task.settings)?;
+        let job = Job::new(task, &*check, watch);
+        let mut analysis = job.analyse()?;
+        weaker::equal_times::revise(&job, &mut analysis)?;
         Ok(analysis)
     }
 

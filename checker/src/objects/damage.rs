@@ -4,8 +4,8 @@
 //! The updates are checked alone, and then together with the last reads. If those contradict the updates, the
 //! damage is permanent. This is sound because removing reads never makes a legal history illegal.
 
-use crate::search::calls::select;
-use crate::{Call, CallOf, SearchResult, SequentialSpec};
+use crate::search::calls::{metered_search, select};
+use crate::{Budget, Call, CallOf, SearchResult, SequentialSpec};
 use rustc_hash::FxHashMap;
 
 /// The part of an object's history that suffices for a contradiction, worst case first.
@@ -30,16 +30,16 @@ impl Damage {
 ///
 /// `suspects` are calls that have no legal order; they are returned if no part shows worse damage.
 /// `client_at_end` returns the client of a call that was made at the end of the run, and `None` for an
-/// earlier call. `search` searches for a legal order.
+/// earlier call.
 pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
     suspects: &[u32],
     client_at_end: &dyn Fn(&CallOf<S>) -> Option<u64>,
-    search: &dyn Fn(&[CallOf<S>]) -> SearchResult,
+    budget: &Budget,
 ) -> (Damage, Vec<u32>) {
     // The suspects among the calls of `part`, if those calls have no legal order.
-    let contradiction = |part: &[u32]| match search(&select(calls, part)) {
+    let contradiction = |part: &[u32]| match metered_search(spec, &select(calls, part), budget) {
         SearchResult::Illegal { suspects } => Some(select(part, &suspects)),
         SearchResult::Legal { .. } | SearchResult::Unknown(_) => None,
     };
@@ -121,9 +121,8 @@ fn unreplaced<I, O>(calls: &[Call<I, O>], updates: &[u32]) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::frontier;
     use crate::tests::register::BYTE_REGISTER;
-    use crate::{Budget, Calls, Limits};
+    use crate::{Calls, Limits};
 
     /// Assesses sequential calls `(client, input, output)`. An input of `Some` is a write, and `None` is a
     /// read.
@@ -135,8 +134,7 @@ mod tests {
         }
         let budget = Budget::new(&Limits::default());
         let client = |call: &Call<Option<u8>, u8>| Some(script[call.number as usize].0);
-        let search = |part: &[Call<Option<u8>, u8>]| frontier::search(&BYTE_REGISTER, part, &budget);
-        assess(&BYTE_REGISTER, calls.as_slice(), &[7], &client, &search)
+        assess(&BYTE_REGISTER, calls.as_slice(), &[7], &client, &budget)
     }
 
     #[test]

@@ -1,9 +1,8 @@
 //! Counts the invalid objects of a history by the family of their violation.
 
 use super::damage::Damage;
-use super::violations::Explained;
 use crate::verdict::severity;
-use crate::{AnyModel, Family, Finding, Severity};
+use crate::{AnyAnalysis, Family, Finding, Severity};
 use rustc_hash::FxHashMap;
 
 /// Counts the invalid objects of a model by kind: the worst kind first, then the most frequent.
@@ -11,16 +10,17 @@ use rustc_hash::FxHashMap;
 /// The damage that an object's last reads show takes precedence over its counterexample, which is the
 /// smallest one and may concern an earlier stale read. The exception is a visible failed update, which
 /// contradicts the acknowledged updates even if none of them was lost. Objects with neither a counterexample
-/// nor permanent damage are omitted.
-pub(crate) fn findings(model: AnyModel, explained: &Explained) -> Vec<Finding> {
-    let violations = explained.violations.iter();
+/// nor permanent damage are omitted. `damages` holds the damage of each invalid key.
+pub(super) fn findings(analysis: &AnyAnalysis, damages: &FxHashMap<u32, Damage>) -> Vec<Finding> {
+    let (model, violations) = (analysis.model, analysis.violations.iter());
     let families: FxHashMap<u32, &Family> = violations.map(|it| (it.key, model.kind(it).family)).collect();
     let mut findings: Vec<Finding> = Vec::new();
-    for key in &explained.keys {
-        let lasting = explained.lasting.get(key).map(|damage| match damage {
-            Damage::Diverged => &Family::DIVERGED,
-            _ => model.0.loss,
-        });
+    for key in &analysis.invalid_keys {
+        let lasting = match damages[key] {
+            Damage::Lost => Some(model.0.loss),
+            Damage::Diverged => Some(&Family::DIVERGED),
+            Damage::Updates | Damage::Reads => None,
+        };
         let family = families.get(key).copied();
         let outranks = |it: &&Family| it.severity == Severity::DataLost || **it == Family::FAILED_UPDATE;
         if let Some(family) = family.filter(outranks).or(lasting).or(family) {

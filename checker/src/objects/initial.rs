@@ -1,61 +1,53 @@
 //! Suggests an initial value for objects that returned a value which no operation wrote.
 
 use super::check::{KeyVerdict, ObjectCheck};
+use super::job::Job;
+use super::weaker;
+use crate::model::Task;
 use crate::model::initial::{add_hint, as_argument, valid_hint};
-use crate::search::groups::Groups;
-use crate::{Algorithm, Budget, Violation};
-use history::History;
+use crate::{Algorithm, Consistency, ShrinkBudget, Verdict, Violation};
 
-/// The budget for a second check with another initial value: the step count of a typical check.
-pub(crate) fn budget(history: &History, budget: &Budget) -> Budget {
-    const STEPS: u64 = 10_000_000;
-    const STEPS_PER_OPERATION: u64 = 100;
-    budget.at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64)
-}
+/// Step limit for the second check, which is the step count of a typical check.
+const STEPS: u64 = 10_000_000;
+const STEPS_PER_OPERATION: u64 = 100;
 
-/// Suggests an initial value if the only problem is a value that was read but never written. `is_valid`
-/// checks the whole history with that value.
-pub(crate) fn suggest<'h>(
-    check: &(dyn ObjectCheck<'h> + 'h),
-    history: &History,
-    violations: &mut [Violation],
-    is_valid: impl FnOnce(&(dyn ObjectCheck<'h> + 'h)) -> bool,
-) {
-    if history.values.initial().is_some() {
-        return;
-    }
-    let Some((changed, json)) = violations
-        .iter()
-        .filter(|violation| violation.possible.is_none())
-        .find_map(|violation| check.with_found_initial(violation))
-    else {
-        return;
-    };
-    if let Some(argument) = as_argument(&json)
-        && is_valid(&*changed)
+/// Suggests an initial value if the only problem is a value that was read but never written.
+pub(super) fn suggest(job: &Job<'_>, violations: &mut [Violation]) {
+    let mut candidates = violations.iter().filter(|violation| violation.possible.is_none());
+    if job.history.values.initial().is_none()
+        && let Some((changed, json)) = candidates.find_map(|it| job.check.with_found_initial(it))
+        && let Some(argument) = as_argument(&json)
+        && is_valid(job, &*changed, violations)
     {
         add_hint(violations.iter_mut(), &valid_hint(&json, &argument));
     }
 }
 
-/// Like [`suggest`], for linearizability.
-pub(crate) fn suggest_for_keys<'h>(
-    check: &(dyn ObjectCheck<'h> + 'h),
-    history: &History,
-    by_key: &Groups,
-    violations: &mut [Violation],
-    whole_budget: &Budget,
-) {
-    // Check the currently invalid keys first: they are the most likely to remain invalid.
-    let invalid: Vec<u32> = violations.iter().map(|violation| violation.key).collect();
-    suggest(check, history, violations, |changed| {
-        let budget = budget(history, whole_budget);
-        invalid
-            .into_iter()
-            .chain(0..history.keys.len() as u32)
-            .all(|key| {
-                let result = changed.check_key(key, by_key.get(key), Algorithm::Best, &budget);
-                !budget.is_late() && matches!(result, Ok((_, KeyVerdict::Valid)))
-            })
-    });
+/// Whether the whole history is valid with a changed model.
+fn is_valid(job: &Job<'_>, changed: &dyn ObjectCheck, violations: &[Violation]) -> bool {
+    let (model, history) = (job.model, job.history);
+    let budget = job
+        .budget
+        .at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64);
+    if job.consistency() == Consistency::Linearizable {
+        // Check the currently invalid keys first: they are the most likely to remain invalid.
+        let invalid = violations.iter().map(|violation| violation.key);
+        return invalid.chain(job.keys()).all(|key| {
+            let result = changed.check_key(key, job.by_key.get(key), Algorithm::Best, &budget);
+            !budget.is_late() && matches!(result, Ok((_, KeyVerdict::Valid)))
+        });
+    }
+    let settings = &mut job.settings.clone();
+    settings.shrink = ShrinkBudget::Nothing;
+    let mut job = Job::new(
+        Task {
+            model,
+            history,
+            settings,
+        },
+        changed,
+        job.watch,
+    );
+    job.budget = budget;
+    weaker::decide(&job).is_ok_and(|analysis| analysis.verdict == Verdict::Valid)
 }

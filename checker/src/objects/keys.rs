@@ -3,40 +3,27 @@
 //! Each key is an independent object, and linearizability is a local property, so each key is searched
 //! separately.
 
-use crate::objects::algorithms::AlgorithmCounts;
-use crate::objects::check::{KeyVerdict, ObjectCheck};
-use crate::objects::violations;
-use crate::search::groups::Groups;
+use super::algorithms::AlgorithmCounts;
+use super::check::KeyVerdict;
+use super::job::Job;
+use super::violations;
 use crate::search::parallel;
-use crate::{Analysis, AnyAnalysis, AnyModel, Budget, CheckError, KeyCounts, Settings, Stats, Watch};
+use crate::{AnyAnalysis, Budget, CheckError, KeyCounts};
 use history::History;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::time::Instant;
 
 /// Minimum number of operations that a worker thread takes at a time, from one object or several.
 const OPERATIONS_PER_TASK: usize = 2_000;
 
 /// Checks every key, and explains the violations.
-pub(crate) fn check_all<'h>(
-    history: &'h History,
-    model: AnyModel,
-    check: &(dyn ObjectCheck<'h> + 'h),
-    options: &Settings,
-    watch: &Watch,
-) -> Result<AnyAnalysis, CheckError> {
-    let began = Instant::now();
-    let budget = Budget::shared(&options.limits, Arc::clone(&watch.held));
-    watch.begin(history.keys.len(), history.operations.len(), &options.limits);
-    let by_key = Groups::by_key(history);
+pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     let algorithms = AlgorithmCounts::default();
     // Only the error of the lowest key is returned, so keys after an error are skipped.
     let first_error = AtomicUsize::new(usize::MAX);
     let check_key = |index: usize, budget: &Budget| {
-        let (key, operations) = (index as u32, by_key.get(index as u32));
+        let key = index as u32;
         (index <= first_error.load(Relaxed)).then(|| {
-            let check_key = || check.check_key(key, operations, options.algorithm, budget);
-            let result = watch.during(|| history.key_name(key), operations.len(), check_key);
+            let result = job.watched(key, |operations| job.check_key(key, operations, budget));
             result.inspect_err(|_| _ = first_error.fetch_min(index, Relaxed))
         })
     };
@@ -47,8 +34,8 @@ pub(crate) fn check_all<'h>(
         });
         (!matches!(verdict, Ok(KeyVerdict::Valid))).then_some(verdict)
     };
-    let (total, per_task) = (history.keys.len(), keys_per_task(history));
-    let verdicts = parallel::search_each(total, per_task, &budget, |_| None, check_key, unless_valid);
+    let (total, per_task) = (job.keys().len(), keys_per_task(job.history));
+    let verdicts = parallel::search_each(total, per_task, &job.budget, |_| None, check_key, unless_valid);
     let (mut contradictions, mut undecided) = (Vec::new(), Vec::new());
     for verdict in verdicts {
         match verdict? {
@@ -57,24 +44,11 @@ pub(crate) fn check_all<'h>(
             KeyVerdict::Invalid(contradiction) => contradictions.push(contradiction),
         }
     }
-    let explained = violations::explain(check, history, model, &by_key, contradictions, options, &budget)?;
-    let keys = KeyCounts::new(total, explained.keys.len(), undecided.len());
-    let key_sizes = (0..total as u32).map(|key| by_key.get(key).len());
-    let stats = Stats {
-        algorithm: algorithms.names(check.algorithm()),
-        largest_key_ops: key_sizes.max().unwrap_or(0),
-        peak_bytes: budget.peak_bytes(),
-        states: budget.states(),
-        took: began.elapsed(),
-    };
-    Ok(Analysis {
-        findings: super::findings::findings(model, &explained),
-        violations: explained.violations,
-        invalid_keys: explained.keys,
-        undecided,
-        census: check.element_summary(),
-        ..Analysis::new(model, keys, stats, options.limits)
-    })
+    let keys = KeyCounts::new(total, contradictions.len(), undecided.len());
+    let mut analysis = job.analysis(algorithms.names(job.check.algorithm()), keys);
+    analysis.undecided = undecided;
+    violations::explain(job, &contradictions, &mut analysis)?;
+    Ok(analysis)
 }
 
 /// Number of keys per worker task. Batching amortizes the cost of distributing small keys.

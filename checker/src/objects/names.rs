@@ -5,7 +5,7 @@ use history::History;
 use history::text::capitalized;
 
 /// The first words of generated names. Any other name is a key, and must keep its case.
-const FIRST_WORDS: [&str; 5] = ["the", "key", "priority", "queue", "stack"];
+const FIRST_WORDS: [&str; 2] = ["the", "key"];
 
 /// The name of an object: `alone` if it has no key, such as "The lock", otherwise "Lock 7".
 pub(crate) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) -> String {

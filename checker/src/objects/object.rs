@@ -1,16 +1,14 @@
-//! The adapter from histories to specifications: converts the operations in a file to calls, and selects the
+//! The adapter from histories to specifications: parses the operations in a file, and selects the
 //! fastest algorithm for them.
 
 pub(crate) use crate::consistency::process_order::Access;
-use crate::consistency::{self, RemainingGuarantees};
 use crate::model::responses;
 use crate::proof::explain;
 use crate::proof::format::{Subject, plain};
 use crate::search::erased::ErasedCalls;
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Violation};
-use history::{History, NEVER, Operation, Outcome, Value};
-use std::cell::OnceCell;
+use crate::{Budget, CallOf, SearchResult, SequentialSpec, Violation};
+use history::{History, Operation, Outcome};
 use std::hash::Hash;
 
 /// Input and, if known, output of an operation; `None` for an operation that had no effect.
@@ -22,12 +20,15 @@ pub(crate) type ParsedCall<S> = Option<(
 /// A specification that histories from files can be checked against.
 pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> + Sized {
     const ALGORITHM: &'static str = "search";
-    /// Whether functions such as `cas` and `pop` have their usual meaning, in which `ok` with `false` is
-    /// ambiguous.
-    const HAS_USUAL_FUNCTIONS: bool = true;
 
     /// Parses an operation; `None` if it failed and had no effect.
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str>;
+
+    /// The problem with the response of an acknowledged operation, if the response contradicts the
+    /// acknowledgement. Unlike an error of [`Object::parse`], the problem does not prevent inferring the model.
+    fn contradiction(history: &History, operation: &Operation) -> Option<&'static str> {
+        responses::contradiction(history, operation)
+    }
 
     /// Searches the calls of one key with the best algorithm for them, and names that algorithm.
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
@@ -42,18 +43,6 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
     /// Summary of the elements in the history; `None` for objects that hold no elements.
     fn element_summary(&self) -> Option<ElementSummary> {
         None
-    }
-
-    /// Consistency models that the calls of a key still satisfy although they have no legal order.
-    /// `core` holds the operation numbers of the counterexample.
-    fn remaining_guarantees(
-        &self,
-        key_history: &KeyHistory<'_, Self>,
-        core: &[u32],
-        budget: &Budget,
-    ) -> RemainingGuarantees {
-        let erased = key_history.erased();
-        consistency::remaining_guarantees(erased.spec(), key_history.history, erased.calls(), core, budget)
     }
 
     /// If the violation is a single read of a value that was never written, returns the model with that value
@@ -97,6 +86,7 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
             history: Some(key_history.history),
             key: key_history.key,
             name: self.name(key_history.history, key_history.key),
+            states_rule: key_history.states_rule,
         }
     }
 
@@ -110,14 +100,12 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let subject = self.subject(key_history);
-        let erased = key_history.erased();
+        let (subject, erased) = (self.subject(key_history), key_history.erased);
         explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
     }
 }
 
 pub(crate) struct KeyHistory<'a, S: SequentialSpec> {
-    pub spec: &'a S,
     pub history: &'a History,
     /// Index in `History::keys`.
     pub key: u32,
@@ -125,75 +113,8 @@ pub(crate) struct KeyHistory<'a, S: SequentialSpec> {
     pub operations: &'a [u32],
     /// Calls that took effect or may have taken effect.
     pub calls: Vec<CallOf<S>>,
-    /// Type-erased copy of `calls`, created on first use.
-    pub erased: OnceCell<ErasedCalls<'a>>,
-}
-
-impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> KeyHistory<'_, S> {
-    /// The type-erased specification and calls, for code that is not monomorphized.
-    pub fn erased(&self) -> &ErasedCalls<'_> {
-        self.erased
-            .get_or_init(|| ErasedCalls::new(self.spec, &self.calls))
-    }
-}
-
-/// Parses operations into calls, in the order of their invocations.
-pub(crate) fn parse_calls<'h, M: Object<'h>>(
-    model: &M,
-    history: &History,
-    numbers: &[u32],
-) -> Result<Vec<CallOf<M>>, CheckError> {
-    let mut calls = Vec::with_capacity(numbers.len());
-    for number in numbers {
-        let operation = &history.operations[*number as usize];
-        if M::HAS_USUAL_FUNCTIONS
-            && let Some(problem) = responses::contradiction(history, operation)
-        {
-            return Err(CheckError::malformed(operation.complete, problem));
-        }
-        let malformed = |problem| CheckError::malformed(malformed_event(model, operation), problem);
-        if let Some((input, output)) = model.parse(operation).map_err(malformed)? {
-            calls.push(CallOf::<M> {
-                input,
-                output,
-                invoke: operation.invoke,
-                complete: operation.complete,
-                number: *number,
-            });
-        }
-    }
-    Ok(calls)
-}
-
-/// The event to report for a malformed operation: the completion if only the response is wrong, otherwise the
-/// invocation.
-fn malformed_event<'h, M: Object<'h>>(model: &M, operation: &Operation) -> u32 {
-    let without_response = Operation {
-        output: Value::NULL,
-        outcome: Outcome::Info,
-        ..*operation
-    };
-    match operation.outcome == Outcome::Ok && model.parse(&without_response).is_ok() {
-        true => operation.complete,
-        false => operation.invoke,
-    }
-}
-
-/// The problem with a response, if the model would accept the operation without it.
-pub(crate) fn response_problem<'h, M: Object<'h>>(
-    model: &M,
-    history: &History,
-    operation: &Operation,
-) -> Option<&'static str> {
-    let problem = match responses::contradiction(history, operation).filter(|_| M::HAS_USUAL_FUNCTIONS) {
-        Some(problem) => problem,
-        None => model.parse(operation).err()?,
-    };
-    let unknown = Operation {
-        output: Value::NULL,
-        complete: NEVER,
-        outcome: Outcome::Info,
-        ..*operation
-    };
-    model.parse(&unknown).is_ok().then_some(problem)
+    /// Type-erased copy of `calls`, for code that is not monomorphized.
+    pub erased: &'a ErasedCalls<'a>,
+    /// See [`Subject::states_rule`].
+    pub states_rule: bool,
 }

@@ -7,16 +7,17 @@
 //! contradiction, `findings` for the order of the result, [`crate::proof::explain`] for one
 //! explanation.
 
-use super::initial;
-use crate::consistency::WHOLE_MAX;
-use crate::objects::check::{self, ConsistencyBudget, Contradiction, ObjectCheck};
-use crate::objects::damage::Damage;
+use super::check::{Contradiction, final_phase_start_ns};
+use super::damage::{self, Damage};
+use super::earliest;
+use super::findings::findings;
+use super::job::Job;
+use crate::consistency::{WHOLE_MAX, remaining_guarantees};
+use crate::search::calls::{metered_search, select};
 use crate::search::erased::{ErasedCall, ErasedCalls};
-use crate::search::groups::Groups;
 use crate::search::parallel;
-use crate::{Analysis, AnyModel, Budget, Capability, CheckError, Limits, ReasonKind, Settings, Violation};
+use crate::{Analysis, AnyAnalysis, Budget, CheckError, Limits, ReasonKind, Violation};
 use history::{History, NEVER};
-use rustc_hash::FxHashMap;
 use std::time::Duration;
 
 /// Maximum extra time for the first explanation if the verdict used up the time limit. With a short limit,
@@ -26,90 +27,70 @@ const GRACE_PERIOD_MAX: Duration = Duration::from_secs(1);
 /// No further explanation starts after this many steps in total, unless shrinking has a time limit instead.
 const EXPLANATION_STEPS_MAX: u64 = 200_000_000;
 
-/// The violations of a history, in report order.
-pub(crate) struct Explained {
-    pub violations: Vec<Violation>,
-    pub keys: Vec<u32>,
-    /// The damage that the last reads show, for keys with permanent damage.
-    pub lasting: FxHashMap<u32, Damage>,
-}
-
-/// Explains the worst contradictions, and lists the keys of all. `whole` is the budget of the whole check.
-pub(crate) fn explain<'h>(
-    check: &(dyn ObjectCheck<'h> + 'h),
-    history: &'h History,
-    model: AnyModel,
-    by_key: &Groups,
-    contradictions: Vec<Contradiction>,
-    options: &Settings,
-    whole: &Budget,
-) -> Result<Explained, CheckError> {
+/// Adds the worst contradictions to an analysis as violations, and the keys and findings of all.
+pub(super) fn explain(
+    job: &Job<'_>,
+    contradictions: &[Contradiction],
+    analysis: &mut AnyAnalysis,
+) -> Result<(), CheckError> {
+    let (history, whole) = (job.history, &job.budget);
     let explained_objects = contradictions.len().min(Analysis::VIOLATIONS_MAX);
-    let mut contradictions = assess(check, history, by_key, &contradictions, &whole.for_object());
-    let lasting = contradictions
-        .iter()
-        .map(|(found, _)| found)
-        .filter(|found| found.damage.is_permanent());
-    let lasting = lasting.map(|found| (found.key, found.damage)).collect();
+    let mut contradictions = assess(job, contradictions);
+    let damages = contradictions.iter().map(|(it, _)| (it.key, it.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
-    contradictions.sort_by_key(|(contradiction, _)| {
-        (
-            contradiction.damage,
-            contradiction.suspects.len(),
-            contradiction.last_invoke,
-        )
-    });
-    let grace_period = options.limits.time.map(|time| (time / 10).min(GRACE_PERIOD_MAX));
-    let limits = Limits {
-        time: whole.time_left().max(grace_period),
-        ..options.limits
-    };
-    let budget = Budget::new(&limits).with_shrink_deadline(options.shrink.start());
+    contradictions.sort_by_key(|(it, _)| (it.damage, it.suspects.len(), it.last_invoke));
+    let grace_period = job
+        .settings
+        .limits
+        .time
+        .map(|time| (time / 10).min(GRACE_PERIOD_MAX));
     // The steps are only counted, so that no explanation is cut off halfway.
-    let budget = budget.with_step_limit(u64::MAX);
-    let mut violations: Vec<Violation> = Vec::new();
+    let budget = explanation_budget(job, grace_period).with_step_limit(u64::MAX);
+    let violations = &mut analysis.violations;
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
         && (violations.is_empty() || !whole.is_late())
         && (budget.has_shrink_deadline() || budget.steps_taken() < EXPLANATION_STEPS_MAX)
-        && let Some((mut contradiction, mut erased)) = contradictions.next()
+        && let Some((mut found, erased)) = contradictions.next()
     {
-        let consistency_budget = |calls: usize| consistency_budget(&budget, calls, history.operations.len());
-        // Eventually consistent models guarantee less than any of the weaker consistency models.
-        let is_checked = !model.has(Capability::Eventual) && violations.len() < Analysis::WEAKER_MAX;
-        let consistency_budget = is_checked.then_some(&consistency_budget as ConsistencyBudget<'_>);
-        let operations = by_key.get(contradiction.key);
+        let operations = job.by_key.get(found.key);
+        let erased = erased.unwrap_or_else(|| job.check.erased(operations));
         // Only the last reads show permanent damage, so an earlier contradiction would hide it.
-        let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_permanent();
-        if may_be_earlier && !whole.is_late() {
-            erased = erased.or_else(|| check.erased(operations));
-            if let Some(erased) = &erased {
-                let steps = refinement_steps(operations.len(), explained_objects);
-                contradiction = check::earliest(erased, contradiction, &whole.at_most_steps(steps));
-            }
+        if !found.suspects.is_empty() && !found.damage.is_permanent() && !whole.is_late() {
+            let steps = refinement_steps(operations.len(), explained_objects);
+            found = earliest(&erased, found, &whole.at_most_steps(steps));
         }
-        let violation = check.explain(&contradiction, operations, erased, &budget, consistency_budget);
-        violations.push(violation.map_err(|problem| CheckError::Disagreement {
-            key: history.key_name(contradiction.key),
-            problem,
-        })?);
+        let violation = job.check.explain(&found, operations, &erased, true, &budget);
+        let mut violation =
+            violation.map_err(|problem| CheckError::disagreement(history, found.key, problem))?;
+        if job.model.0.checks_guarantees && violations.len() < Analysis::WEAKER_MAX && !budget.is_late() {
+            let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
+            let budget = consistency_budget(&budget, erased.calls().len(), history.operations.len());
+            violation.still = remaining_guarantees(erased.spec(), history, erased.calls(), &core, &budget);
+        }
+        violations.push(violation);
     }
     violations.sort_by_key(|violation| {
         (
-            model.kind(violation).family.severity,
+            job.model.kind(violation).family.severity,
             violation.core.len(),
             !contradicts_real_time(violation),
             last_event(history, violation),
         )
     });
-    initial::suggest_for_keys(check, history, by_key, &mut violations, whole);
     let explained = violations.iter().map(|violation| violation.key);
-    let keys = explained.chain(contradictions.map(|(contradiction, _)| contradiction.key));
-    Ok(Explained {
-        keys: keys.collect(),
-        violations,
-        lasting,
-    })
+    analysis.invalid_keys = explained.chain(contradictions.map(|(it, _)| it.key)).collect();
+    analysis.findings = findings(analysis, &damages);
+    Ok(())
+}
+
+/// The budget for all explanations: the remaining time of the check, but at least `grace_period`.
+pub(super) fn explanation_budget(job: &Job<'_>, grace_period: Option<Duration>) -> Budget {
+    let limits = Limits {
+        time: job.budget.time_left().max(grace_period),
+        ..job.settings.limits
+    };
+    Budget::new(&limits).with_shrink_deadline(job.settings.shrink.start())
 }
 
 /// Step limit for finding a better contradiction in one of `objects` invalid objects: enough for a few
@@ -124,37 +105,53 @@ fn refinement_steps(operations: usize, objects: usize) -> u64 {
 
 /// Assesses the worst damage behind each contradiction. If all contradictions will be explained, keeps their
 /// type-erased calls for that, because interning the values of a long history takes as long as deciding it.
-fn assess<'c, 'h>(
-    check: &'c (dyn ObjectCheck<'h> + 'h),
-    history: &History,
-    by_key: &Groups,
+fn assess<'a>(
+    job: &Job<'a>,
     contradictions: &[Contradiction],
-    budget: &Budget,
-) -> Vec<(Contradiction, Option<ErasedCalls<'c>>)> {
-    let are_few = contradictions.len() <= Analysis::VIOLATIONS_MAX;
-    let end_ns = check::final_phase_start_ns(history);
+) -> Vec<(Contradiction, Option<ErasedCalls<'a>>)> {
+    let (history, check, objects) = (job.history, job.check, contradictions.len());
+    let end_ns = final_phase_start_ns(history);
     let client_at_end = |call: &ErasedCall| {
         let operation = &history.operations[call.number as usize];
         (operation.start_ns >= end_ns?).then(|| history.client(operation))
     };
-    let objects = contradictions.len();
-    let steps = |index: usize| {
-        Some(refinement_steps(
-            by_key.get(contradictions[index].key).len(),
-            objects,
-        ))
-    };
+    let operations = |index: usize| job.by_key.get(contradictions[index].key);
+    let steps = |index: usize| Some(refinement_steps(operations(index).len(), objects));
     let assess = |index: usize, budget: &Budget| {
-        let found = contradictions[index].clone();
-        if !budget.is_late()
-            && let Some(erased) = check.erased(by_key.get(found.key))
-        {
-            let found = check::assess(&erased, found, &client_at_end, budget);
-            return (found, are_few.then_some(erased));
+        let mut found = contradictions[index].clone();
+        if budget.is_late() {
+            return (found, None);
         }
-        (found, None)
+        let erased = check.erased(operations(index));
+        let (spec, calls) = (erased.spec(), erased.calls());
+        let (damage, suspects) = damage::assess(spec, calls, &found.suspects, &client_at_end, budget);
+        found.damage = damage;
+        // Some algorithms return no suspects, and find the contradiction only when explaining it.
+        if !found.suspects.is_empty() {
+            found = Contradiction::new(found.key, calls, damage, suspects);
+        }
+        (found, (objects <= Analysis::VIOLATIONS_MAX).then_some(erased))
     };
-    parallel::search_each(objects, 1, budget, steps, assess, Some)
+    parallel::search_each(objects, 1, &job.budget.for_object(), steps, assess, Some)
+}
+
+/// Looks for the earliest contradiction that shows the same damage.
+fn earliest(erased: &ErasedCalls<'_>, found: Contradiction, budget: &Budget) -> Contradiction {
+    let (spec, calls) = (erased.spec(), erased.calls());
+    let is_part = |call: &ErasedCall| found.damage == Damage::Reads || !damage::is_read(spec, call);
+    let part = (0u32..).zip(calls).filter(|(_, call)| is_part(call));
+    let (indices, part): (Vec<u32>, Vec<ErasedCall>) = part.map(|(index, call)| (index, *call)).unzip();
+    let ends = found.suspects.iter().map(|index| calls[*index as usize].complete);
+    let last = ends.filter(|end| *end != NEVER).max().unwrap_or(0);
+    let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
+    // An explanation that finds the contradiction itself needs all calls.
+    match earliest::find(spec, &part, last, search) {
+        Some((until, suspects)) if !suspects.is_empty() => Contradiction {
+            until,
+            ..Contradiction::new(found.key, calls, found.damage, select(&indices, &suspects))
+        },
+        _ => found,
+    }
 }
 
 fn contradicts_real_time(violation: &Violation) -> bool {
@@ -188,14 +185,12 @@ fn consistency_budget(budget: &Budget, calls: usize, operations: usize) -> Budge
 
 /// The last event of the core, which completes the contradiction.
 fn last_event(history: &History, violation: &Violation) -> u32 {
-    let events = violation.core.iter().map(|member| {
-        let operation = &history.operations[member.operation as usize];
-        match operation.complete {
-            NEVER => operation.invoke,
-            complete => complete,
-        }
-    });
-    events.max().unwrap_or(0)
+    let operations = violation
+        .core
+        .iter()
+        .map(|it| &history.operations[it.operation as usize]);
+    let events = operations.flat_map(|operation| [operation.invoke, operation.complete]);
+    events.filter(|event| *event != NEVER).max().unwrap_or(0)
 }
 
 #[cfg(test)]

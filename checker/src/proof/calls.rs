@@ -15,6 +15,7 @@ pub fn explain<S: SequentialSpec>(
         return None;
     };
     let subject = Subject {
+        states_rule: true,
         history: None,
         key: 0,
         name: "the object".to_owned(),

@@ -182,7 +182,7 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
         let described = originals.iter().enumerate().skip(skipped);
         detail.extend(described.map(|(index, call)| self.subject.describe_call(self.spec, index, call)));
-        if !rule.is_empty() {
+        if self.subject.states_rule && !rule.is_empty() {
             detail.push(expectation(rule));
         }
         detail

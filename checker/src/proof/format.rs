@@ -76,6 +76,8 @@ pub struct Subject<'a> {
     pub key: u32,
     /// Name of the object, at the beginning of a sentence or after "on".
     pub name: String,
+    /// Whether the explanation ends with the broken rule of the object. Weaker consistency models have their own.
+    pub states_rule: bool,
 }
 
 impl Subject<'_> {

@@ -1,5 +1,6 @@
 //! The reasons why a check has no verdict.
 
+use history::History;
 use history::text::{listed, visible};
 
 /// Reason why a check has no verdict.
@@ -47,6 +48,11 @@ impl CheckError {
 
     pub(crate) fn malformed(event: u32, problem: &'static str) -> CheckError {
         CheckError::Malformed { event, problem }
+    }
+
+    pub(crate) fn disagreement(history: &History, key: u32, problem: impl Into<String>) -> CheckError {
+        let (key, problem) = (history.key_name(key), problem.into());
+        CheckError::Disagreement { key, problem }
     }
 }
 

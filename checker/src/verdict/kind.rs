@@ -14,7 +14,7 @@ pub struct Kind {
     pub family: &'static Family,
     /// The part of the history that breaks a rule.
     pub scope: Scope,
-    /// The problem, for the title of a bug report. `None` if [`kind_name`] says enough.
+    /// The problem, for the title of a bug report. `None` if [`kind_name`](crate::kind_name) says enough.
     pub title: Option<&'static str>,
 }
 
@@ -72,11 +72,6 @@ impl Kind {
     pub(crate) fn explanation(self, sentence: String, rule: &str) -> Explanation {
         Explanation::new(self.code, sentence, rule)
     }
-}
-
-/// Names a kind for a sentence: `stale read` for `register.stale-read`.
-pub fn kind_name(code: &str) -> String {
-    code.rsplit('.').next().unwrap_or(code).replace('-', " ")
 }
 
 const WRITES_LOST: &str = "acknowledged writes are lost";

@@ -39,12 +39,6 @@ pub(crate) fn expectation(rule: &str) -> String {
     format!("{EXPECTED}{}", unmarked(&lower_first(rule)))
 }
 
-/// The broken rule in a sentence of [`Violation::detail`](crate::Violation::detail), without [`EXPECTED`].
-/// `None` for the other sentences.
-pub fn expected_rule(sentence: &str) -> Option<&str> {
-    sentence.strip_prefix(EXPECTED)
-}
-
 /// A clause or name for the middle of a sentence: "the lock" for "The lock".
 pub(crate) fn lower_first(text: &str) -> String {
     let mut letters = text.chars();

@@ -175,10 +175,8 @@ fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
     {
         return None;
     }
-    let noun = match analysis.model.noun() {
-        "register" => "key",
-        noun => noun,
-    };
+    let are_keys = analysis.model.has(Capability::StoreEntries);
+    let noun = if are_keys { "key" } else { analysis.model.noun() };
     let mut clauses: Vec<String> = Vec::new();
     let mut counted_objects = 0;
     for finding in findings.iter().take(KINDS_MAX) {
@@ -281,8 +279,7 @@ pub(crate) fn as_sentence(rule: &Rule) -> String {
 fn capitalized_value(rule: &Rule) -> String {
     match rule.rule.as_str() {
         // Do not capitalise a node name at the start of the sentence.
-        crashes::RULE | "recovered" if !rule.value.starts_with("no ") => rule.value.clone(),
-        "upgrades-succeeded" if !rule.ok => rule.value.clone(),
+        crashes::RULE | "upgrades-succeeded" if !rule.ok => rule.value.clone(),
         _ => text::capitalized(&rule.value),
     }
 }

@@ -134,10 +134,14 @@ impl ViolationRow {
         core.any(|member| member.start_ns > 0 || member.end_ns.is_some_and(|end_ns| end_ns > 0))
     }
 
-    /// The violated rule: `Expected: a decree is decided once.` `None` if no single rule is violated.
-    pub fn expectation(&self) -> Option<&str> {
-        let mut detail = self.detail.iter().map(String::as_str);
-        detail.find(|sentence| checker::expected_rule(sentence).is_some())
+    /// The violated rule: `a decree is decided once.` `None` if no single rule is violated.
+    pub fn rule(&self) -> Option<&str> {
+        self.detail.iter().find_map(|it| checker::expected_rule(it))
+    }
+
+    /// The violated rule as a sentence: `Expected: a decree is decided once.`
+    pub fn expectation(&self) -> Option<String> {
+        self.rule().map(|rule| format!("{}{rule}", checker::EXPECTED))
     }
 
     /// A sentence that counts the operations that [`ViolationRow::shown`] omits. `None` if all are shown.

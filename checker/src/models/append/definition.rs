@@ -2,18 +2,18 @@
 
 use super::Append;
 use crate::model::{Definition, Inference, results::updates};
+use crate::models::register::results::WRITE;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static APPEND: Definition = Definition {
     names: &["append"],
-    variant: Some(Model::Append),
     about: "append, and read of the whole list; one per key; initially empty",
     noun: "list",
     capabilities: &[Capability::WeakerConsistency],
     functions: Some(&["append", "read"]),
-    updates: updates! { "append": Always },
+    updates: updates! { "append": WRITE },
     loss: &Family::LOST_ELEMENT,
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,

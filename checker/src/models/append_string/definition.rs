@@ -3,20 +3,20 @@
 use super::AppendString;
 use crate::model::{Definition, Inference, results::updates};
 use crate::models::register::definition::CAS_REGISTER;
+use crate::models::register::results::WRITE;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Model};
+use crate::{AnyModel, Capability, Family};
 
 pub(crate) static APPEND_STRING: Definition = Definition {
     names: &["append-string-kv", "append-string"],
-    variant: Some(Model::AppendString),
     about: "get, put and append on a string; one per key; initially empty",
     noun: "string",
     capabilities: &[Capability::WeakerConsistency],
     functions: Some(&["get", "put", "append", "get-and-put", "get-and-append"]),
     updates: updates! {
-        "put": Always, "previous" = "the text before the put";
-        "append": Always, "previous" = "the text before the append";
+        "put": WRITE, "previous" = "the text before the put";
+        "append": WRITE, "previous" = "the text before the append";
     },
     // Both models have `get` and `put`. Stores of strings usually return "" for a missing key, not null.
     displaces: Some(AnyModel(&CAS_REGISTER)),

@@ -1,13 +1,13 @@
 //! Declares the model `bank`.
 
 use crate::model::anomalies::Anomalies;
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{CONDITIONAL, updates};
+use crate::model::{Definition, Inference};
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model, Scope, Severity};
+use crate::{Capability, Family, Scope, Severity};
 
 pub(crate) static BANK: Definition = Definition {
     names: &["bank"],
-    variant: Some(Model::Bank),
     about: "transfer between accounts, and read of all balances; the total never changes",
     noun: "bank",
     property: "consistent",
@@ -17,7 +17,7 @@ pub(crate) static BANK: Definition = Definition {
         Capability::WholeDatabase,
     ],
     functions: Some(&["transfer", "read"]),
-    updates: updates! { "transfer": Conditional },
+    updates: updates! { "transfer": CONDITIONAL },
     kinds: &[kinds::ALL],
     inference: Inference::ByFunction(&["transfer"]),
     ..Definition::new(&Anomalies {

@@ -2,22 +2,22 @@
 
 use super::{Collection, Discipline, fifo::Fifo, lifo::Lifo, ranked::Ranked, total_queue};
 use crate::model::anomalies::Anomalies;
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{ALWAYS, updates};
+use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Model};
+use crate::{AnyModel, Capability, Family};
 use history::{DeliveryOrder, Promises, Redelivery};
 
 pub(crate) static QUEUE: Definition = Definition {
     names: &["queue", "fifo-queue"],
-    variant: Some(Model::Queue),
     about: "enqueue, and dequeue of the oldest element, null if empty; initially empty",
     noun: "queue",
     null_meaning: "empty",
     capabilities: &[Capability::DeliveryPromises],
     functions: Some(&["enqueue", "dequeue"]),
     removal_nouns: Some(("message", "dequeue")),
-    updates: updates! { "enqueue": Always },
+    updates: updates! { "enqueue": ALWAYS },
     for_promises: queue_promises,
     kinds: &[&Fifo::KINDS.all()],
     inference: Inference::ByOperations,
@@ -26,13 +26,12 @@ pub(crate) static QUEUE: Definition = Definition {
 
 pub(crate) static PRIORITY_QUEUE: Definition = Definition {
     names: &["priority-queue"],
-    variant: Some(Model::PriorityQueue),
     about: "insert of an integer, and delete-min, null if empty; initially empty",
     noun: "priority queue",
     null_meaning: "empty",
     functions: Some(&["insert", "enqueue", "delete-min", "dequeue"]),
     removal_nouns: Some(("element", "removal")),
-    updates: updates! { "insert": Always; "enqueue": Always },
+    updates: updates! { "insert": ALWAYS; "enqueue": ALWAYS },
     kinds: &[&Ranked::KINDS.all()],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Collection<Ranked>))
@@ -40,13 +39,12 @@ pub(crate) static PRIORITY_QUEUE: Definition = Definition {
 
 pub(crate) static STACK: Definition = Definition {
     names: &["stack"],
-    variant: Some(Model::Stack),
     about: "push, and pop of the newest element, null if empty; initially empty",
     noun: "stack",
     null_meaning: "empty",
     functions: Some(&["push", "pop"]),
     removal_nouns: Some(("element", "removal")),
-    updates: updates! { "push": Always },
+    updates: updates! { "push": ALWAYS },
     kinds: &[&Lifo::KINDS.all()],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Collection<Lifo>))
@@ -54,7 +52,6 @@ pub(crate) static STACK: Definition = Definition {
 
 pub(crate) static TOTAL_QUEUE: Definition = Definition {
     names: &["total-queue"],
-    variant: Some(Model::TotalQueue),
     about: "enqueue, and dequeue in any order, at the end until null; no element is lost, as in Jepsen's total-queue",
     noun: "queue",
     null_meaning: "empty",
@@ -62,7 +59,7 @@ pub(crate) static TOTAL_QUEUE: Definition = Definition {
     capabilities: &[Capability::Anomalies, Capability::DeliveryPromises],
     functions: Some(&["enqueue", "dequeue"]),
     removal_nouns: Some(("message", "dequeue")),
-    updates: updates! { "enqueue": Always },
+    updates: updates! { "enqueue": ALWAYS },
     for_promises: total_queue_promises,
     // Tests that drain their queue at the end often promise no order.
     inference: Inference::ByTest(|history| history.has_drains && AnyModel(&QUEUE).accepts(history)),

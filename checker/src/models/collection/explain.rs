@@ -1,7 +1,6 @@
 //! Explanations of violations of a collection, and the reasons for an order.
 
 use super::{Collection, CollectionCall, Discipline, Op, Response, element};
-use crate::objects::names::upper_first;
 use crate::objects::recorded::on_same_object;
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
@@ -118,7 +117,7 @@ fn explain_empty<D: Discipline>(
     held: &[Value],
 ) -> (Kind, String, &'static str) {
     let [added, removed] = D::PAST;
-    let name = upper_first(name);
+    let name = history::text::capitalized(name);
     let (kind, sentence) = match held {
         [element] if !was_removed(collection, removal, *element) => (
             D::KINDS.lost,

@@ -1,18 +1,19 @@
 //! Declares the model `counter`.
 
 use super::Counter;
+use crate::model::results::{CHECKED, updates};
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static COUNTER: Definition = Definition {
     names: &["counter"],
-    variant: Some(Model::Counter),
     about: "add, inc, dec, and read; one per key; initially 0 or null",
     noun: "counter",
     capabilities: &[Capability::WeakerConsistency],
     functions: Some(&["add", "inc", "dec", "read"]),
+    updates: updates! { "add": CHECKED; "inc": CHECKED; "dec": CHECKED },
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Counter))

@@ -4,11 +4,10 @@ use super::Decree;
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model, Severity};
+use crate::{Capability, Family, Severity};
 
 pub(crate) static DECREE: Definition = Definition {
     names: &["decree", "consensus"],
-    variant: Some(Model::Decree),
     about: "the first propose fixes the value, and every later operation returns it",
     noun: "decree",
     null_meaning: "undecided",
@@ -18,6 +17,8 @@ pub(crate) static DECREE: Definition = Definition {
         Capability::PlainValues,
     ],
     functions: Some(&["propose", "read"]),
+    // No weaker consistency model is useful for a decree that was decided twice or undone.
+    checks_guarantees: false,
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Decree))

@@ -3,11 +3,10 @@
 use crate::model::anomalies::Anomalies;
 use crate::model::{Definition, Inference};
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static ECHO: Definition = Definition {
     names: &["echo"],
-    variant: Some(Model::Echo),
     about: "echo returns its input",
     noun: "service",
     property: "echoed",

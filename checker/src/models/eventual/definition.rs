@@ -1,19 +1,22 @@
 //! Declares the models `eventual-set` and `eventual-counter`.
 
 use super::Eventual;
+use crate::model::results::{CHECKED, updates};
 use crate::model::{Definition, Inference};
 use crate::models::set;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model, Scope, Severity};
+use crate::{Capability, Family, Scope, Severity};
 
 pub(crate) static EVENTUAL_SET: Definition = Definition {
     names: &["eventual-set", "g-set", "broadcast"],
-    variant: Some(Model::EventualSet),
     about: "add, and read of the whole set; only final reads count; one per key; initially empty",
     noun: "set",
     property: "seen in the end",
     capabilities: &[Capability::Eventual, Capability::StableLatency],
     functions: Some(&["add", "broadcast", "read"]),
+    updates: updates! { "add": CHECKED },
+    // The model guarantees less than any of the weaker consistency models.
+    checks_guarantees: false,
     loss: &Family::LOST_ELEMENT,
     kinds: &[kinds::ALL, set::definition::kinds::ALL],
     inference: Inference::ByFunction(&["broadcast"]),
@@ -22,12 +25,12 @@ pub(crate) static EVENTUAL_SET: Definition = Definition {
 
 pub(crate) static EVENTUAL_COUNTER: Definition = Definition {
     names: &["eventual-counter", "g-counter", "pn-counter"],
-    variant: Some(Model::EventualCounter),
     about: "add, and read; only final reads count; one per key; initially 0",
     noun: "counter",
     property: "seen in the end",
     capabilities: &[Capability::Eventual],
     functions: Some(&["add", "inc", "dec", "read"]),
+    updates: updates! { "add": CHECKED; "inc": CHECKED; "dec": CHECKED },
     kinds: &[kinds::ALL],
     ..Definition::new(&Eventual::Counter)
 };

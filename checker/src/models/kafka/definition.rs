@@ -1,13 +1,13 @@
 //! Declares the model `kafka`.
 
 use crate::model::anomalies::Anomalies;
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{ALWAYS, updates};
+use crate::model::{Definition, Inference};
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model, Severity};
+use crate::{Capability, Family, Severity};
 
 pub(crate) static KAFKA: Definition = Definition {
     names: &["kafka"],
-    variant: Some(Model::Kafka),
     about: "send, poll, txn, assign and subscribe on logs with offsets, as in Jepsen's tests of Kafka",
     noun: "set of logs",
     property: "without anomalies",
@@ -21,7 +21,11 @@ pub(crate) static KAFKA: Definition = Definition {
         "crash",
         "debug-topic-partitions",
     ]),
-    updates: updates! { "assign": Always; "subscribe": Always },
+    updates: updates! { "assign": ALWAYS; "subscribe": ALWAYS },
+    // A client without logs returns an empty list.
+    checked_results: Some(|history| {
+        Box::new(|number| history.values.json(history.operations[number].output) == "[]")
+    }),
     kinds: &[kinds::ALL],
     inference: Inference::ByFunction(&["send", "poll", "assign", "subscribe"]),
     ..Definition::new(&Anomalies {

@@ -1,21 +1,21 @@
 //! Declares the models `owned-mutex`, `reentrant-mutex` and `fenced-lock`.
 
 use super::{Lock, tokens};
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{CONDITIONAL, Results, updates};
+use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::objects::{check::boxed, checker::Constructor};
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model, Severity};
+use crate::{Capability, Family, Severity};
 
 pub(crate) static OWNED_MUTEX: Definition = Definition {
     names: &["owned-mutex", "lock"],
-    variant: Some(Model::OwnedMutex),
     about: "acquire, and release by the same process or owner; initially free",
     noun: "lock",
     null_meaning: "ok",
     capabilities: &[Capability::Lock],
     functions: Some(&["acquire", "release"]),
-    updates: updates! { "acquire": Conditional; "release": Conditional },
+    updates: updates! { "acquire": LOCKING; "release": LOCKING },
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Lock<false, false>))
@@ -23,13 +23,12 @@ pub(crate) static OWNED_MUTEX: Definition = Definition {
 
 pub(crate) static REENTRANT_MUTEX: Definition = Definition {
     names: &["reentrant-mutex", "reentrant-lock"],
-    variant: Some(Model::ReentrantMutex),
     about: "an owned mutex that its owner may acquire again, and releases as often; acquire may return a token",
     noun: "lock",
     null_meaning: "ok",
     capabilities: &[Capability::Lock],
     functions: Some(&["acquire", "release"]),
-    updates: updates! { "acquire": Conditional; "release": Conditional },
+    updates: updates! { "acquire": LOCKING; "release": LOCKING },
     checked_results: Some(|history| {
         let is_explained = tokens::explained_numbers(history);
         Box::new(move |number| is_explained[number])
@@ -47,16 +46,21 @@ pub(crate) static REENTRANT_MUTEX: Definition = Definition {
 
 pub(crate) static FENCED_LOCK: Definition = Definition {
     names: &["fenced-lock", "fenced-mutex"],
-    variant: Some(Model::FencedLock),
     about: "an owned mutex; acquire returns a greater token each time",
     noun: "lock",
     null_meaning: "ok",
     capabilities: &[Capability::Lock, Capability::FencingTokens],
     functions: Some(&["acquire", "release"]),
-    updates: updates! { "release": Conditional },
+    updates: updates! { "release": LOCKING },
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Lock<false, true>))
+};
+
+/// Locks often return 0 for success, as in POSIX.
+pub(crate) const LOCKING: Results = Results {
+    has_zero_status: true,
+    ..CONDITIONAL
 };
 
 const TOKENLESS: Family = Family::new(Severity::UpdateUndone, "returned no fencing token");

@@ -2,18 +2,18 @@
 
 use super::MaxRegister;
 use crate::model::{Definition, results::updates};
+use crate::models::register::results::WRITE;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static MAX_REGISTER: Definition = Definition {
     names: &["max-register"],
-    variant: Some(Model::MaxRegister),
     about: "write of an integer, and read of the largest one so far; one per key; initially null",
     noun: "register",
-    capabilities: &[Capability::WeakerConsistency],
+    capabilities: &[Capability::WeakerConsistency, Capability::StoreEntries],
     functions: Some(&["write", "read"]),
-    updates: updates! { "write": Always },
+    updates: updates! { "write": WRITE },
     kinds: &[kinds::ALL],
     ..Definition::new(object!(MaxRegister))
 };

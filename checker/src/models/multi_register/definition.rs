@@ -5,11 +5,10 @@ use crate::model::{Definition, Inference};
 use crate::models::transactions::definition::RW_REGISTER;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Model};
+use crate::{AnyModel, Capability, Family};
 
 pub(crate) static MULTI_REGISTER: Definition = Definition {
     names: &["multi-register"],
-    variant: Some(Model::MultiRegister),
     about: "txn [[\"read\", register, null], [\"write\", register, value], ...] on several registers",
     noun: "store",
     capabilities: &[Capability::InitialValue, Capability::Transactions],

@@ -1,30 +1,31 @@
 //! Declares the model `cas-register`.
 
+use super::results::{CAS, DELETE, WRITE};
 use super::{Register, deletions, functions};
 use crate::model::{Definition, Inference, results::updates};
 use crate::objects::check::boxed;
 use crate::objects::checker::{BoxedCheck, ObjectType};
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, CheckError, Family, Model, Settings};
+use crate::{Capability, CheckError, Family, Settings};
 use history::History;
 use std::borrow::Cow;
 
 pub(crate) static CAS_REGISTER: Definition = Definition {
     names: &["cas-register", "register", "kv"],
-    variant: Some(Model::CasRegister),
     about: "read or get, write or put, delete, and cas [old, new]; one per key; initially null",
     noun: "register",
     capabilities: &[
         Capability::WeakerConsistency,
         Capability::InitialValue,
         Capability::PlainValues,
+        Capability::StoreEntries,
     ],
     functions: Some(functions::NAMES),
     updates: updates! {
-        "write": Always, "previous" = "the value before the write";
-        "put": Always, "previous" = "the value before the put";
-        "delete": Always, "previous" = "the deleted value";
-        "cas": Conditional, "previous" = "the value that was found";
+        "write": WRITE, "previous" = "the value before the write";
+        "put": WRITE, "previous" = "the value before the put";
+        "delete": DELETE, "previous" = "the deleted value";
+        "cas": CAS, "previous" = "the value that was found";
     },
     validate_foreign: deletions::validate,
     loss: &Family::LOST_WRITE,

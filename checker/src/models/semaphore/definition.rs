@@ -1,20 +1,21 @@
 //! Declares the models `mutex` and `semaphore`.
 
 use super::Semaphore;
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{ALWAYS, updates};
+use crate::model::{Definition, Inference};
+use crate::models::lock::definition::LOCKING;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static MUTEX: Definition = Definition {
     names: &["mutex"],
-    variant: Some(Model::Mutex),
     about: "acquire and release, by any process; initially free",
     noun: "lock",
     null_meaning: "ok",
     capabilities: &[Capability::Lock],
     functions: Some(&["acquire", "release"]),
-    updates: updates! { "acquire": Conditional; "release": Conditional },
+    updates: updates! { "acquire": LOCKING; "release": LOCKING },
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Semaphore<true>))
@@ -22,12 +23,11 @@ pub(crate) static MUTEX: Definition = Definition {
 
 pub(crate) static SEMAPHORE: Definition = Definition {
     names: &["semaphore"],
-    variant: Some(Model::Semaphore),
     about: "acquire and release of permits; an operation `permits` sets their number",
     noun: "semaphore",
     null_meaning: "ok",
     functions: Some(&["acquire", "release", "permits"]),
-    updates: updates! { "acquire": Conditional; "release": Conditional; "permits": Always },
+    updates: updates! { "acquire": LOCKING; "release": LOCKING; "permits": ALWAYS },
     // The number of permits may be the result instead of the argument.
     checked_results: Some(|history| {
         Box::new(|number| {

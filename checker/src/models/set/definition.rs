@@ -1,18 +1,19 @@
 //! Declares the model `set`.
 
 use super::Set;
+use crate::model::results::{CHECKED, updates};
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static SET: Definition = Definition {
     names: &["set"],
-    variant: Some(Model::Set),
     about: "add, remove, contains, and read of the whole set; one per key; initially empty",
     noun: "set",
     capabilities: &[Capability::WeakerConsistency],
     functions: Some(&["add", "remove", "contains", "read"]),
+    updates: updates! { "add": CHECKED; "remove": CHECKED },
     loss: &Family::LOST_ELEMENT,
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,

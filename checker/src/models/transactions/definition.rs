@@ -4,12 +4,11 @@ use super::Transactions;
 use crate::model::{Definition, Inference};
 use crate::models::{append::definition::APPEND, multi_register::definition::MULTI_REGISTER};
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Model, Scope, Severity};
+use crate::{AnyModel, Capability, Family, Scope, Severity};
 use isolation::{DataType, Level};
 
 pub(crate) static READ_UNCOMMITTED: Definition = Definition {
     names: &["read-uncommitted"],
-    variant: Some(Model::ReadUncommitted),
     about: "txn [[\"r\", register, null], [\"w\", register, value], ...], each value written once; read uncommitted",
     noun: "store",
     property: "read uncommitted",
@@ -25,7 +24,6 @@ pub(crate) static READ_UNCOMMITTED: Definition = Definition {
 
 pub(crate) static READ_COMMITTED: Definition = Definition {
     names: &["read-committed"],
-    variant: Some(Model::ReadCommitted),
     about: "the same as read-uncommitted, at isolation level read committed",
     noun: "store",
     property: "read committed",
@@ -41,7 +39,6 @@ pub(crate) static READ_COMMITTED: Definition = Definition {
 
 pub(crate) static LIST_APPEND: Definition = Definition {
     names: &["list-append"],
-    variant: Some(Model::ListAppend),
     about: "txn [[\"append\", list, element], [\"r\", list, null], ...], each element appended once; at --isolation",
     noun: "store",
     property: "isolated",
@@ -72,7 +69,6 @@ pub(crate) static LIST_APPEND: Definition = Definition {
 
 pub(crate) static RW_REGISTER: Definition = Definition {
     names: &["rw-register"],
-    variant: Some(Model::RwRegister),
     about: "txn [[\"w\", register, value], [\"r\", register, null], ...], each value written once; at --isolation",
     noun: "store",
     property: "isolated",

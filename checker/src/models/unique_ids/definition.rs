@@ -4,15 +4,16 @@ use super::UniqueIds;
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family, Model};
+use crate::{Capability, Family};
 
 pub(crate) static UNIQUE_IDS: Definition = Definition {
     names: &["unique-ids"],
-    variant: Some(Model::UniqueIds),
     about: "generate returns an id that it has never returned before",
     noun: "generator",
     capabilities: &[Capability::OrderFree],
     functions: Some(&["generate"]),
+    // Uniqueness has no weaker consistency model.
+    checks_guarantees: false,
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(UniqueIds))

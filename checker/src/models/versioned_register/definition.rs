@@ -2,28 +2,31 @@
 
 use super::VersionedRegister;
 use super::parse::{has_version, is_versioned};
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{CONDITIONAL, Results, updates};
+use crate::model::{Definition, Inference};
 use crate::models::register;
+use crate::models::register::results::{CAS, DELETE, WRITE};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Model, Severity};
+use crate::{AnyModel, Capability, Family, Severity};
 
 pub(crate) static VERSIONED_REGISTER: Definition = Definition {
     names: &["versioned-register"],
-    variant: Some(Model::VersionedRegister),
     about: "a register whose writes create growing versions; read returns {value, version}, and cas may expect a version",
     noun: "register",
-    capabilities: &[Capability::InitialValue],
+    capabilities: &[Capability::InitialValue, Capability::StoreEntries],
     functions: Some(&["read", "write", "cas", "delete", "get", "put"]),
     updates: updates! {
-        "write": Always, "version" = "the new version";
-        "put": Always, "version" = "the new version";
-        "cas": Conditional, "version" = "the new version";
-        "delete": Conditional;
+        "write": WRITE, "version" = "the new version";
+        "put": WRITE, "version" = "the new version";
+        "cas": CAS, "version" = "the new version";
+        "delete": DELETE_IF;
     },
     checked_results: Some(|history| {
         Box::new(|number| has_version(history, history.operations[number].output))
     }),
+    // The weaker consistency models would take the impure reads for updates.
+    checks_guarantees: false,
     loss: &Family::LOST_WRITE,
     // A plain register would take each result of a read for a value that was never written.
     inference: Inference::Decisive {
@@ -32,6 +35,12 @@ pub(crate) static VERSIONED_REGISTER: Definition = Definition {
     },
     kinds: &[kinds::ALL, register::definition::kinds::ALL],
     ..Definition::new(object!(VersionedRegister))
+};
+
+/// A `delete` may expect a version.
+const DELETE_IF: Results = Results {
+    is_success: CONDITIONAL.is_success,
+    ..DELETE
 };
 
 const UNMET_CONDITION: Family = Family::new(

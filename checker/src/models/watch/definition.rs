@@ -1,20 +1,21 @@
 //! Declares the model `watch`.
 
 use crate::model::anomalies::Anomalies;
-use crate::model::{Definition, Inference, results::updates};
+use crate::model::results::{ALWAYS, updates};
+use crate::model::{Definition, Inference};
+use crate::models::register::results::{DELETE, WRITE};
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, CheckError, Family, Model, Scope, Severity};
+use crate::{AnyModel, Capability, CheckError, Family, Scope, Severity};
 use history::{History, Operation};
 
 pub(crate) static WATCH: Definition = Definition {
     names: &["watch"],
-    variant: Some(Model::Watch),
     about: "subscriptions to keys, whose events are compared with write, delete, txn and read",
     noun: "key",
     property: "delivered as promised",
     capabilities: &[Capability::Anomalies, Capability::Subscriptions],
     functions: Some(&["write", "delete", "txn", "read", "compact", "put", "get"]),
-    updates: updates! { "write": Always; "delete": Always; "txn": Always; "compact": Always },
+    updates: updates! { "write": WRITE; "delete": DELETE; "txn": ALWAYS; "compact": ALWAYS },
     validate_foreign: refuse_delete_options,
     // The operations alone would also fit a register.
     inference: Inference::Decisive {

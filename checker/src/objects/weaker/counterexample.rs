@@ -3,9 +3,10 @@
 //! The operations of such a counterexample may be on several keys.
 
 use super::problem::{Objects, by_key};
-use super::{Task, verify};
+use super::verify;
 use crate::consistency::process_order::{Entry, RealTime};
 use crate::objects::check::ObjectCheck;
+use crate::objects::job::Job;
 use crate::proof::counterexample::{self, Context};
 use crate::proof::format::{gap, list, plain};
 use crate::proof::parts::{self, letter};
@@ -26,22 +27,26 @@ const DESCRIBED_MAX: usize = 26;
 
 /// Builds the violation from the kept calls of a part without a legal order.
 pub(super) fn violation(
-    task: &Task<'_, '_>,
+    job: &Job<'_>,
     objects: &Objects<'_>,
     kept: Vec<Entry>,
     real_time: RealTime,
 ) -> Result<Violation, CheckError> {
     let began = Instant::now();
-    let budget = task
+    let budget = job
         .budget
         .for_object()
-        .with_shrink_deadline(task.settings.shrink.start());
+        .with_shrink_deadline(job.settings.shrink.start());
     let (core, mut shrink) = shrink(objects, kept, real_time, &budget);
     let key = core.last().expect("a part without calls has an order").key;
     if core.len() <= CORE_MAX {
         match verify::has_order(objects, &objects.part(&core), real_time) {
             Some(true) => {
-                return Err(task.disagreement(key, "the counterexample has a legal order".to_owned()));
+                return Err(CheckError::disagreement(
+                    job.history,
+                    key,
+                    "the counterexample has a legal order",
+                ));
             }
             result => shrink.verified = result.is_some(),
         }
@@ -240,9 +245,9 @@ impl Wording<'_> {
 }
 
 /// The counterexample as a history: its operations, and the relevant other updates with an unknown outcome.
-pub(crate) fn exported_events<'h>(
-    history: &'h History,
-    check: &(dyn ObjectCheck<'h> + 'h),
+pub(crate) fn exported_events(
+    history: &History,
+    check: &dyn ObjectCheck,
     violation: &Violation,
 ) -> Result<Vec<Event>, CheckError> {
     check.validate()?;

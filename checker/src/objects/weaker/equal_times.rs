@@ -5,9 +5,10 @@
 //! these orders. This module checks them afterwards, with the search in process order.
 
 use super::problem::Objects;
-use super::{Task, counterexample, verify};
+use super::{counterexample, verify};
 use crate::consistency::process_order::{Entry, RealTime};
-use crate::{Analysis, AnyAnalysis, Budget, CheckError, KeyCounts, Verdict};
+use crate::objects::job::Job;
+use crate::{Analysis, AnyAnalysis, CheckError, Consistency, KeyCounts, Verdict};
 use history::{History, NEVER, Operation};
 use rustc_hash::FxHashMap;
 
@@ -28,50 +29,37 @@ pub(crate) fn has_overlapping_process(history: &History) -> bool {
         && operations().any(|it| overlaps(exact.entry(it.process).or_default(), it))
 }
 
-/// Revises the analysis of a history whose objects are all linearizable.
-pub(super) fn revise(task: &Task<'_, '_>, analysis: &mut AnyAnalysis) -> Result<(), CheckError> {
-    let objects = task.objects();
-    let attempt = |entries: &[Entry]| {
-        task.attempt(entries.len(), |budget: &Budget| {
-            objects.search(entries, RealTime::Whole, budget)
-        })
-    };
+/// Revises an analysis in which all objects are linearizable, if the events do not state the order of each
+/// process.
+pub(crate) fn revise(job: &Job<'_>, analysis: &mut AnyAnalysis) -> Result<(), CheckError> {
+    let is_linearizable =
+        (analysis.consistency, analysis.verdict) == (Consistency::Linearizable, Verdict::Valid);
+    if !is_linearizable || !has_overlapping_process(job.history) {
+        return Ok(());
+    }
+    let objects = Objects::new(job.history, job.check, &job.by_key);
+    let attempt =
+        |part: &[Entry]| job.attempt(part.len(), |budget| objects.search(part, RealTime::Whole, budget));
     // A violation of one object is easier to find and to understand.
-    let by_key = task
-        .keys()
-        .filter(|_| task.keys().len() > 1)
-        .map(|key| objects.entries_of(key).collect());
-    for entries in by_key {
-        let entries: Vec<Entry> = entries;
-        if attempt(&entries).is_err_and(|failure| failure.limit.is_none()) {
-            return reject(task, &objects, entries, analysis);
-        }
-    }
-    let entries = objects.entries();
-    match attempt(&entries) {
-        Ok(order) => {
-            let verified = verify::order(&objects, &order, RealTime::Whole);
-            verified.map_err(|(key, problem)| task.disagreement(key, problem.to_owned()))
-        }
-        Err(failure) if failure.limit.is_none() => reject(task, &objects, entries, analysis),
-        Err(_) => {
-            analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
-            Ok(())
-        }
-    }
-}
-
-fn reject(
-    task: &Task<'_, '_>,
-    objects: &Objects<'_>,
-    kept: Vec<Entry>,
-    analysis: &mut AnyAnalysis,
-) -> Result<(), CheckError> {
-    let violation = counterexample::violation(task, objects, kept, RealTime::Whole)?;
+    let keys = job.keys().filter(|_| job.keys().len() > 1);
+    let mut parts = keys.map(|key| Vec::from_iter(objects.entries_of(key)));
+    let violated = parts.find(|part| attempt(part).is_err_and(|failure| failure.limit.is_none()));
+    let kept = match violated {
+        Some(kept) => kept,
+        None => match attempt(&objects.entries()) {
+            Ok(order) => return verify::order(&objects, &order, RealTime::Whole),
+            Err(failure) if failure.limit.is_none() => objects.entries(),
+            Err(_) => {
+                analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
+                return Ok(());
+            }
+        },
+    };
+    let violation = counterexample::violation(job, &objects, kept, RealTime::Whole)?;
     analysis.verdict = Verdict::Invalid;
     analysis.keys = KeyCounts::new(analysis.keys.total, 1, 0);
     analysis.invalid_keys = vec![violation.key];
     analysis.violations = vec![violation];
-    analysis.findings = task.model.findings(&analysis.violations);
+    analysis.findings = job.model.findings(&analysis.violations);
     Ok(())
 }

@@ -23,20 +23,12 @@ pub(super) struct Objects<'a> {
 
 impl<'a> Objects<'a> {
     /// `check` must have validated the operations.
-    pub fn new<'h>(history: &'a History, check: &'a (dyn ObjectCheck<'h> + 'h), by_key: &Groups) -> Self {
-        let erased = |key| {
-            check
-                .erased(by_key.get(key))
-                .expect("the operations were validated")
-        };
+    pub fn new(history: &'a History, check: &'a dyn ObjectCheck, by_key: &Groups) -> Self {
+        let keys = 0..history.keys.len() as u32;
         Objects {
             history,
-            calls: (0..history.keys.len() as u32).map(erased).collect(),
-            accesses: history
-                .operations
-                .iter()
-                .map(|operation| check.access(operation))
-                .collect(),
+            calls: keys.map(|key| check.erased(by_key.get(key))).collect(),
+            accesses: history.operations.iter().map(|it| check.access(it)).collect(),
         }
     }
 

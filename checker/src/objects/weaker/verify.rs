@@ -1,6 +1,7 @@
 //! The second checker for the two sequential models. It shares no rule with the search.
 
 use super::problem::Objects;
+use crate::CheckError;
 use crate::consistency::process_order::{Entry, RealTime};
 use crate::search::erased::ErasedState;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -10,14 +11,8 @@ use std::collections::BTreeMap;
 const WORK_MAX: usize = 1_000_000;
 
 /// Verifies an order of the whole history.
-///
-/// # Errors
-/// Returns a key and the first problem with the order.
-pub(super) fn order(
-    objects: &Objects<'_>,
-    order: &[Entry],
-    real_time: RealTime,
-) -> Result<(), (u32, &'static str)> {
+pub(super) fn order(objects: &Objects<'_>, order: &[Entry], real_time: RealTime) -> Result<(), CheckError> {
+    let error = |key: u32, problem: &str| CheckError::disagreement(objects.history, key, problem);
     let mut states: FxHashMap<u32, ErasedState> = FxHashMap::default();
     let mut last_calls: FxHashMap<u32, u32> = FxHashMap::default();
     let mut is_placed = vec![false; objects.history.operations.len()];
@@ -28,26 +23,24 @@ pub(super) fn order(
     {
         let process = objects.history.operations[call.number as usize].process;
         if last_calls.insert(process, call.number) >= Some(call.number) {
-            return Err((*key, "the order does not keep the order of a process"));
+            return Err(error(*key, "the order does not keep the order of a process"));
         }
         if real_time == RealTime::Whole || real_time != RealTime::Ignored && !is_read {
             if call.complete < latest_update {
-                return Err((*key, "the order of the updates contradicts real time"));
+                return Err(error(*key, "the order of the updates contradicts real time"));
             }
             latest_update = latest_update.max(call.invoke);
         }
         let spec = objects.spec(*key);
         let state = states.remove(key).unwrap_or_else(|| spec.initial());
         let state = spec.advance(state, &call.input, call.output.as_ref());
-        states.insert(
-            *key,
-            state.ok_or((*key, "the order does not explain a response"))?,
-        );
+        let state = state.ok_or_else(|| error(*key, "the order does not explain a response"))?;
+        states.insert(*key, state);
         is_placed[call.number as usize] = true;
     }
     let mut entries = (0..objects.calls.len() as u32).flat_map(|key| objects.entries_of(key));
     match entries.find(|entry| entry.call.is_required() && !is_placed[entry.call.number as usize]) {
-        Some(missing) => Err((missing.key, "the order lacks an operation")),
+        Some(missing) => Err(error(missing.key, "the order lacks an operation")),
         None => Ok(()),
     }
 }

@@ -9,10 +9,11 @@
 //! 3. Where that search gets stuck, a small part of the history usually shows a violation.
 
 use super::problem::Objects;
-use super::{Decision, Task, counterexample, has_overlapping_process, verify};
+use super::{counterexample, has_overlapping_process, verify};
 use crate::consistency::process_order::{Entry, Failure, RealTime};
 use crate::objects::check::KeyVerdict;
-use crate::{Budget, CheckError, Consistency, KeyCounts};
+use crate::objects::job::Job;
+use crate::{AnyAnalysis, Budget, CheckError, Consistency, KeyCounts};
 
 const TIMELY: RealTime = RealTime::BeforeUpdates { slack: 0 };
 /// For sequential consistency, the numbers of events by which updates may be late in further attempts.
@@ -31,75 +32,68 @@ enum Proof {
     Undecided,
 }
 
-pub(super) fn decide(task: &Task<'_, '_>) -> Result<Decision, CheckError> {
+pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     // The history counts as one object.
-    let decision = |algorithm, invalid, unknown| Decision {
-        algorithm,
-        keys: KeyCounts::new(task.keys().len().min(1), invalid, unknown),
-        ..Decision::default()
+    let analysis = |algorithm: &str, invalid, unknown| {
+        job.analysis(
+            algorithm,
+            KeyCounts::new(job.keys().len().min(1), invalid, unknown),
+        )
     };
-    let suspects = keys_not_known_as_linearizable(task)?;
-    if suspects.is_empty() && !has_overlapping_process(task.history) {
-        return Ok(decision("linearizability of each object", 0, 0));
+    let suspects = keys_not_known_as_linearizable(job)?;
+    if suspects.is_empty() && !has_overlapping_process(job.history) {
+        return Ok(analysis("linearizability of each object", 0, 0));
     }
-    let objects = task.objects();
+    let objects = Objects::new(job.history, job.check, &job.by_key);
     let check = Check {
-        task,
+        job,
         all: objects.entries(),
         objects: &objects,
-        real_time: match task.settings.consistency {
+        real_time: match job.settings.consistency {
             Consistency::OrderedSequential => RealTime::AmongUpdates,
             _ => RealTime::Ignored,
         },
     };
     const ALGORITHM: &str = "search in process order";
     Ok(match check.proof(&suspects) {
-        Proof::Undecided => decision(ALGORITHM, 0, 1),
+        Proof::Undecided => analysis(ALGORITHM, 0, 1),
         Proof::Order(order) => {
-            let verified = verify::order(&objects, &order, check.real_time);
-            verified.map_err(|(key, problem)| task.disagreement(key, problem.to_owned()))?;
-            decision(ALGORITHM, 0, 0)
+            verify::order(&objects, &order, check.real_time)?;
+            analysis(ALGORITHM, 0, 0)
         }
         Proof::Violation(kept) => {
-            let violation = counterexample::violation(task, &objects, kept, check.real_time)?;
-            Decision {
+            let violation = counterexample::violation(job, &objects, kept, check.real_time)?;
+            AnyAnalysis {
                 invalid_keys: vec![violation.key],
                 violations: vec![violation],
-                ..decision(ALGORITHM, 1, 0)
+                ..analysis(ALGORITHM, 1, 0)
             }
         }
     })
 }
 
-fn keys_not_known_as_linearizable(task: &Task<'_, '_>) -> Result<Vec<u32>, CheckError> {
+fn keys_not_known_as_linearizable(job: &Job<'_>) -> Result<Vec<u32>, CheckError> {
     let mut keys = Vec::new();
-    for key in task.keys() {
-        let operations = task.by_key.get(key);
-        let check = |budget: &Budget| {
-            task.check
-                .check_key(key, operations, task.settings.algorithm, budget)
-        };
-        let attempt = || task.attempt(operations.len(), check);
-        let (_, verdict) = task
-            .watch
-            .during(|| task.history.key_name(key), operations.len(), attempt)?;
+    for key in job.keys() {
+        let attempt = |all: &[u32]| job.attempt(all.len(), |budget| job.check_key(key, all, budget));
+        let (_, verdict) = job.watched(key, attempt)?;
         keys.extend((!matches!(verdict, KeyVerdict::Valid)).then_some(key));
     }
     Ok(keys)
 }
 
-struct Check<'a, 'h> {
-    task: &'a Task<'a, 'h>,
+struct Check<'a> {
+    job: &'a Job<'a>,
     objects: &'a Objects<'a>,
     all: Vec<Entry>,
     real_time: RealTime,
 }
 
-impl Check<'_, '_> {
+impl Check<'_> {
     fn proof(&self, suspects: &[u32]) -> Proof {
         let mut hard_objects = Vec::new();
         for key in suspects {
-            if hard_objects.len() == SUSPECTS_MAX || self.task.budget.is_late() {
+            if hard_objects.len() == SUSPECTS_MAX || self.job.budget.is_late() {
                 break;
             }
             let entries = self.objects.needed_entries_of(*key);
@@ -111,7 +105,7 @@ impl Check<'_, '_> {
             }
         }
         let needed = self
-            .task
+            .job
             .keys()
             .flat_map(|key| self.objects.needed_entries_of(key));
         let mut needed: Vec<Entry> = needed.collect();
@@ -135,7 +129,7 @@ impl Check<'_, '_> {
         }
         for entries in hard_objects {
             let is_violated = |budget: &Budget| self.is_violated(&entries, budget);
-            if self.task.attempt(entries.len(), is_violated) {
+            if self.job.attempt(entries.len(), is_violated) {
                 return Proof::Violation(entries);
             }
         }
@@ -144,7 +138,7 @@ impl Check<'_, '_> {
 
     /// Searches without further constraints, up to the limits of the check.
     fn exact_proof(&self, needed: Vec<Entry>) -> Proof {
-        let search = |entries: &[Entry]| self.objects.search(entries, self.real_time, &self.task.budget);
+        let search = |entries: &[Entry]| self.objects.search(entries, self.real_time, &self.job.budget);
         let result = match search(&self.objects.part(&needed)) {
             // The order relies on the freedom of a relaxed update.
             Ok(order) if order.iter().any(|entry| entry.process.is_none()) => {
@@ -161,7 +155,7 @@ impl Check<'_, '_> {
 
     fn attempt(&self, entries: &[Entry], real_time: RealTime) -> Result<Vec<Entry>, Failure> {
         let search = |budget: &Budget| self.objects.search(entries, real_time, budget);
-        self.task.attempt(entries.len(), search)
+        self.job.attempt(entries.len(), search)
     }
 
     fn is_violated(&self, kept: &[Entry], budget: &Budget) -> bool {
@@ -198,11 +192,11 @@ impl Check<'_, '_> {
                 failure.blocked.iter().flat_map(in_process).collect(),
             ];
             for part in parts {
-                if self.task.budget.is_late() {
+                if self.job.budget.is_late() {
                     return None;
                 }
                 let kept = self.with_sources(part);
-                if self.is_violated(&kept, &self.task.budget.at_most_steps(PART_STEPS)) {
+                if self.is_violated(&kept, &self.job.budget.at_most_steps(PART_STEPS)) {
                     return Some(kept);
                 }
             }

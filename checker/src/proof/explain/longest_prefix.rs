@@ -127,6 +127,7 @@ mod tests {
     /// Explains calls on a register, using all of them as the core.
     fn explain(calls: &Calls<Option<u32>, u32>) -> Violation {
         let subject = Subject {
+            states_rule: true,
             history: None,
             key: 0,
             name: "x".to_owned(),

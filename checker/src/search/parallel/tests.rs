@@ -157,6 +157,7 @@ fn a_stall_does_not_change_the_explanation() {
     let calls = calls.as_slice();
     let suspects: Vec<u32> = (0..calls.len() as u32).collect();
     let subject = Subject {
+        states_rule: true,
         history: None,
         key: 0,
         name: "x".to_owned(),

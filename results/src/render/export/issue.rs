@@ -171,8 +171,8 @@ fn with_system(results: &Results, title: &str) -> String {
 
 /// The expected and the observed behaviour, and the idea of the scenario.
 fn summary(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
-    let expected = match violation.and_then(ViolationRow::expectation) {
-        Some(rule) => capitalized(checker::expected_rule(rule).unwrap_or(rule)),
+    let expected = match violation.and_then(ViolationRow::rule) {
+        Some(rule) => capitalized(rule),
         None if violation.is_some() => "The operations have a legal order.".to_owned(),
         None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
     };

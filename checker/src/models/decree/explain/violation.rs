@@ -162,7 +162,8 @@ impl Case<'_> {
             .iter()
             .map(|member| self.describe(member))
             .collect();
-        violation.detail.push(expectation(rule));
+        let rule = self.subject.states_rule.then(|| expectation(rule));
+        violation.detail.extend(rule);
         violation
     }
 
