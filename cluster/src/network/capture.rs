@@ -6,9 +6,10 @@
 //! sender's interface if it is dropped. Its comments describe the actions of rules, in prose and as a
 //! [`PacketNote`].
 //!
-//! Read next: `pcapng` for the file format.
+//! Read next: `pcapng` for the file format, `secrets` for secrets that span packets.
 
 mod note;
+mod secrets;
 
 pub use note::PacketNote;
 
@@ -99,9 +100,16 @@ pub fn start(network: u64, path: &Path, names: &[String]) -> io::Result<(Capture
         waiting_bytes: Arc::clone(&tap.waiting_bytes),
         left_out: Arc::clone(&left_out),
     };
+    let own_path = path.to_owned();
+    let write = move || {
+        let written = writer.write_all(&records);
+        // Also after an error, because the file keeps its earlier packets.
+        let overwritten = secrets::overwrite(&own_path);
+        written.and_then(|packets| overwritten.map(|()| packets))
+    };
     let thread = std::thread::Builder::new()
         .name("capture".to_owned())
-        .spawn(move || writer.write_all(&records))?;
+        .spawn(write)?;
     let capture = Capture {
         network,
         path: path.to_owned(),

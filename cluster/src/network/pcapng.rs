@@ -4,6 +4,7 @@
 //! The older pcap format has neither packet comments nor named interfaces. With comments, Wireshark can show
 //! and filter by the actions of rules: `frame.comment contains "rule 3"`.
 
+use std::io::{self, Read};
 use std::time::Duration;
 
 const SECTION_HEADER: u32 = 0x0A0D_0D0A;
@@ -110,6 +111,39 @@ pub fn add_left_out(file: &mut Vec<u8>, interface: u32, time: Duration, packets:
     option(&mut statistics, STATISTICS_DROPPED, &packets.to_ne_bytes());
     option(&mut statistics, END_OF_OPTIONS, &[]);
     block(file, INTERFACE_STATISTICS, &statistics);
+}
+
+/// Visits the packets of a file that this process wrote, each with its position in the file. Stops at a block that
+/// is cut off.
+pub fn read_packets(
+    mut file: impl Read,
+    mut visit: impl FnMut(u64, &mut [u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    /// The type and the length of a block.
+    const HEAD_BYTES: usize = 8;
+    /// The positions of the captured length and of the packet in a block.
+    const LENGTH_AT: usize = 20;
+    const PACKET_AT: usize = 28;
+    let word = |block: &[u8], at: usize| Some(u32::from_ne_bytes(*block.get(at..)?.first_chunk()?) as usize);
+    let (mut block, mut position) = (Vec::new(), 0);
+    loop {
+        block.clear();
+        file.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut block)?;
+        let length = word(&block, 4).unwrap_or(0).max(HEAD_BYTES);
+        file.by_ref()
+            .take((length - HEAD_BYTES) as u64)
+            .read_to_end(&mut block)?;
+        if block.len() < length {
+            return Ok(());
+        }
+        if word(&block, 0) == Some(ENHANCED_PACKET as usize)
+            && let Some(bytes) = word(&block, LENGTH_AT)
+            && let Some(packet) = block.get_mut(PACKET_AT..PACKET_AT + bytes)
+        {
+            visit(position + PACKET_AT as u64, packet)?;
+        }
+        position += length as u64;
+    }
 }
 
 fn interface_and_time(block: &mut Vec<u8>, interface: u32, time: Duration) {
