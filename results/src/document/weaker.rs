@@ -3,15 +3,41 @@
 use crate::text;
 use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
 use checker::{Family, Kind, Severity, Violation};
-use history::History;
+use history::timeline::phase_start_ns;
+use history::{History, Note, Outcome, Phase, functions};
+
+const MAY_BE_LOST: &str = "No final read rules out that data was lost.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
 pub(super) fn still(history: &History, violation: &Violation) -> Vec<String> {
-    match evidence::counts_jobs(history) {
-        // The weaker models would describe the counter that the jobs share, not the lock under test.
-        true => Vec::new(),
-        false => remaining(&violation.still, violation.code),
+    // The weaker models would describe the counter that the jobs share, not the lock under test.
+    if evidence::counts_jobs(history) {
+        return Vec::new();
     }
+    remaining(
+        &violation.still,
+        violation.code,
+        lacks_final_read(history, violation.key),
+    )
+}
+
+/// Whether clients read an object, but not in the final phase, as after `--fail-fast`. In a history without
+/// phases, the last reads count as final.
+fn lacks_final_read(history: &History, key: u32) -> bool {
+    let has_phases = history
+        .notes
+        .iter()
+        .any(|(_, note)| matches!(note, Note::Phase(_)));
+    let final_ns = phase_start_ns(history, Phase::Final).unwrap_or(u64::MAX);
+    let successes = || {
+        history
+            .operations
+            .iter()
+            .filter(|it| it.key == key && it.outcome == Outcome::Ok)
+    };
+    has_phases
+        && successes().any(|it| functions::retrieves(history.function_name(it)))
+        && successes().all(|it| it.start_ns < final_ns)
 }
 
 /// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
@@ -23,19 +49,20 @@ fn is_data_lost(code: &str) -> bool {
 
 /// Describes the weaker consistency models that are known to hold or to be violated. If all are violated,
 /// returns a single sentence.
-fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
-    let decided: Vec<&Guarantee> = still
-        .promises
-        .iter()
-        .filter(|model| !is_undecided(model))
-        .collect();
-    let is_none_kept = decided.iter().all(|model| is_broken(model));
+fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) -> Vec<String> {
+    let mut decided = still.promises.clone();
+    decided.retain(|model| answer(*model) != Answer::Unknown);
+    let is_none_kept = decided.iter().all(|model| answer(*model) == Answer::Broken);
     if decided.len() > 1 && is_none_kept {
         // No scope is needed: a model that a part of the history violates is also violated by the whole.
         return vec!["No weaker consistency model holds either.".to_owned()];
     }
     if is_data_lost(code) {
         return Vec::new();
+    }
+    // Only a final read tells a stale value from a lost one. On a regular object, no read has missed an update.
+    if lacks_final_read && !is_none_kept && !decided.contains(&Guarantee::Regular(Answer::Holds)) {
+        return vec![MAY_BE_LOST.to_owned()];
     }
     let scope = still.of.filter(|_| !is_none_kept).map(|operations| {
         format!(
@@ -47,32 +74,22 @@ fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
     scope.into_iter().chain(sentences).collect()
 }
 
-fn is_broken(model: &Guarantee) -> bool {
-    matches!(
-        model,
-        Guarantee::Sequential(Answer::Broken)
-            | Guarantee::OrderedSequential(Answer::Broken)
-            | Guarantee::Regular(Answer::Broken)
-            | Guarantee::Versions(Bound::None)
-            | Guarantee::Age(Bound::None)
-    )
-}
-
-fn is_undecided(model: &Guarantee) -> bool {
-    matches!(
-        model,
-        Guarantee::Sequential(Answer::Unknown)
-            | Guarantee::OrderedSequential(Answer::Unknown)
-            | Guarantee::Regular(Answer::Unknown)
-            | Guarantee::Versions(Bound::Unknown)
-            | Guarantee::Age(Bound::Unknown)
-    )
+fn answer(model: Guarantee) -> Answer {
+    match model {
+        Guarantee::Sequential(answer) | Guarantee::OrderedSequential(answer) | Guarantee::Regular(answer) => {
+            answer
+        }
+        Guarantee::Versions(Bound::AtMost(_)) | Guarantee::Age(Bound::AtMost(_)) => Answer::Holds,
+        Guarantee::Versions(Bound::None) | Guarantee::Age(Bound::None) => Answer::Broken,
+        Guarantee::Versions(Bound::Unknown) | Guarantee::Age(Bound::Unknown) => Answer::Unknown,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::violation::violation_row;
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn job_workloads_report_no_weaker_models() {
@@ -107,11 +124,49 @@ mod tests {
         assert!(!violation("counter").still.is_empty());
     }
 
+    /// The sentences about a write of 1 that the next read misses. `ending` has the phases and reads after that.
+    fn after_a_missed_write(ending: &[(&str, u64)]) -> Vec<String> {
+        let steps = [("run", 0), ("write", 1), ("read", 0)];
+        let mut events = Vec::new();
+        for (process, &(name, value)) in steps.iter().chain(ending).enumerate() {
+            let value = (value > 0).then_some(value);
+            let call = |kind| json!({"process": process, "type": kind, "f": name, "value": value});
+            match name {
+                "write" | "read" => events.extend(["invoke", "ok"].map(call)),
+                _ => events.push(json!({"process": "harness", "type": "info", "f": "phase", "value": name})),
+            }
+        }
+        let lines = events.into_iter().enumerate().map(|(index, mut event)| {
+            event["time"] = (index * 1_000_000).into();
+            format!("{event}\n")
+        });
+        let history = history::read_bytes(lines.collect::<String>().as_bytes()).unwrap();
+        let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
+        still(&history, &analysis.violations[0])
+    }
+
+    #[test]
+    fn only_a_final_read_shows_that_a_value_was_stale_and_not_lost() {
+        let only_stale = Guarantee::OrderedSequential(Answer::Holds).sentence();
+        assert!(after_a_missed_write(&[("final", 0), ("read", 1)]).contains(&only_stale));
+        assert!(after_a_missed_write(&[("final", 0), ("read", 0)]).is_empty());
+        // As after `--fail-fast`, and after final reads that all failed.
+        assert_eq!(after_a_missed_write(&[("tear-down", 0)]), [MAY_BE_LOST]);
+        assert_eq!(
+            after_a_missed_write(&[("final", 0), ("tear-down", 0)]),
+            [MAY_BE_LOST]
+        );
+    }
+
     #[test]
     fn a_partial_check_of_weaker_models_names_its_scope() {
         let sentences = |of: Option<usize>, ordered: Answer, regular: Answer| {
             let promises = vec![Guarantee::OrderedSequential(ordered), Guarantee::Regular(regular)];
-            remaining(&RemainingGuarantees { promises, of }, "register.stale-read")
+            remaining(
+                &RemainingGuarantees { promises, of },
+                "register.stale-read",
+                false,
+            )
         };
         let (holds, broken) = (Answer::Holds, Answer::Broken);
         assert_eq!(sentences(None, holds, broken).len(), 2);
@@ -131,7 +186,7 @@ mod tests {
                 Guarantee::OrderedSequential(regular),
                 Guarantee::Regular(Answer::Broken),
             ];
-            remaining(&RemainingGuarantees { promises, of: None }, code).len()
+            remaining(&RemainingGuarantees { promises, of: None }, code, false).len()
         };
         for code in ["register.lost-write", "register.diverged", "set.dirty-read"] {
             assert_eq!(
