@@ -21,14 +21,15 @@ mod context;
 mod counts;
 pub mod crash_points;
 mod crashes;
-mod efficiency;
 mod elements;
 mod errors;
+mod isolation;
 mod losses;
 pub mod observations;
 mod outcome;
 pub(crate) mod phases;
 mod primary;
+mod remarks;
 pub mod replays;
 pub mod restarts;
 pub(crate) mod run_info;
@@ -37,8 +38,8 @@ mod sources;
 mod spans;
 mod stepped;
 mod stream;
-mod time_limit;
 mod undecided;
+mod unknown_updates;
 mod verdict;
 pub mod versions;
 mod violation;
@@ -49,7 +50,8 @@ pub use context::{AnswerRow, ChangeRow, changes, shown_changes};
 use crash_points::CrashPoints;
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
-pub use errors::{ErrorRow, UnknownUpdatesRow};
+pub use errors::ErrorRow;
+pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
 pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use primary::{ClaimRow, PrimaryRow};
@@ -60,8 +62,8 @@ pub use spans::SpanRow;
 pub use stepped::{STEPS_FILE, TRACE_FILE};
 pub use stream::{StreamChangeRow, StreamRow, TITLES as STREAM_TITLES};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
+pub use unknown_updates::UnknownUpdatesRow;
 pub(crate) use verdict::as_sentence;
-pub use verdict::isolation::IsolationRow;
 pub use versions::VersionsRow;
 pub(crate) use violation::core_operations;
 pub use violation::{
@@ -81,7 +83,7 @@ pub fn schema() -> serde_json::Value {
 }
 
 /// Results of a run, or of checking a history file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Results {
     /// The format identifier: `harness.results/v1`.
     pub schema: String,
@@ -326,7 +328,7 @@ pub struct WitnessRow {
 }
 
 /// Reason for a verdict.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReasonGiven {
     /// `violation`, `checker-limit`, `evidence`, `error` or `none`.
     pub kind: String,
@@ -353,7 +355,7 @@ pub struct PhaseSpan {
 }
 
 /// Counts and latencies of operations.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Operations {
     /// All operations.
     pub total: usize,
@@ -441,7 +443,7 @@ pub struct FaultRow {
 }
 
 /// Coverage of a run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CoverageRow {
     /// Coverage by fault kind.
     pub faults: Vec<KindRow>,
@@ -463,7 +465,7 @@ pub struct CoverageRow {
 }
 
 /// Operations that began during one kind of fault.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KindRow {
     /// Fault kind; `none` for operations outside any fault.
     pub kind: String,
@@ -482,7 +484,7 @@ pub struct KindRow {
 }
 
 /// Periods without a quorum, that is, without a majority of nodes that were running and connected.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NoQuorum {
     /// Number of periods.
     pub count: usize,
@@ -508,7 +510,7 @@ pub struct Recovery {
 }
 
 /// A check and its result.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Check {
     /// Name of the check.
     pub name: String,

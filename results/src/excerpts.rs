@@ -27,8 +27,9 @@ use crate::text::{counted, moment, names, seconds, visible};
 use checker::Violation;
 use evidence::coverage::Coverage;
 use history::timeline::primary_claims;
-use history::{History, Note, Operation, Outcome};
-use read::{Entry, EntryKind, OWN_LOG, OWN_STDOUT};
+use history::{History, Note, Outcome};
+use indexmap::IndexMap;
+use read::{Entry, EntryKind, OWN_LOG, OWN_STDOUT, Search};
 use select::select_lines;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -78,7 +79,7 @@ pub struct NodeLog {
 impl NodeLog {
     /// Sorts lines by their time in nanoseconds. At equal times, separator lines (class `rule`) come first.
     fn new(node: &str, program: &str, file: &str, why: String, mut lines: Vec<(u64, LogLine)>) -> NodeLog {
-        lines.sort_by_key(|(at_ns, line)| (*at_ns, !line.class.starts_with("rule")));
+        lines.sort_by_key(|(at_ns, line)| (*at_ns, !matches!(line.class, "rule" | "rule cut")));
         NodeLog {
             node: visible(node, 40),
             program: visible(program, 40),
@@ -121,10 +122,7 @@ impl LogLine {
     fn gap(lines: usize) -> LogLine {
         LogLine {
             at: String::new(),
-            number: None,
-            is_stdout: false,
-            text: vec![StyledSpan::plain(format!("{} not shown", counted(lines, "line")))],
-            class: "gap",
+            ..LogLine::inserted(0, format!("{} not shown", counted(lines, "line")), "gap")
         }
     }
 }
@@ -142,19 +140,18 @@ struct Window {
 
 impl Window {
     fn new(history: &History, coverage: &Coverage, violation: &Violation) -> Window {
-        let mut around: Vec<(u64, u64)> = core_operations(history, violation)
-            .map(|operation| {
-                let end_ns = operation.known_end_ns().saturating_add(MARGIN_NS);
-                (operation.start_ns.saturating_sub(MARGIN_NS), end_ns)
-            })
-            .collect();
+        let operations = core_operations(history, violation).map(|it| (it.start_ns, it.known_end_ns()));
+        let operations: Vec<(u64, u64)> = operations.collect();
+        let widened =
+            |(start, end): &(u64, u64)| (start.saturating_sub(MARGIN_NS), end.saturating_add(MARGIN_NS));
+        let mut around: Vec<(u64, u64)> = operations.iter().map(widened).collect();
         if history.setup.rounds {
             let mut of_round = history
                 .operations
                 .iter()
                 .filter(|operation| operation.key == violation.key);
             let from = of_round.next().map_or(0, |first| first.start_ns);
-            let core_ends = core_operations(history, violation).map(Operation::known_end_ns);
+            let core_ends = operations.iter().map(|(_, end_ns)| *end_ns);
             around = vec![(from, core_ends.max().unwrap_or(from))];
         }
         let first_ns = around.iter().map(|(from, _)| *from).min().unwrap_or(0);
@@ -162,12 +159,21 @@ impl Window {
         let active =
             faults.filter(|(start, end)| !history.setup.rounds && (*start..*end).contains(&first_ns));
         let fault_ns = active.map(|(start_ns, _)| start_ns).min().unwrap_or(first_ns);
-        let operations = core_operations(history, violation).map(|it| (it.start_ns, it.known_end_ns()));
         Window {
-            operations: operations.collect(),
+            operations,
             from: fault_ns.max(first_ns.saturating_sub(LEAD_NS_MAX)),
             to: around.iter().map(|(_, to)| *to).max().unwrap_or(0),
             around,
+        }
+    }
+
+    /// A window in which all lines are candidates.
+    fn whole(from: u64, to: u64) -> Window {
+        Window {
+            operations: Vec::new(),
+            around: vec![(from, to)],
+            from,
+            to,
         }
     }
 
@@ -219,41 +225,40 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
         key: &key,
         noun: crate::text::noun(history),
     };
-    let read = |node: &str| {
-        let mut entries = read::read_own_logs(directory, node, &window, object, redaction);
-        let others = entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other);
-        others
-            .filter(|_| history.setup.rounds)
-            .for_each(|entry| entry.kind = EntryKind::Companion);
-        entries
+    let search = Search {
+        window: &window,
+        object,
+        redaction,
     };
-    let mut candidates: Vec<Candidate> = Vec::new();
-    for (node, why) in involved_nodes(history, coverage, violation) {
-        candidates.push(Candidate {
-            entries: read(&node),
-            node,
-            why,
-            lines_max: LINES_MAX,
-        });
-    }
-    let mut others: Vec<Candidate> = Vec::new();
-    for node in &history.nodes {
-        if candidates.iter().any(|candidate| candidate.node == *node) {
-            continue;
+    let candidate = |node: &str, why: String, lines_max: usize| {
+        let mut entries = read::read_own_logs(directory, node, search);
+        if history.setup.rounds {
+            read::make_all_relevant(&mut entries);
         }
-        let mut other = Candidate {
-            entries: read(node),
-            node: node.clone(),
-            why: String::new(),
-            lines_max: LINES_OF_OTHERS_MAX,
-        };
-        other.why = match other.mentions() {
-            0 => "logged at the same time".to_owned(),
-            mentions => format!("{} about it", counted(mentions, "line")),
-        };
-        others.push(other);
-    }
-    let (mut others, silent): (Vec<_>, Vec<_>) = others.into_iter().partition(Candidate::has_clues);
+        Candidate {
+            node: node.to_owned(),
+            why,
+            entries,
+            lines_max,
+        }
+    };
+    let involved = involved_nodes(history, coverage, violation);
+    let others = history
+        .nodes
+        .iter()
+        .filter(|node| !involved.contains_key(node.as_str()));
+    let others = others.map(|node| {
+        let mut other = candidate(node, "logged at the same time".to_owned(), LINES_OF_OTHERS_MAX);
+        if other.mentions() > 0 {
+            other.why = format!("{} about it", counted(other.mentions(), "line"));
+        }
+        other
+    });
+    let candidates = involved
+        .iter()
+        .map(|(node, roles)| candidate(node, roles.join(" · "), LINES_MAX));
+    let mut candidates: Vec<Candidate> = candidates.collect();
+    let (mut others, silent): (Vec<_>, Vec<_>) = others.partition(Candidate::has_clues);
     others.sort_by_key(|other| Reverse(other.mentions()));
     let omitted = others.split_off(others.len().min(NODES_MAX.saturating_sub(candidates.len())));
     let note = note(object, &silent, &omitted);
@@ -267,7 +272,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     let log = |mut candidate: Candidate| {
         let node = candidate.node;
         let about_primary = log_lines_about_primary(history, &node, &window, &mut candidate.entries);
-        let mut lines = select_lines(candidate.entries, &words, object, &window, candidate.lines_max);
+        let mut lines = select_lines(candidate.entries, &words, search, candidate.lines_max);
         lines.extend(about_primary);
         lines.extend(client_lines(history, violation, &node));
         lines.extend(partition_lines(coverage, &node, &window));
@@ -276,8 +281,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     };
     let mut shown: Vec<NodeLog> = candidates.into_iter().map(log).collect();
     let mut more: Vec<NodeLog> = more.into_iter().map(log).collect();
-    let beside = companions::logs(run, directory, &window, object);
-    let mut beside = beside.into_iter();
+    let mut beside = companions::logs(run, directory, search).into_iter();
     shown.extend(beside.by_ref().take(COLUMNS.saturating_sub(shown.len())));
     more.extend(beside);
     Logs { shown, more, note }
@@ -310,35 +314,32 @@ fn note(object: ObjectName<'_>, silent: &[Candidate], omitted: &[Candidate]) -> 
 
 /// All lines of a node's log with their time in nanoseconds, up to a maximum.
 pub fn of_node(directory: &Path, node: &str, redaction: &Redaction) -> Vec<(u64, String)> {
-    let whole_run = Window {
-        operations: Vec::new(),
-        around: vec![(0, u64::MAX)],
-        from: 0,
-        to: u64::MAX,
+    let search = Search {
+        window: &Window::whole(0, u64::MAX),
+        object: ObjectName { key: "", noun: "" },
+        redaction,
     };
-    let no_object = ObjectName { key: "", noun: "" };
-    let entries = read::read_own_logs(directory, node, &whole_run, no_object, redaction);
-    entries
-        .into_iter()
-        .map(|entry| (entry.at_ns, entry.text))
-        .collect()
+    let entries = read::read_own_logs(directory, node, search).into_iter();
+    entries.map(|entry| (entry.at_ns, entry.text)).collect()
 }
 
 /// The nodes that received operations of the counterexample or were stopped between them, and how each was
 /// involved.
-fn involved_nodes(history: &History, coverage: &Coverage, violation: &Violation) -> Vec<(String, String)> {
-    let mut nodes: Vec<(String, String)> = Vec::new();
+fn involved_nodes<'a>(
+    history: &'a History,
+    coverage: &'a Coverage,
+    violation: &'a Violation,
+) -> IndexMap<&'a str, Vec<String>> {
+    let mut nodes: IndexMap<&str, Vec<String>> = IndexMap::new();
     let (mut from, mut to) = (u64::MAX, 0);
-    for member in &violation.core {
-        let operation = &history.operations[member.operation as usize];
-        from = from.min(operation.start_ns);
-        to = to.max(operation.start_ns);
-        let Some(node) = history.node_name(operation) else {
-            continue;
-        };
-        match nodes.iter_mut().find(|(known, _)| known == node) {
-            Some((_, why)) => why.push_str(&format!(" and {}", member.label)),
-            None => nodes.push((node.to_owned(), format!("received {}", member.label))),
+    for (member, operation) in violation.core.iter().zip(core_operations(history, violation)) {
+        (from, to) = (from.min(operation.start_ns), to.max(operation.start_ns));
+        if let Some(node) = history.node_name(operation) {
+            let label = member.label;
+            let roles = nodes
+                .entry(node)
+                .and_modify(|roles| roles[0] += &format!(" and {label}"));
+            roles.or_insert_with(|| vec![format!("received {label}")]);
         }
     }
     for span in &coverage.faults {
@@ -347,11 +348,9 @@ fn involved_nodes(history: &History, coverage: &Coverage, violation: &Violation)
         }
         let stopped = format!("{} in between", node_state(&span.fault));
         for node in span.fault.stopped() {
-            match nodes.iter_mut().find(|(known, _)| known == node) {
-                Some((_, why)) if why.ends_with(&stopped) => {}
-                Some((_, why)) => why.push_str(&format!(" · {stopped}")),
-                None => nodes.push((node.clone(), stopped.clone())),
-            }
+            let roles = nodes.entry(node).or_default();
+            roles.push(stopped.clone());
+            roles.dedup();
         }
     }
     nodes.truncate(NODES_MAX);
@@ -362,8 +361,7 @@ fn involved_nodes(history: &History, coverage: &Coverage, violation: &Violation)
 fn client_lines(history: &History, violation: &Violation, node: &str) -> Vec<(u64, LogLine)> {
     let mut lines = Vec::new();
     let mut add = |at_ns: u64, text: String| lines.push((at_ns, LogLine::inserted(at_ns, text, "client")));
-    for member in &violation.core {
-        let operation = &history.operations[member.operation as usize];
+    for (member, operation) in violation.core.iter().zip(core_operations(history, violation)) {
         if history.node_name(operation) != Some(node) {
             continue;
         }
@@ -374,9 +372,8 @@ fn client_lines(history: &History, violation: &Violation, node: &str) -> Vec<(u6
             format!("→ client {client} sends {label}: {request}"),
         );
         if operation.end_ns != u64::MAX {
-            let result = result(history, operation);
             let end = match operation.outcome {
-                Outcome::Ok => format!("receives {}", result.trim_start_matches("→ ")),
+                Outcome::Ok => format!("receives {}", result(history, operation).trim_start_matches("→ ")),
                 Outcome::Fail => "receives an error".to_owned(),
                 Outcome::Info => "gives up".to_owned(),
             };
@@ -392,12 +389,8 @@ fn partition_lines(coverage: &Coverage, node: &str, window: &Window) -> Vec<(u64
     for span in &coverage.faults {
         let mut others: BTreeSet<&str> = BTreeSet::new();
         for (from, to) in span.fault.cut() {
-            let other = match (from == node, to == node) {
-                (true, _) => to,
-                (_, true) => from,
-                _ => continue,
-            };
-            others.insert(other);
+            others.extend((from == node).then_some(to.as_str()));
+            others.extend((to == node).then_some(from.as_str()));
         }
         if others.is_empty() {
             continue;

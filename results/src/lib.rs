@@ -6,7 +6,7 @@
 //!
 //! Each layer uses only the layers before it:
 //!
-//! 1. [`text`], [`redaction`], `log_file` and `story` make untrusted text printable.
+//! 1. [`text`], [`redaction`], `files`, `log_file` and `story` read untrusted text and make it printable.
 //! 2. [`document`] is `results.json` and `options.json`.
 //! 3. [`store`] keeps the directories of runs.
 //! 4. `run`, `highlight` and `excerpts` select the log lines around a violation.
@@ -19,6 +19,7 @@
 pub mod browse;
 pub mod document;
 mod excerpts;
+mod files;
 mod highlight;
 mod log_file;
 pub mod redaction;

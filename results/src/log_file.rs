@@ -9,9 +9,12 @@ pub use last_output::{End, last_output};
 
 use crate::redaction::Redaction;
 use crate::text::visible;
+use regex::Regex;
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// Maximum number of bytes read from a file.
 const BYTES_MAX: u64 = 512 << 20;
@@ -41,9 +44,18 @@ pub fn node_directory(directory: &Path, node: &str) -> Option<PathBuf> {
     is_safe.then(|| directory.join("nodes").join(node))
 }
 
+/// The lines of a log that have a time: the number of each line, from 1, its time in nanoseconds, and its text.
+pub fn lines(mut reader: impl BufRead) -> impl Iterator<Item = (usize, u64, String)> {
+    let mut line = Vec::new();
+    let lines = std::iter::from_fn(move || read_line(&mut reader, &mut line).then(|| parse_line(&line)));
+    (1..)
+        .zip(lines)
+        .filter_map(|(number, line)| line.map(|(at_ns, text)| (number, at_ns, text)))
+}
+
 /// Reads the next line but keeps only its beginning, because a line may be as long as the file. Returns false
 /// at the end of the file.
-pub fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> bool {
+fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> bool {
     line.clear();
     // Treat a read error as the end of the file.
     let _ = reader
@@ -57,7 +69,7 @@ pub fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> bool {
 }
 
 /// Splits a line into its time in nanoseconds and its text.
-pub fn parse_line(line: &[u8]) -> Option<(u64, String)> {
+fn parse_line(line: &[u8]) -> Option<(u64, String)> {
     let text = String::from_utf8_lossy(line);
     let (time_s, text) = text.trim_end_matches(['\n', '\r']).split_once(' ')?;
     let time_s: f64 = time_s.parse().ok()?;
@@ -71,20 +83,11 @@ pub fn noted_line(line: &str) -> String {
 }
 
 /// Removes terminal colours. Other control characters are made visible later.
-fn without_colours(text: &str) -> String {
-    let mut plain = String::new();
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        if c == '\u{1b}' && chars.peek() == Some(&'[') {
-            chars.next();
-            let is_parameter = |c: &char| !('\u{40}'..='\u{7e}').contains(c);
-            while chars.next_if(is_parameter).is_some() {}
-            chars.next();
-        } else {
-            plain.push(c);
-        }
-    }
-    plain
+fn without_colours(text: &str) -> Cow<'_, str> {
+    /// A control sequence of ECMA-48, which may be cut off.
+    static SEQUENCE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\x1b\[[^@-~]*[@-~]?").expect("the expression is valid"));
+    SEQUENCE.replace_all(text, "")
 }
 
 #[cfg(test)]

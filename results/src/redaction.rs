@@ -56,7 +56,7 @@ impl Redaction {
 
     /// Redacts all text. This is the safe choice if the requested expression is invalid.
     pub fn everything() -> Redaction {
-        Redaction::parse("(?s).+").unwrap_or_else(|_| unreachable!("the expression is valid"))
+        Redaction::parse("(?s).+").expect("the expression is valid")
     }
 
     /// Also redacts the matches of another redaction.
@@ -123,7 +123,7 @@ impl Redaction {
 }
 
 /// The position of the value of `--redact`. Arguments after `--` belong to the nodes.
-fn expression_index(argv: &[String]) -> Option<usize> {
+pub(crate) fn expression_index(argv: &[String]) -> Option<usize> {
     let mut own = argv.iter().take_while(|word| *word != "--");
     let index = own.position(|word| word == FLAG)? + 1;
     (index < argv.len()).then_some(index)

@@ -36,12 +36,12 @@ pub use retention::{Plan as DeletionPlan, Retention};
 pub use scratch::Scratch;
 pub use version::OPTIONS_SCHEMA;
 
-use crate::document::Results;
-use crate::document::RunInfo;
+use crate::document::{Results, RunInfo};
+use crate::files;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// A directory that contains runs.
@@ -94,24 +94,7 @@ impl StoreError {
 }
 
 /// Maximum document size to read. The harness writes far smaller documents.
-const DOCUMENT_BYTES_MAX: u64 = 256 << 20;
-
-/// Reads a file of at most `bytes_max` bytes. `None` if it is larger or cannot be read.
-fn read_bounded(path: &Path, bytes_max: u64) -> Option<Vec<u8>> {
-    let file = fs::File::open(path).ok()?;
-    let mut bytes = Vec::new();
-    let length = file.take(bytes_max + 1).read_to_end(&mut bytes).ok()?;
-    (length as u64 <= bytes_max).then_some(bytes)
-}
-
-/// Reads a JSON Lines file. Invalid lines, such as a truncated line, are skipped.
-fn read_json_lines<T: DeserializeOwned>(path: &Path, bytes_max: u64) -> Vec<T> {
-    let bytes = read_bounded(path, bytes_max).unwrap_or_default();
-    let lines = bytes.split(|byte| *byte == b'\n');
-    lines
-        .filter_map(|line| serde_json::from_slice(line).ok())
-        .collect()
-}
+const DOCUMENT_MIB_MAX: u64 = 256;
 
 fn json_line(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("a row is plain data") + "\n"
@@ -290,7 +273,7 @@ impl RunDir {
     }
 
     fn document<T: DeserializeOwned>(&self, name: &str, known_schema: &str) -> Option<T> {
-        let bytes = read_bounded(&self.file(name), DOCUMENT_BYTES_MAX)?;
+        let bytes = files::read(&self.file(name), DOCUMENT_MIB_MAX).ok()?;
         match version::unknown_schema(&bytes, known_schema) {
             Some(_) => None,
             None => serde_json::from_slice(&bytes).ok(),

@@ -20,9 +20,9 @@ mod tests;
 pub(super) use causes::is_timeout;
 pub use options::Flag;
 
-use super::{Outcome, Results, as_sentence};
-use crate::document::run_info::RunInfo;
+use super::{Outcome, Results};
 use crate::text::line;
+use evidence::Rule;
 use evidence::coverage::Coverage;
 use history::History;
 use options::Options;
@@ -67,17 +67,24 @@ impl AdviceRow {
         }
     }
 
-    /// The advice for the failed rules of a run, the root cause first.
-    pub(super) fn all(results: &Results, history: &History, coverage: &Coverage) -> Vec<AdviceRow> {
+    /// The advice for the failed rules that count, which are ordered from causes to effects.
+    pub(super) fn all(
+        results: &Results,
+        history: &History,
+        coverage: &Coverage,
+        failed: &[&Rule],
+    ) -> Vec<AdviceRow> {
         let is_missing_evidence = results.verdict == Outcome::Unknown && results.unknown.is_none();
         let Some(info) = results.run.as_ref().filter(|_| is_missing_evidence) else {
             return Vec::new();
         };
-        let run = Run::new(&info.redacted(), results, history, coverage);
-        // The reason lists the rules that count, ordered from causes to effects.
-        let rules = &results.coverage.evidence;
-        let failed = results.reason.detail.iter();
-        let failed = failed.filter_map(|sentence| rules.iter().find(|rule| as_sentence(rule) == *sentence));
+        let info = &info.redacted();
+        let run = Run {
+            results,
+            history,
+            coverage,
+            options: Options { info, history },
+        };
         let mut all: Vec<AdviceRow> = Vec::new();
         for rule in failed {
             let Some(advice) = run.advise(&rule.rule) else {
@@ -138,19 +145,10 @@ struct Run<'a> {
     results: &'a Results,
     history: &'a History,
     coverage: &'a Coverage,
-    options: Options,
+    options: Options<'a>,
 }
 
-impl<'a> Run<'a> {
-    fn new(info: &RunInfo, results: &'a Results, history: &'a History, coverage: &'a Coverage) -> Run<'a> {
-        Run {
-            results,
-            history,
-            coverage,
-            options: Options::new(info, history),
-        }
-    }
-
+impl Run<'_> {
     /// `None` if the rule's own message is the cause of all later failures, as with a crash.
     fn advise(&self, rule: &str) -> Option<AdviceRow> {
         if let Some(advice) = causes::open_files(self).or_else(|| faults::failed_restart(self)) {

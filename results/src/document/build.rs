@@ -5,10 +5,9 @@
 use super::counts::operations;
 use super::phases::{self, phase_rows, stepped_rounds};
 use super::undecided::{least_progress, limit_name};
-use super::verdict::{decide, is_violated, reason};
+use super::verdict::{decide, failed_rules, is_violated, reason};
 use super::violation::violation_row;
 use super::*;
-use super::{availability, efficiency, short_partitions, time_limit};
 use crate::text::{self, count, counted};
 use checker::{AnyAnalysis, Capability, Consistency, Limit, Verdict};
 use evidence::coverage::{Coverage, Tally};
@@ -56,20 +55,6 @@ impl Results {
         let base = Results::unchecked(info, history, coverage, main_s, &crashes, (verdict, reason));
         let violations = analysis.violations.iter();
         let elements = analysis.census.as_ref();
-        let mut remarks = Vec::from_iter(time_limit::remark(analysis));
-        if verdict == Outcome::Valid {
-            remarks.extend(ignored_rules_remark(history, strictness, &rules));
-        }
-        remarks.extend(elements.map(|summary| summary.sentence()));
-        if verdict != Outcome::Invalid {
-            remarks.extend(short_partitions::remark(info, history, coverage));
-        }
-        remarks.extend(efficiency::remark(info, history, analysis, coverage));
-        remarks.extend(truncation_remark(history));
-        remarks.extend(super::crashes::final_reads_remark(history, &crashes));
-        remarks.extend(extra_answers_remark(history));
-        remarks.extend(invalid_output_remarks(history));
-        remarks.extend(super::verdict::isolation::remarks(analysis));
         let is_weaker = analysis.consistency != Consistency::Linearizable;
         // Only valid histories have legal orders.
         let has_witness = info.is_some()
@@ -100,10 +85,18 @@ impl Results {
             elements: elements.map(|summary| ElementsRow::new(history, summary)),
             unknown: UnknownRow::new(info, history, analysis),
             isolation: IsolationRow::new(analysis),
-            remarks,
+            remarks: remarks::all(
+                info,
+                history,
+                analysis,
+                coverage,
+                &crashes,
+                (&rules, strictness),
+                verdict,
+            ),
             ..base
         };
-        results.coverage.evidence = rules;
+        results.coverage.evidence.clone_from(&rules);
         if let Some(steps_s) = results
             .phase_s(phases::STEPS)
             .filter(|_| results.is_only_stepped())
@@ -114,7 +107,7 @@ impl Results {
             let sentence = "The replayed steps cause no violation.".to_owned();
             results.reason.detail = vec![std::mem::replace(&mut results.reason.sentence, sentence)];
         }
-        results.advice = AdviceRow::all(&results, history, coverage);
+        results.advice = AdviceRow::all(&results, history, coverage, &failed_rules(&rules, strictness));
         results.files.extend(proof.iter().map(named_file));
         results.redact(redaction);
         results
@@ -149,37 +142,21 @@ impl Results {
             verdict,
             exit_code: verdict.exit_code(),
             reason,
-            advice: Vec::new(),
             run: info.map(run_row),
             system: info.map(SystemRow::new),
             duration_s: main_s,
-            stopped: None,
             stepped_rounds: stepped_rounds(history),
             phases: phase_rows(history),
             ops: operations(history, coverage, main_s),
             errors: ErrorRow::most_frequent(history),
-            unknown_updates: None,
             faults: coverage.faults.iter().map(fault_row).collect(),
             crashes: CrashRow::all(crashes),
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
             coverage: coverage_row(coverage),
             crash_points: info.and_then(|info| info.crash_points.clone()),
-            model: String::new(),
-            consistency: None,
-            checks: Vec::new(),
-            violations: Vec::new(),
-            losses: None,
-            restarts: Vec::new(),
-            steps: None,
-            elements: None,
-            unknown: None,
-            witness: None,
-            replays: None,
-            isolation: None,
-            remarks: Vec::new(),
             files: files(info),
-            redaction: Redaction::default(),
+            ..Results::default()
         }
     }
 }
@@ -191,47 +168,6 @@ fn run_row(info: &RunInfo) -> RunInfo {
         crash_points: None,
         ..info.clone()
     }
-}
-
-fn truncation_remark(history: &History) -> Option<String> {
-    let torn = history.torn.as_ref()?;
-    Some(format!(
-        "The last line of the history (line {}) was cut off after {} bytes, as happens when a run is killed. \
-         Everything before it was checked.",
-        torn.line, torn.bytes
-    ))
-}
-
-fn extra_answers_remark(history: &History) -> Option<String> {
-    let is_extra = |(_, note): &(u64, Note)| matches!(note, Note::ExtraAnswer { .. });
-    let remark = "At least one connection had more responses than requests, so responses may belong to earlier requests. \
-                  Outcomes count as unknown on such connections, and on connections that closed before an extra \
-                  response could be detected.";
-    history.notes.iter().any(is_extra).then(|| remark.to_owned())
-}
-
-/// The failed rules that did not count. A history from another tool needs no `--evidence off` for that, and may
-/// well be sequential.
-fn ignored_rules_remark(
-    history: &History,
-    strictness: Strictness,
-    rules: &[evidence::Rule],
-) -> Option<String> {
-    if history.header.is_some() || strictness != Strictness::Off {
-        return strictness.remark(rules);
-    }
-    let failed = rules
-        .iter()
-        .filter(|rule| !rule.ok && rule.rule != "operations-overlap");
-    let failed: Vec<&str> = failed.map(|rule| rule.value.as_str()).collect();
-    (!failed.is_empty()).then(|| format!("The evidence is weak: {}.", failed.join("; ")))
-}
-
-fn invalid_output_remarks(history: &History) -> impl Iterator<Item = String> {
-    history.notes.iter().filter_map(|(_, note)| match note {
-        Note::InvalidOutput { problem, .. } => Some(text::line(problem)),
-        _ => None,
-    })
 }
 
 /// The reason why the main phase ended early. Stop requests after the main phase are ignored, because they
@@ -312,10 +248,7 @@ fn checks(analysis: &AnyAnalysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Chec
             (true, true) => "valid".into(),
         },
         result: rule.value.clone(),
-        took_s: 0.0,
-        keys: None,
-        stats: None,
-        limits: None,
+        ..Check::default()
     };
     // Skip the first rule, that the checker finished, because the model check already reports that.
     let rules = rules.iter().skip(1).map(rule_check);

@@ -51,12 +51,6 @@ fn latency_ns(operation: &Operation) -> u64 {
     operation.end_ns.saturating_sub(operation.start_ns)
 }
 
-struct Group<'a> {
-    name: &'a str,
-    tally: Tally,
-    latencies_ns: Vec<u64>,
-}
-
 /// Counts operations by group. `group_of` returns the index of an operation's group in `names`.
 ///
 /// Omits empty groups and operations without a group.
@@ -65,31 +59,22 @@ fn by_group<'a>(
     names: impl Iterator<Item = &'a str>,
     group_of: impl Fn(&Operation) -> Option<usize>,
 ) -> BTreeMap<String, FunctionRow> {
-    let mut groups: Vec<Group<'_>> = names
-        .map(|name| Group {
-            name,
-            tally: Tally::default(),
-            latencies_ns: Vec::new(),
-        })
-        .collect();
+    let mut groups = Vec::from_iter(names.map(|name| (name, Tally::default(), Vec::new())));
     for operation in &history.operations {
-        let Some(group) = group_of(operation).and_then(|index| groups.get_mut(index)) else {
-            continue;
-        };
-        group.tally.add(operation.outcome);
-        if operation.outcome == Outcome::Ok {
-            group.latencies_ns.push(latency_ns(operation));
+        if let Some((_, tally, latencies_ns)) = group_of(operation).and_then(|index| groups.get_mut(index)) {
+            tally.add(operation.outcome);
+            latencies_ns.extend((operation.outcome == Outcome::Ok).then(|| latency_ns(operation)));
         }
     }
-    groups.retain(|group| group.tally.total() > 0);
-    let row = |mut group: Group<'_>| {
+    groups.retain(|(_, tally, _)| tally.total() > 0);
+    let row = |(name, tally, mut latencies_ns): (&str, Tally, Vec<u64>)| {
         let row = FunctionRow {
-            ok: group.tally.ok,
-            fail: group.tally.fail,
-            info: group.tally.info,
-            latency_ms: latency(&mut group.latencies_ns).filter(|_| history.has_times()),
+            ok: tally.ok,
+            fail: tally.fail,
+            info: tally.info,
+            latency_ms: latency(&mut latencies_ns).filter(|_| history.has_times()),
         };
-        (visible(group.name, 60), row)
+        (visible(name, 60), row)
     };
     groups.into_iter().map(row).collect()
 }

@@ -3,14 +3,12 @@
 //! The verdict depends only on the history. The logs explain a crash, and show which crashes in different
 //! runs have the same cause.
 
-use super::{ReasonGiven, Results};
+use super::{ReasonGiven, Results, RunInfo};
 use crate::log_file::{End, last_output};
-use crate::text::{names, seconds};
+use crate::text::{line, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, RULE};
 use history::exit::Ending;
-use history::timeline::phase_start_ns;
-use history::{History, Phase};
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -38,7 +36,7 @@ const PANICS: [&str; 9] = [
 
 /// Numbers and addresses, which differ between crashes with the same cause.
 static VARYING: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"0x[0-9a-fA-F]+|\b[0-9a-f]{12,}\b|[0-9]+").unwrap_or_else(|_| unreachable!("it is valid"))
+    Regex::new(r"0x[0-9a-fA-F]+|\b[0-9a-f]{12,}\b|[0-9]+").expect("the expression is valid")
 });
 
 /// A node that exited although neither a fault nor the end of the run had stopped it.
@@ -101,9 +99,10 @@ impl CrashRow {
         self.code == CODE
     }
 
-    /// Whether the verdict's reason starts by describing this crash. The reason may also name other crashes.
+    /// Whether the verdict's reason describes this crash, which is the first of its run: crashes set the verdict,
+    /// or the reason repeats this row because the crash may have caused a violation.
     pub fn is_described_by(&self, reason: &ReasonGiven) -> bool {
-        reason.sentence.starts_with(self.sentence.trim_end_matches('.'))
+        [CODE, RULE].contains(&reason.code.as_str()) || reason.sentence == line(&self.sentence)
     }
 
     /// Whether the details of the verdict's reason quote the last line of this crash's log.
@@ -151,40 +150,18 @@ fn excerpt(output: &[String], reason: Option<usize>) -> Vec<String> {
     }
 }
 
-/// Names the crashed nodes that had no final reads. `None` if no such node exists.
-pub fn final_reads_remark(history: &History, crashes: &[Crash]) -> Option<String> {
-    let final_ns = phase_start_ns(history, Phase::Final)?;
-    let is_left_out = |node: &&String| {
-        let operations = history.operations.iter().rev();
-        let mut reads = operations.take_while(|read| read.start_ns >= final_ns);
-        crashes.iter().any(|crash| crash.node == **node)
-            && !reads.any(|read| history.node_name(read) == Some(node.as_str()))
-    };
-    let nodes: Vec<&String> = history.nodes.iter().filter(is_left_out).collect();
-    match nodes.len() {
-        0 => None,
-        all if all == history.nodes.len() => Some("No node was left for the final reads.".to_owned()),
-        _ => Some(format!("The final reads left out {}.", names(&nodes))),
-    }
-}
-
 impl Results {
     /// Adds the last log lines of crashed nodes. `directory` is the run's directory.
     pub fn add_crash_logs(&mut self, directory: &Path) {
-        let run = self.run.as_ref();
-        let logs_to_stdout = run.is_none_or(|run| run.environment.network != "messages");
         for row in &mut self.crashes {
-            let output = last_output(
-                directory,
-                &End {
-                    node: &row.node,
-                    program: row.program.as_deref(),
-                    // The history has the time in nanoseconds.
-                    at_ns: (row.at_s * 1e9).round() as u64,
-                    logs_to_stdout,
-                },
-                &self.redaction,
-            );
+            let end = End {
+                node: &row.node,
+                program: row.program.as_deref(),
+                // The history has the time in nanoseconds.
+                at_ns: (row.at_s * 1e9).round() as u64,
+                logs_to_stdout: self.run.as_ref().is_none_or(RunInfo::logs_to_stdout),
+            };
+            let output = last_output(directory, &end, &self.redaction);
             row.add_output(&output);
         }
     }
@@ -193,7 +170,7 @@ impl Results {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use history::Note;
+    use history::{History, Note};
 
     fn row(status: &str, output: &[&str]) -> CrashRow {
         let mut history = History::default();

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Verdict of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
     /// No violation was found, and the run exercised enough.
@@ -15,6 +15,7 @@ pub enum Outcome {
     /// The checker reached a limit, or the run exercised too little.
     Unknown,
     /// The run failed before a verdict, for example during set-up.
+    #[default]
     Error,
 }
 
@@ -41,7 +42,7 @@ impl Outcome {
 
     /// Parses a name in upper or lower case.
     pub fn from_name(name: &str) -> Option<Outcome> {
-        [Outcome::Valid, Outcome::Invalid, Outcome::Unknown, Outcome::Error]
+        WORST_FIRST
             .into_iter()
             .find(|outcome| outcome.word().eq_ignore_ascii_case(name))
     }

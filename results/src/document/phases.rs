@@ -2,7 +2,7 @@
 //!
 //! A history records stepped rounds, and the shrinking of their violation, as part of the phase `set up`.
 
-use super::{PhaseSpan, Results};
+use super::{PhaseSpan, Results, RunInfo};
 use crate::text::{count, counted, seconds};
 use history::{History, Note, Phase, StopReason};
 
@@ -74,8 +74,7 @@ impl Results {
 
     /// Whether the run has played a step file. Any other `--schedule` excludes stepped rounds.
     pub(crate) fn is_step_replay(&self) -> bool {
-        let schedule = self.run.as_ref().and_then(|run| run.options.get("schedule"));
-        self.is_only_stepped() && schedule.is_some_and(|schedule| !schedule.is_null())
+        self.is_only_stepped() && self.run.as_ref().is_some_and(RunInfo::has_schedule)
     }
 
     /// The length of the stepped rounds and the main phase together.

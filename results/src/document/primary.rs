@@ -73,7 +73,7 @@ impl PrimaryRow {
 
 /// Whether the run's faults came from `--nemesis` and do not include `partition:primary`.
 fn may_add_partition_of_primary(run: &RunInfo) -> bool {
-    let nemesis = run.options.get("nemesis").and_then(|list| list.as_str());
     let is_it = |package: &str| package.trim().starts_with("partition:") && package.contains("primary");
-    nemesis.is_some_and(|list| !list.split(',').any(is_it))
+    run.text("nemesis")
+        .is_some_and(|list| !list.split(',').any(is_it))
 }

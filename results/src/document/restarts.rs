@@ -7,7 +7,6 @@ use super::{FaultRow, Results};
 use crate::text::{names, seconds, visible};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 /// The file in a run's directory with the listings.
@@ -88,7 +87,8 @@ pub struct RestartRow {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListingRow {
     /// `before` the fault, `during` it, `after` the nodes were ready again, or one second `later`.
-    pub moment: String,
+    #[schemars(with = "String")]
+    pub moment: Moment,
     /// When the listing was complete.
     pub at_s: f64,
     /// The files of each node.
@@ -99,18 +99,15 @@ impl RestartRow {
     /// The total size of a node's files before its restart, and the smallest size afterwards, if that is less
     /// than half. Compaction can have the same effect, so this is a clue and not a proof.
     pub fn shrinkage(&self, node: &str) -> Option<(u64, u64)> {
-        let bytes = |moments: [&'static str; 2]| {
+        let bytes = |is_after: bool| {
             let listings = self.listings.iter();
-            let listings = listings.filter(move |listing| moments.contains(&listing.moment.as_str()));
+            let listings = listings.filter(move |listing| (listing.moment >= Moment::After) == is_after);
             let nodes = listings.flat_map(|listing| &listing.nodes);
             nodes
                 .filter(|listed| listed.node == node && !listed.is_partial)
                 .map(|listed| listed.bytes)
         };
-        let (before, after) = (
-            bytes(["before", "during"]).max()?,
-            bytes(["after", "later"]).min()?,
-        );
+        let (before, after) = (bytes(false).max()?, bytes(true).min()?);
         (after < before / 2).then_some((before, after))
     }
 }
@@ -123,14 +120,12 @@ impl Results {
         let Some(window_s) = window_s.or(self.violations.first().map(|row| row.window_s)) else {
             return;
         };
-        let Ok(file) = std::fs::File::open(directory.join(DATA_FILES)) else {
+        let path = directory.join(DATA_FILES);
+        if !path.is_file() {
             return;
-        };
+        }
         let faults: Vec<&FaultRow> = self.faults.iter().filter(|it| it.overlaps(window_s)).collect();
-        let lines = BufReader::new(file.take(Listing::FILE_BYTES_MAX)).split(b'\n');
-        let lines = lines.map_while(Result::ok);
-        let mut listings: Vec<Listing> = lines
-            .filter_map(|line| serde_json::from_slice(&line).ok())
+        let mut listings: Vec<Listing> = crate::files::json_lines(&path, Listing::FILE_BYTES_MAX)
             .filter(|listing: &Listing| faults.iter().any(|fault| fault.id == listing.fault))
             .collect();
         listings.sort_by_key(|listing| (listing.fault, listing.moment));
@@ -177,14 +172,8 @@ impl Results {
                 file.name = visible(&self.redaction.apply(&file.name), NAME_CHARS_MAX);
             }
         }
-        let moment = match listing.moment {
-            Moment::Before => "before",
-            Moment::During => "during",
-            Moment::After => "after",
-            Moment::Later => "later",
-        };
         ListingRow {
-            moment: moment.to_owned(),
+            moment: listing.moment,
             at_s: seconds(listing.at_ns),
             nodes,
         }

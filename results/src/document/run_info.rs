@@ -5,7 +5,7 @@
 
 use crate::document::crash_points::CrashPoints;
 use crate::document::observations::Observations;
-use crate::redaction::{REDACTED, Redaction};
+use crate::redaction::{REDACTED, Redaction, expression_index};
 use crate::text::{command, visible};
 use evidence::{RunFacts, Strictness};
 use schemars::JsonSchema;
@@ -104,10 +104,9 @@ impl Scenario {
 impl RunInfo {
     /// Facts about the run that the evidence rules need.
     pub fn facts(&self) -> RunFacts {
-        let leaves_nodes_running = self.option("leave_db_running").and_then(|value| value.as_bool());
         RunFacts {
             time_limit_s: self.time_limit_s(),
-            leaves_nodes_running: leaves_nodes_running == Some(true),
+            leaves_nodes_running: self.is_set("leave_db_running"),
             // The load is only stored at the end of a run.
             is_complete: self.environment.load_max.is_some(),
         }
@@ -115,14 +114,13 @@ impl RunInfo {
 
     /// Strictness that the run requested with `--evidence`.
     pub fn strictness(&self) -> Strictness {
-        let requested = self.option("evidence").and_then(|value| value.as_str());
-        let is_requested = |level: &Strictness| Some(level.name()) == requested;
+        let is_requested = |level: &Strictness| Some(level.name()) == self.text("evidence");
         Strictness::ALL.into_iter().find(is_requested).unwrap_or_default()
     }
 
     /// Redaction that the run requested with `--redact`.
     pub fn redaction(&self) -> Redaction {
-        Redaction::requested(self.option("redact").and_then(Value::as_str))
+        Redaction::requested(self.text("redact"))
     }
 
     /// The run's redaction, or the default redaction if there is no run.
@@ -149,14 +147,9 @@ impl RunInfo {
             program.version.iter_mut().for_each(|text| redaction.text(text));
         }
         if let Some(points) = &mut self.crash_points {
-            points
-                .steps
-                .iter_mut()
-                .for_each(|it| redaction.text(&mut it.step));
-            points
-                .crashes
-                .iter_mut()
-                .for_each(|it| redaction.text(&mut it.sentence));
+            let steps = points.steps.iter_mut().map(|it| &mut it.step);
+            let crashes = points.crashes.iter_mut().map(|it| &mut it.sentence);
+            steps.chain(crashes).for_each(|text| redaction.text(text));
         }
         if let Some(probe) = &mut self.observations.primary_probe {
             redaction.text(&mut probe.reason);
@@ -165,12 +158,8 @@ impl RunInfo {
             match value {
                 Value::String(text) if name == "redact" => REDACTED.clone_into(text),
                 Value::String(text) => redaction.text(text),
-                Value::Array(words) => {
-                    let texts: Option<Vec<String>> =
-                        words.iter().map(|word| Some(word.as_str()?.to_owned())).collect();
-                    if let Some(texts) = texts {
-                        *value = redaction.words(&texts).into();
-                    }
+                Value::Array(_) if let Ok(words) = Vec::<String>::deserialize(&*value) => {
+                    *value = redaction.words(&words).into();
                 }
                 _ => {}
             }
@@ -181,17 +170,15 @@ impl RunInfo {
     /// may contain the secret.
     pub fn argv_without_redact(&self) -> Vec<String> {
         let mut argv = self.argv.clone();
-        // Arguments after `--` belong to the nodes.
-        let mut own = argv.iter().take_while(|argument| *argument != "--");
-        if let Some(index) = own.position(|argument| argument == "--redact") {
-            argv.drain(index..argv.len().min(index + 2));
+        if let Some(index) = expression_index(&argv) {
+            argv.drain(index - 1..=index);
         }
         argv
     }
 
     /// Maximum number of operations in the report (`--report-max-ops`).
     pub fn report_max_ops(&self) -> Option<usize> {
-        let operations = self.option("report_max_ops")?.as_u64()?;
+        let operations = self.options.get("report_max_ops")?.as_u64()?;
         Some(usize::try_from(operations).unwrap_or(usize::MAX))
     }
 
@@ -214,11 +201,27 @@ impl RunInfo {
 
     /// Value of a numeric option.
     pub(crate) fn number(&self, name: &str) -> Option<f64> {
-        self.option(name)?.as_f64()
+        self.options.get(name)?.as_f64()
     }
 
-    fn option(&self, name: &str) -> Option<&serde_json::Value> {
-        self.options.get(name)
+    /// Value of an option with a text.
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
+        self.options.get(name)?.as_str()
+    }
+
+    /// Whether a switch is on.
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        self.options.get(name) == Some(&Value::Bool(true))
+    }
+
+    /// Whether the faults or steps came from `--schedule`.
+    pub(crate) fn has_schedule(&self) -> bool {
+        self.options.get("schedule").is_some_and(|file| !file.is_null())
+    }
+
+    /// Whether stdout may contain log output. A Maelstrom node uses stdout for protocol messages.
+    pub(crate) fn logs_to_stdout(&self) -> bool {
+        self.environment.network != "messages"
     }
 }
 

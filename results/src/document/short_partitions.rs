@@ -23,9 +23,7 @@ pub fn remark(info: Option<&RunInfo>, history: &History, coverage: &Coverage) ->
         return None;
     }
     let may_take_s = seconds(failover.may_take_ns);
-    let has_schedule =
-        info.is_some_and(|info| info.options.get("schedule").is_some_and(|file| !file.is_null()));
-    let advice = match has_schedule || history.setup.rounds {
+    let advice = match info.is_some_and(RunInfo::has_schedule) || history.setup.rounds {
         true => String::new(),
         false => format!(
             " For longer ones, use --nemesis-interval fixed:{}s.",

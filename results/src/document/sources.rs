@@ -42,11 +42,15 @@ pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> 
 
 /// Whether an operation tries to store a value: as its argument, or as the new value of a compare-and-set.
 fn writes(history: &History, operation: &Operation, value: Value) -> bool {
-    if history.function_name(operation) != "cas" {
-        return operation.input == value;
-    }
-    let json = |value| history::value::exact_json(&history.values.json(value));
-    json(operation.input).get(1) == Some(&json(value))
+    swapped_in(history, operation).map_or(operation.input == value, |new| {
+        new == history.values.to_json(value)
+    })
+}
+
+/// The value `new` of a compare-and-set with the argument `[old, new]`. `None` for other operations.
+pub(super) fn swapped_in(history: &History, operation: &Operation) -> Option<serde_json::Value> {
+    let is_swap = history.function_name(operation) == "cas";
+    is_swap.then(|| history.values.to_json(operation.input)[1].clone())
 }
 
 /// The reason for a violation that consists of one operation which saw the effect of a failed update.

@@ -4,7 +4,7 @@ use super::{Results, ViolationRow};
 use crate::story::{self, Story};
 use crate::text::{capitalized, line};
 use checker::AnyModel;
-use std::io::{ErrorKind, Read};
+use std::io::ErrorKind;
 use std::path::Path;
 use steps::Trace;
 
@@ -13,7 +13,7 @@ pub const STEPS_FILE: &str = "steps.json";
 /// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
 pub const TRACE_FILE: &str = "trace.json";
 
-const FILE_BYTES_MAX: u64 = 32 << 20;
+const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
 const TEXT_BYTES_MAX: usize = 4096;
 
@@ -84,16 +84,10 @@ impl Results {
 }
 
 fn read(directory: &Path) -> Result<Option<Trace>, String> {
-    let mut bytes = Vec::new();
-    let file = std::fs::File::open(directory.join(TRACE_FILE));
-    match file.and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)) {
+    let bytes = match crate::files::read(&directory.join(TRACE_FILE), FILE_MIB_MAX) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(error.to_string()),
-        Ok(length) if length as u64 > FILE_BYTES_MAX => {
-            return Err(format!("it is larger than {} MiB", FILE_BYTES_MAX >> 20));
-        }
-        Ok(_) => {}
-    }
+        bytes => bytes.map_err(|error| error.to_string())?,
+    };
     let trace = serde_json::from_slice(&bytes).map_err(|error| error.to_string())?;
     story::check(&trace)?;
     Ok(Some(trace))
@@ -105,8 +99,7 @@ fn cut_texts(trace: &mut Trace) {
     let lines = trace.steps.iter_mut().flat_map(|step| &mut step.log);
     for text in contents.chain(lines.map(|line| &mut line.text)) {
         if text.len() > TEXT_BYTES_MAX {
-            let end = (0..=TEXT_BYTES_MAX).rfind(|end| text.is_char_boundary(*end));
-            text.replace_range(end.unwrap_or(0).., "…");
+            text.replace_range(text.floor_char_boundary(TEXT_BYTES_MAX).., "…");
         }
     }
 }

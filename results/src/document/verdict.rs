@@ -3,8 +3,6 @@
 //! A violation always makes a run invalid, and so does a crash that only a bug explains. Otherwise, the first
 //! failed evidence rule makes the run unknown.
 
-pub mod isolation;
-
 use super::spans::spans;
 use super::weaker::still;
 use super::{Outcome, ReasonGiven, availability, core_operations};
@@ -13,6 +11,38 @@ use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness, crashes};
 use history::History;
+
+/// The rule that the checker decided every object.
+const CHECKER_FINISHED: &str = "checker-finished";
+
+/// The rules whose failure may be why later rules and all other rules failed, root causes first.
+const CAUSES: [&[&str]; 8] = [
+    &[crashes::RULE],
+    &["upgrades-succeeded", CHECKER_FINISHED, "something-judged"],
+    &["run-finished"],
+    &["recovered"],
+    &["progress"],
+    &["objects-answered"],
+    &["elements-accounted-for"],
+    &["every-operation-worked", "worked-under-faults"],
+];
+
+fn cause_rank(rule: &Rule) -> Option<usize> {
+    CAUSES
+        .iter()
+        .position(|names| names.contains(&rule.rule.as_str()))
+}
+
+/// The failed rules that count, ordered from causes to effects.
+pub fn failed_rules(rules: &[Rule], strictness: Strictness) -> Vec<&Rule> {
+    let mut failed = Vec::from_iter(
+        rules
+            .iter()
+            .filter(|rule| !rule.ok && strictness.counts(&rule.rule)),
+    );
+    failed.sort_by_key(|rule| cause_rank(rule).unwrap_or(CAUSES.len()));
+    failed
+}
 
 pub fn decide(
     history: &History,
@@ -40,38 +70,17 @@ pub fn decide(
         let reason = reason("violation", code, as_sentence(first), detail);
         return (Outcome::Invalid, reason);
     }
-    let mut failed: Vec<&Rule> = rules
-        .iter()
-        .filter(|rule| !rule.ok && strictness.counts(&rule.rule))
-        .collect();
-    // List the root cause first: a crashed node, an interrupted run or a stalled system may be why the other
-    // rules failed.
-    failed.sort_by_key(|rule| match rule.rule.as_str() {
-        crashes::RULE => 0,
-        "upgrades-succeeded" => 1,
-        "checker-finished" | "something-judged" => 1,
-        "run-finished" => 2,
-        "recovered" => 3,
-        "progress" => 4,
-        "objects-answered" => 5,
-        "elements-accounted-for" => 6,
-        "every-operation-worked" | "worked-under-faults" => 7,
-        _ => 8,
-    });
+    let failed = failed_rules(rules, strictness);
     if let Some(first) = failed.first() {
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
         let (kind, sentence) = unknown_reason(analysis, first);
-        let sentence = super::time_limit::unknown_sentence(analysis, first)
-            .or_else(|| isolation::open_sentence(analysis, first))
-            .unwrap_or(sentence);
         return (Outcome::Unknown, reason(kind, &first.rule, sentence, detail));
     }
     // Stepped rounds have faults that the coverage does not count.
     let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
     let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(coverage)));
-    let sentence = isolation::valid_sentence(history, analysis)
-        .unwrap_or_else(|| valid_sentence(history, analysis, coverage));
+    let sentence = valid_sentence(history, analysis, coverage);
     (Outcome::Valid, reason("none", "", sentence, detail))
 }
 
@@ -199,55 +208,53 @@ fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
 
 /// The reason kind and sentence for an unknown verdict, given the first failed rule.
 fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, String) {
-    match failed.rule.as_str() {
-        "checker-finished" if !analysis.consistency.is_compositional() => (
-            "checker-limit",
-            format!(
-                "The checker could not decide whether the history is {}; raise --checker-memory.",
-                analysis.property()
-            ),
-        ),
-        "checker-finished" => (
-            "checker-limit",
-            format!(
-                "The checker could not decide {} of {}; no violation was found.",
-                count(analysis.keys.unknown),
-                counted(analysis.keys.total, analysis.model.noun())
-            ),
-        ),
+    let sentence = match failed.rule.as_str() {
+        CHECKER_FINISHED => return ("checker-limit", checker_limit_sentence(analysis)),
         // Short enough for lists. The detail adds that no violation was found.
-        crashes::RULE | "run-finished" | "elements-accounted-for" => ("evidence", as_sentence(failed)),
-        "recovered"
-        | "upgrades-succeeded"
-        | "progress"
-        | "something-judged"
-        | "objects-answered"
-        | "every-operation-worked"
-        | "worked-under-faults" => (
-            "evidence",
-            format!("{}; no violation was found.", capitalized_value(failed)),
-        ),
-        _ => (
-            "evidence",
-            "No violation was found, but too little was tested to call this valid.".to_owned(),
-        ),
-    }
+        crashes::RULE | "run-finished" | "elements-accounted-for" => as_sentence(failed),
+        _ if cause_rank(failed).is_some() => {
+            format!("{}; no violation was found.", capitalized_value(failed))
+        }
+        _ => "No violation was found, but too little was tested to call this valid.".to_owned(),
+    };
+    ("evidence", sentence)
 }
 
-/// The suffix for a verdict's sentence if the run had no faults. A history from another tool does not say that.
-fn without_faults(history: &History) -> &'static str {
-    let header = history.header.as_ref();
-    match header.is_some_and(|header| header.nemesis.is_empty()) && history.setup.first_stepped_key.is_none()
-    {
-        true => ", without faults",
-        false => "",
+fn checker_limit_sentence(analysis: &AnyAnalysis) -> String {
+    if analysis.reached_time_limit() && analysis.undecided.is_empty() {
+        "The check reached its time limit before it found a violation; raise --checker-timeout.".to_owned()
+    } else if let Some(levels) = &analysis.isolation {
+        let level = levels.level;
+        format!(
+            "No violation of {level} was found, but no order of the transactions explains all reads either."
+        )
+    } else if analysis.consistency.is_compositional() {
+        let objects = counted(analysis.keys.total, analysis.model.noun());
+        let undecided = count(analysis.keys.unknown);
+        format!("The checker could not decide {undecided} of {objects}; no violation was found.")
+    } else {
+        let property = analysis.property();
+        format!("The checker could not decide whether the history is {property}; raise --checker-memory.")
     }
 }
 
 /// `All 21,372 operations on 342 decrees are linearizable, without faults.`
 fn valid_sentence(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> String {
     let property = analysis.property();
-    let without_faults = without_faults(history);
+    // A history from another tool does not say whether it had faults.
+    let has_no_faults = history
+        .header
+        .as_ref()
+        .is_some_and(|header| header.nemesis.is_empty());
+    let is_calm = has_no_faults && history.setup.first_stepped_key.is_none();
+    let without_faults = if is_calm { ", without faults" } else { "" };
+    if let Some(levels) = &analysis.isolation {
+        let transactions = match history.operations.len() {
+            1 => "The only transaction satisfies".to_owned(),
+            transactions => format!("All {} satisfy", counted(transactions, "transaction")),
+        };
+        return format!("{transactions} isolation level {}{without_faults}.", levels.level);
+    }
     if analysis.model.has(Capability::Subscriptions) {
         let events = history.watch_events.iter().filter(|event| event.kind.is_change());
         return format!(

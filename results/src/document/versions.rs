@@ -3,7 +3,7 @@
 use crate::text::{names, seconds, visible};
 use history::timeline::FaultSpan;
 use history::{Fault, History, Outcome};
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -34,7 +34,7 @@ pub struct VersionChangeRow {
 }
 
 /// Operations that began while the nodes had certain versions.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VersionMixRow {
     /// Number of nodes by version.
     pub nodes: BTreeMap<String, usize>,
@@ -91,22 +91,15 @@ pub(crate) fn of_node(faults: &[FaultSpan], node: &str, end_ns: u64) -> Vec<Vers
     let Some((first, changes)) = changes(faults) else {
         return Vec::new();
     };
-    let mut spans = vec![VersionSpan {
-        version: first.to_owned(),
-        start_ns: 0,
+    let own = changes.iter().filter(|change| change.node == node);
+    let starts = std::iter::once((first, 0)).chain(own.clone().map(|change| (change.to, change.at_ns)));
+    let ends_ns = own.map(|change| change.at_ns).chain([end_ns]);
+    let span = |((version, start_ns), end_ns): ((&str, u64), u64)| VersionSpan {
+        version: version.to_owned(),
+        start_ns,
         end_ns,
-    }];
-    for change in changes.iter().filter(|change| change.node == node) {
-        if let Some(last) = spans.last_mut() {
-            last.end_ns = change.at_ns;
-        }
-        spans.push(VersionSpan {
-            version: change.to.to_owned(),
-            start_ns: change.at_ns,
-            end_ns,
-        });
-    }
-    spans
+    };
+    starts.zip(ends_ns).map(span).collect()
 }
 
 impl VersionsRow {
@@ -148,24 +141,19 @@ impl VersionsRow {
         for version in versions.values() {
             *nodes.entry(visible(version, NAME_CHARS_MAX)).or_default() += 1;
         }
-        let index = match self.mixes.iter().position(|mix| mix.nodes == nodes) {
-            Some(index) => index,
-            None => {
-                self.mixes.push(VersionMixRow {
-                    nodes,
-                    duration_s: 0.0,
-                    operations: BTreeMap::new(),
-                });
-                self.mixes.len() - 1
-            }
-        };
+        let known = self.mixes.iter().position(|mix| mix.nodes == nodes);
+        let index = known.unwrap_or(self.mixes.len());
+        self.mixes.extend(known.is_none().then(|| VersionMixRow {
+            nodes,
+            ..VersionMixRow::default()
+        }));
         let mix = &mut self.mixes[index];
         mix.duration_s += seconds(end_ns - start_ns);
         let operations = &history.operations;
         let from = operations.partition_point(|operation| operation.start_ns < start_ns);
         let until = operations.partition_point(|operation| operation.start_ns < end_ns);
         for operation in &operations[from..until] {
-            let function = &history.functions[usize::from(operation.f)];
+            let function = history.function_name(operation);
             let served = mix.operations.entry(visible(function, 40)).or_default();
             served.total += 1;
             served.ok += usize::from(operation.outcome == Outcome::Ok);
@@ -193,13 +181,9 @@ impl VersionsRow {
     /// The versions that the nodes ran, in order of first use: `The nodes ran 2.10, then 2.12, and 2.10
     /// again.`
     pub fn sentence(&self) -> String {
-        let mut versions = vec![self.first.as_str()];
-        for change in &self.changes {
-            if !versions.contains(&change.to.as_str()) {
-                versions.push(&change.to);
-            }
-        }
-        match versions.as_slice() {
+        let later = self.changes.iter().map(|change| change.to.as_str());
+        let versions: IndexSet<&str> = std::iter::once(self.first.as_str()).chain(later).collect();
+        match Vec::from_iter(versions).as_slice() {
             [only] => format!("All nodes ran {only}: no upgrade succeeded."),
             several => {
                 let last = self.changes.last().map(|change| change.to.as_str());

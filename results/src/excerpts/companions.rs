@@ -3,9 +3,9 @@
 //! A companion, such as Redis Sentinel, rarely names an object. So all of its lines between the operations of
 //! the violation are relevant.
 
-use super::read::{EntryKind, read_log};
+use super::read::{EntryKind, Search, make_all_relevant, read_log};
 use super::select::select_lines;
-use super::{NodeLog, ObjectName, Window, partition_lines};
+use super::{NodeLog, Window, partition_lines};
 use crate::log_file::node_directory;
 use crate::run::Run;
 use crate::text::counted;
@@ -18,27 +18,20 @@ const LOGS_MAX: usize = 9;
 const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];
 
 /// The companion logs that have lines in a window, in node order.
-pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName<'_>) -> Vec<NodeLog> {
-    let whole_window = Window {
-        operations: Vec::new(),
-        around: vec![(window.from, window.to)],
-        ..*window
-    };
+pub fn logs(run: &Run<'_>, directory: &Path, search: Search<'_>) -> Vec<NodeLog> {
+    let window = &Window::whole(search.window.from, search.window.to);
+    let search = Search { window, ..search };
     let mut logs = Vec::new();
     for node in &run.history.nodes {
         for (program, file) in files(directory, node) {
-            let mut entries = read_log(directory, node, &file, &whole_window, object, run.redaction);
+            let mut entries = read_log(directory, node, &file, search);
             let lines = entries.iter().filter(|entry| entry.kind != EntryKind::Harness);
             let count = lines.count();
             if count == 0 {
                 continue;
             }
-            for entry in &mut entries {
-                if entry.kind == EntryKind::Other {
-                    entry.kind = EntryKind::Companion;
-                }
-            }
-            let mut lines = select_lines(entries, &[], object, &whole_window, LINES_MAX);
+            make_all_relevant(&mut entries);
+            let mut lines = select_lines(entries, &[], search, LINES_MAX);
             lines.extend(partition_lines(run.coverage, node, window));
             logs.push(NodeLog::new(node, &program, &file, counted(count, "line"), lines));
             if logs.len() == LOGS_MAX {

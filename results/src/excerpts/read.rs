@@ -3,7 +3,7 @@
 use super::Window;
 use super::unnamed::{QUIET_NS, Shapes, shape};
 use crate::highlight::mentions::ObjectName;
-use crate::log_file::{HARNESS_PREFIX, open, parse_line, printable, read_line};
+use crate::log_file::{HARNESS_PREFIX, lines, open, printable};
 use crate::redaction::Redaction;
 use crate::store::RunDir;
 use std::io::BufRead;
@@ -59,59 +59,41 @@ pub struct Entry {
     pub skipped_before: usize,
 }
 
-/// The entries of one of a node's logs in a window. Empty if the log cannot be read.
-pub fn read_log(
-    directory: &Path,
-    node: &str,
-    log: &str,
-    window: &Window,
-    object: ObjectName<'_>,
-    redaction: &Redaction,
-) -> Vec<Entry> {
-    let reader = open(directory, node, log);
-    reader.map_or_else(Vec::new, |reader| entries(reader, window, object, redaction))
+/// What to look for in logs.
+#[derive(Clone, Copy)]
+pub struct Search<'a> {
+    pub window: &'a Window,
+    pub object: ObjectName<'a>,
+    pub redaction: &'a Redaction,
 }
 
-/// The entries of a node's stderr and stdout within a window, in time order.
-pub fn read_own_logs(
-    directory: &Path,
-    node: &str,
-    window: &Window,
-    object: ObjectName<'_>,
-    redaction: &Redaction,
-) -> Vec<Entry> {
-    let read = |log| read_log(directory, node, log, window, object, redaction);
-    let mut entries = read(OWN_LOG);
-    // A Maelstrom node uses stdout for protocol messages.
+/// The entries of one of a node's logs. Empty if the log cannot be read.
+pub fn read_log(directory: &Path, node: &str, log: &str, search: Search<'_>) -> Vec<Entry> {
+    open(directory, node, log).map_or_else(Vec::new, |reader| entries(reader, search))
+}
+
+/// The entries of a node's stderr and stdout, in time order.
+pub fn read_own_logs(directory: &Path, node: &str, search: Search<'_>) -> Vec<Entry> {
+    let mut entries = read_log(directory, node, OWN_LOG, search);
     if RunDir::at(directory)
         .info()
-        .is_none_or(|run| run.environment.network != "messages")
+        .is_none_or(|run| run.logs_to_stdout())
     {
-        entries.extend(read(OWN_STDOUT).into_iter().map(|entry| Entry {
-            is_stdout: true,
-            ..entry
-        }));
+        let mut of_stdout = read_log(directory, node, OWN_STDOUT, search);
+        of_stdout.iter_mut().for_each(|entry| entry.is_stdout = true);
+        entries.extend(of_stdout);
         entries.sort_by_key(|entry| entry.at_ns);
     }
     entries
 }
 
-fn entries(
-    mut reader: impl BufRead,
-    window: &Window,
-    object: ObjectName<'_>,
-    redaction: &Redaction,
-) -> Vec<Entry> {
-    let mut bytes = Vec::new();
+fn entries(reader: impl BufRead, search: Search<'_>) -> Vec<Entry> {
+    let (window, object) = (search.window, search.object);
     let mut entries = Vec::new();
     let (mut skipped_before, mut after_restart) = (0, 0usize);
-    let (mut number, mut shapes, mut unusual) = (0, Shapes::default(), 0);
-    while entries.len() < ENTRIES_MAX && read_line(&mut reader, &mut bytes) {
-        number += 1;
-        let Some((at_ns, text)) = parse_line(&bytes) else {
-            continue;
-        };
-        if at_ns > window.to {
+    let (mut shapes, mut unusual) = (Shapes::default(), 0);
+    for (number, at_ns, text) in lines(reader) {
+        if at_ns > window.to || entries.len() == ENTRIES_MAX {
             break;
         }
         if at_ns.saturating_add(QUIET_NS) < window.from {
@@ -152,7 +134,7 @@ fn entries(
             number,
             is_stdout: false,
             at_ns,
-            text: printable(text, redaction),
+            text: printable(text, search.redaction),
             kind,
             has_noun,
             is_near_operation,
@@ -163,6 +145,12 @@ fn entries(
         });
     }
     without_false_mentions(entries)
+}
+
+/// Treats the lines that do not mention the object as relevant, too.
+pub fn make_all_relevant(entries: &mut [Entry]) {
+    let others = entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other);
+    others.for_each(|entry| entry.kind = EntryKind::Companion);
 }
 
 /// If the log mentions the object with its noun, treats bare occurrences of the key as unrelated.
@@ -195,6 +183,14 @@ mod tests {
         noun: "decree",
     };
 
+    fn search<'a>(window: &'a Window, redaction: &'a Redaction) -> Search<'a> {
+        Search {
+            window,
+            object: OBJECT,
+            redaction,
+        }
+    }
+
     #[test]
     fn between_the_operations_repeated_lines_are_only_counted() {
         let log = b"1.0 prepare decree=7\n1.9 noise\n2.8 noise\n3.5 noise\n4.0 [harness] started, pid 9\n\
@@ -206,7 +202,7 @@ mod tests {
             from: 0,
             to: second(5),
         };
-        let kept = entries(&log[..], &window, OBJECT, &Redaction::default());
+        let kept = entries(&log[..], search(&window, &Redaction::default()));
         let texts: Vec<&str> = kept.iter().map(|entry| entry.text.as_str()).collect();
         let expected = [
             "prepare decree=7",
@@ -239,7 +235,7 @@ mod tests {
             to: u64::MAX,
         };
         let shown = |redaction: &Redaction| {
-            entries(log.as_bytes(), &window, OBJECT, redaction)[0]
+            entries(log.as_bytes(), search(&window, redaction))[0]
                 .text
                 .clone()
         };
@@ -258,7 +254,7 @@ mod tests {
             to: second(9),
         };
         let kinds = |log: &[u8]| -> Vec<(EntryKind, usize)> {
-            let kept = entries(log, &window, OBJECT, &Redaction::default());
+            let kept = entries(log, search(&window, &Redaction::default()));
             kept.iter()
                 .map(|entry| (entry.kind, entry.skipped_before))
                 .collect()
@@ -300,9 +296,7 @@ mod tests {
                 directory.path(),
                 name,
                 OWN_LOG,
-                &window,
-                OBJECT,
-                &Redaction::default(),
+                search(&window, &Redaction::default()),
             )
             .len()
         };

@@ -1,8 +1,8 @@
 //! Selects the log lines to show, and replaces omitted lines with a count.
 
-use super::read::{Entry, EntryKind};
-use super::{KEY_CLASS, LogLine, Window, unnamed};
-use crate::highlight::mentions::{ObjectName, find_words, highlighted};
+use super::read::{Entry, EntryKind, Search};
+use super::{KEY_CLASS, LogLine, unnamed};
+use crate::highlight::mentions::{find_words, highlighted};
 use crate::highlight::span::StyledSpan;
 use crate::text::seconds;
 
@@ -15,10 +15,10 @@ const GAP_MIN: usize = 2;
 pub fn select_lines(
     entries: Vec<Entry>,
     words: &[(String, String)],
-    object: ObjectName<'_>,
-    window: &Window,
+    search: Search<'_>,
     lines_max: usize,
 ) -> Vec<(u64, LogLine)> {
+    let (object, window) = (search.object, search.window);
     let has_nouns = entries.iter().any(|entry| entry.has_noun);
     let is_match = |text: &str, index: usize, class: &str| match class {
         KEY_CLASS if has_nouns => object.is_labelled(text, index),

@@ -1,6 +1,6 @@
 //! The last lines that a program wrote before it ended.
 
-use super::{HARNESS_PREFIX, open, parse_line, printable, read_line};
+use super::{HARNESS_PREFIX, lines, open, printable};
 use crate::redaction::Redaction;
 use std::collections::VecDeque;
 use std::io::BufRead;
@@ -19,7 +19,7 @@ pub struct End<'a> {
     pub program: Option<&'a str>,
     /// The time of the exit, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// Whether stdout may contain log output. A Maelstrom node uses stdout for protocol messages.
+    /// Whether stdout may contain log output.
     pub logs_to_stdout: bool,
 }
 
@@ -54,17 +54,10 @@ struct Output {
 }
 
 impl Output {
-    fn read(mut log: impl BufRead, (from_ns, to_ns): (u64, u64)) -> Output {
+    fn read(log: impl BufRead, (from_ns, to_ns): (u64, u64)) -> Output {
         let mut output = Output::default();
         let mut ended = None;
-        let mut bytes = Vec::new();
-        while read_line(&mut log, &mut bytes) {
-            let Some((at_ns, text)) = parse_line(&bytes) else {
-                continue;
-            };
-            if at_ns > to_ns {
-                break;
-            }
+        for (_, at_ns, text) in lines(log).take_while(|(_, at_ns, _)| *at_ns <= to_ns) {
             if text.starts_with(ENDED) {
                 ended = Some(std::mem::take(&mut output));
             } else if text.starts_with(STARTED) {

@@ -5,6 +5,7 @@
 //! request.
 
 use super::{RunDir, Store, directories, is_directory, walk};
+use crate::document::RunInfo;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::fs::{self, File, Metadata};
@@ -39,10 +40,9 @@ impl Store {
         let newest = self.runs().into_iter().take(SEARCHED_MAX);
         let newest = newest.map(|path| RunDir { path });
         for run in newest.filter(|run| !run.file("results.json").exists()) {
-            let options = run.info().map(|info| info.options).unwrap_or_default();
-            let is_in_use = KEEPING_OPTIONS.map(|name| options.get(name) == Some(&true.into()));
-            if let Some(_lock) = run.try_lock()
-                && is_in_use == [false; 2]
+            let is_in_use = |info: RunInfo| KEEPING_OPTIONS.iter().any(|name| info.is_set(name));
+            if !run.info().is_some_and(is_in_use)
+                && let Some(_lock) = run.try_lock()
             {
                 run.compress_disks_until(deadline);
             }

@@ -4,9 +4,8 @@
 //! `results.json` files. The index may be deleted at any time: the directories determine which runs exist,
 //! and missing rows are rebuilt from the run's files.
 
-use super::{RunDir, Store, StoreError, id_of, json_line, read_json_lines};
-use crate::document::RunInfo;
-use crate::document::{Outcome, Results};
+use super::{RunDir, Store, StoreError, id_of, json_line};
+use crate::document::{Outcome, Results, RunInfo};
 use crate::text::visible;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -90,10 +89,8 @@ impl Store {
 
     /// Adds a run to the index. If a run was checked again with a different result, its last row wins.
     pub fn add_to_index(&self, run: &RunDir, info: &RunInfo, results: &Results) -> Result<(), StoreError> {
-        let name = group(run.path());
         let row = RunRow {
-            path: Path::new(&name).join(&info.id),
-            name,
+            path: Path::new(&group(run.path())).join(&info.id),
             ..row_of(&info.id, Some(info), Some(results), run)
         };
         if self.index().get(&row.id) == Some(&row) {
@@ -113,8 +110,8 @@ impl Store {
 
     /// Reads the rows of the index by identifier. Invalid lines are skipped.
     fn index(&self) -> HashMap<String, RunRow> {
-        let rows: Vec<RunRow> = read_json_lines(&self.root().join("index.jsonl"), INDEX_BYTES_MAX);
-        rows.into_iter().map(|row| (row.id.clone(), row)).collect()
+        let rows = crate::files::json_lines::<RunRow>(&self.root().join("index.jsonl"), INDEX_BYTES_MAX);
+        rows.map(|row| (row.id.clone(), row)).collect()
     }
 }
 

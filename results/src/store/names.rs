@@ -19,19 +19,19 @@ impl Store {
     /// Returns [`StoreError::Name`], with a list of candidates, if the name matches no run or several runs.
     /// Returns [`StoreError::Version`] if a newer version of the harness wrote the run.
     pub fn find(&self, spec: &str) -> Result<RunDir, StoreError> {
-        let run = self.locate(spec)?;
+        let run = RunDir::at(&self.locate(spec)?);
         run.check_version()?;
         Ok(run)
     }
 
-    fn locate(&self, spec: &str) -> Result<RunDir, StoreError> {
+    fn locate(&self, spec: &str) -> Result<PathBuf, StoreError> {
         let fail = |problem: &str| {
             let (spec, root) = (visible(spec, 200), self.root().display());
             StoreError::Name(format!("cannot find the run `{spec}` in {root}: {problem}"))
         };
         if is_path(spec) {
             return match named_directory(self.root(), spec) {
-                Some(path) if is_run(&path) => Ok(RunDir::at(&path)),
+                Some(path) if is_run(&path) => Ok(path),
                 Some(_) => Err(fail("this directory is not a run, since it has no history.jsonl")),
                 None => Err(fail("there is no such file or directory")),
             };
@@ -41,17 +41,14 @@ impl Store {
             return Err(fail("there are no runs; start one with `harness test`"));
         }
         let total = counted(runs.len(), "run");
-        if let Some(number) = spec
-            .strip_prefix('-')
-            .and_then(|digits| digits.parse::<usize>().ok())
-        {
+        if let Some(Ok(number)) = spec.strip_prefix('-').map(str::parse::<usize>) {
             let run = number.checked_sub(1).and_then(|index| runs.get(index));
             return run
-                .map(|path| RunDir::at(path))
+                .cloned()
                 .ok_or_else(|| fail(&format!("the store has {total}; -1 is the newest")));
         }
         if spec == "latest" || spec == "current" {
-            return Ok(RunDir::at(&runs[0]));
+            return Ok(runs[0].clone());
         }
         if let Some(wanted) = spec.strip_prefix("latest:") {
             let wanted = Outcome::from_name(wanted)
@@ -59,26 +56,23 @@ impl Store {
             let verdict = |path: &PathBuf| RunDir::at(path).results().map(|results| results.verdict);
             let run = runs.iter().find(|path| verdict(path) == Some(wanted));
             return run
-                .map(|path| RunDir::at(path))
+                .cloned()
                 .ok_or_else(|| fail(&format!("none of the {total} has this verdict")));
         }
         match matching(spec, &runs).as_slice() {
-            [run] => Ok(RunDir::at(run)),
-            [] => Err(fail(&format!(
-                "no such run; the newest are\n{}",
-                list(&mut runs.iter(), runs.len())
-            ))),
+            [run] => Ok(run.clone()),
+            [] => Err(fail(&format!("no such run; the newest are\n{}", list(&runs)))),
             several => Err(fail(&format!(
                 "{} runs have this name; type more of the identifier:\n{}",
                 several.len(),
-                list(&mut several.iter().copied(), several.len())
+                list(several)
             ))),
         }
     }
 }
 
 /// Finds the runs that match `spec` as an identifier, else as a seed, else as a prefix of an identifier.
-fn matching<'a>(spec: &str, runs: &'a [PathBuf]) -> Vec<&'a PathBuf> {
+fn matching(spec: &str, runs: &[PathBuf]) -> Vec<PathBuf> {
     if spec.is_empty() {
         return Vec::new();
     }
@@ -86,27 +80,24 @@ fn matching<'a>(spec: &str, runs: &'a [PathBuf]) -> Vec<&'a PathBuf> {
     let criteria: [&dyn Fn(&str) -> bool; 3] = [&|id| id == spec, &|id| id.ends_with(&seed), &|id| {
         id.starts_with(spec)
     }];
-    for is_match in criteria {
-        let mut found: Vec<&PathBuf> = runs.iter().filter(|path| is_match(&id_of(path))).collect();
-        if found.len() > 1 {
-            // Replays share the seed of the original run, so prefer the original.
-            let is_original = |path: &PathBuf| {
-                let info = RunDir::at(path).info();
-                info.is_none_or(|info| info.replay_of.is_none())
-            };
-            if found.iter().any(|path| is_original(path)) {
-                found.retain(|path| is_original(path));
-            }
-        }
-        if !found.is_empty() {
-            return found;
-        }
-    }
-    Vec::new()
+    let matches =
+        criteria.map(|is_match| Vec::from_iter(runs.iter().filter(|path| is_match(&id_of(path))).cloned()));
+    let found = matches
+        .into_iter()
+        .find(|found| !found.is_empty())
+        .unwrap_or_default();
+    // Replays share the seed of the original run, so prefer the original.
+    let is_original = |path: &PathBuf| {
+        RunDir::at(path)
+            .info()
+            .is_none_or(|info| info.replay_of.is_none())
+    };
+    let (originals, replays): (Vec<_>, Vec<_>) = found.into_iter().partition(is_original);
+    if originals.is_empty() { replays } else { originals }
 }
 
 /// Formats runs as lines with identifier, verdict and reason.
-fn list(runs: &mut dyn Iterator<Item = &PathBuf>, count: usize) -> String {
+fn list(runs: &[PathBuf]) -> String {
     let line = |path: &PathBuf| {
         let row = RunDir::at(path).row();
         let verdict = row.verdict.map_or("-", Outcome::word);
@@ -116,9 +107,12 @@ fn list(runs: &mut dyn Iterator<Item = &PathBuf>, count: usize) -> String {
             visible(&row.sentence, 70)
         )
     };
-    let mut lines: Vec<String> = runs.take(LISTED_MAX).map(line).collect();
-    if count > LISTED_MAX {
-        lines.push(format!("  and {} more: harness list runs", count - LISTED_MAX));
+    let mut lines: Vec<String> = runs.iter().take(LISTED_MAX).map(line).collect();
+    if runs.len() > LISTED_MAX {
+        lines.push(format!(
+            "  and {} more: harness list runs",
+            runs.len() - LISTED_MAX
+        ));
     }
     lines.join("\n")
 }

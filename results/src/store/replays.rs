@@ -1,6 +1,6 @@
 //! `replays.jsonl`, which has one line for each replay of a run.
 
-use super::{RunDir, StoreError, read_json_lines};
+use super::{RunDir, StoreError};
 use crate::document::Replay;
 
 /// The file in the original run's directory.
@@ -12,7 +12,7 @@ impl RunDir {
     /// Reads the results of the replays of this run, in order. Invalid lines, such as a truncated
     /// one, are skipped.
     pub fn replays(&self) -> Vec<Replay> {
-        read_json_lines(&self.file(FILE), BYTES_MAX)
+        crate::files::json_lines(&self.file(FILE), BYTES_MAX).collect()
     }
 
     /// Adds the result of a replay of this run.

@@ -5,7 +5,7 @@
 //! invalid runs and all other files in the store are always kept, although the disks of invalid runs may be
 //! deleted.
 
-use super::{RunDir, RunRow, Store, StoreError, directories, id_of, io_error, is_directory, size};
+use super::{RunDir, RunLock, RunRow, Store, StoreError, directories, id_of, io_error, is_directory, size};
 use crate::document::Outcome;
 use std::fs;
 use std::path::Path;
@@ -30,34 +30,34 @@ pub struct Plan {
     pub kept_in_progress: usize,
 }
 
+impl Plan {
+    /// The planned runs that are not in progress. Each lock keeps other processes from writing to its run.
+    fn locked_runs(&self) -> impl Iterator<Item = (RunDir, RunLock)> {
+        let runs = self.delete.iter().map(|(row, _)| RunDir::at(&row.path));
+        runs.filter(is_run)
+            .filter_map(|run| run.try_lock().map(|lock| (run, lock)))
+    }
+}
+
 impl Store {
     /// The runs that no rule keeps, newest first.
-    fn old_runs(&self, retention: &Retention) -> Vec<(RunRow, RunDir)> {
-        let mut runs = Vec::new();
-        for row in self.list().into_iter().skip(retention.keep.unwrap_or(0)) {
-            let run = RunDir::at(&row.path);
-            let is_recent = |since: &String| row.id.as_str() >= since.as_str();
-            // Keep runs from a newer version: their verdict cannot be read, and may be invalid.
-            let is_newer = run.check_version().is_err();
-            if is_run(&run) && !is_newer && !retention.since.as_ref().is_some_and(is_recent) {
-                runs.push((row, run));
-            }
-        }
-        runs
+    fn old_runs(&self, retention: &Retention) -> impl Iterator<Item = (RunDir, RunRow)> {
+        let rows = self.list().into_iter().skip(retention.keep.unwrap_or(0));
+        let old = rows.filter(|row| retention.since.as_ref().is_none_or(|since| row.id < *since));
+        // Keep runs from a newer version: their verdict cannot be read, and may be invalid.
+        old.map(|row| (RunDir::at(&row.path), row))
+            .filter(|(run, _)| is_run(run) && run.check_version().is_ok())
     }
 
     /// Plans a deletion of disks, including the disks of invalid runs, without deleting anything. The sizes
     /// in the plan are the disk sizes.
     pub fn plan_disk_deletion(&self, retention: &Retention) -> Plan {
         let mut plan = Plan::default();
-        for (row, run) in self.old_runs(retention) {
-            let bytes: u64 = run.disks().iter().map(|disk| size(disk)).sum();
-            if bytes == 0 {
-                continue;
-            }
-            match run.is_in_progress() {
-                true => plan.kept_in_progress += 1,
-                false => plan.delete.push((row, bytes)),
+        for (run, row) in self.old_runs(retention) {
+            match run.disks().iter().map(|disk| size(disk)).sum() {
+                0 => {}
+                _ if run.is_in_progress() => plan.kept_in_progress += 1,
+                bytes => plan.delete.push((row, bytes)),
             }
         }
         plan
@@ -67,12 +67,7 @@ impl Store {
     /// files are kept. Returns the number of runs whose disks were deleted.
     pub fn delete_disks(&self, plan: &Plan) -> usize {
         let mut cleared = 0;
-        for (row, _) in &plan.delete {
-            let run = RunDir::at(&row.path);
-            if !is_run(&run) {
-                continue;
-            }
-            let Some(_lock) = run.try_lock() else { continue };
+        for (run, _lock) in plan.locked_runs() {
             run.clear_disks();
             cleared += usize::from(run.disks().is_empty());
         }
@@ -82,14 +77,13 @@ impl Store {
     /// Selects the runs to delete, without deleting them.
     pub fn plan_deletion(&self, retention: &Retention) -> Plan {
         let mut plan = Plan::default();
-        for (row, run) in self.old_runs(retention) {
+        for (run, row) in self.old_runs(retention) {
             if run.is_in_progress() {
                 plan.kept_in_progress += 1;
             } else if row.verdict == Some(Outcome::Invalid) {
                 plan.kept_invalid += 1;
             } else {
-                let bytes = size(run.path());
-                plan.delete.push((row, bytes));
+                plan.delete.push((row, size(run.path())));
             }
         }
         plan
@@ -105,19 +99,15 @@ impl Store {
     pub fn delete(&self, plan: &Plan) -> Result<usize, StoreError> {
         let mut deleted = Vec::new();
         let mut result = Ok(());
-        for (row, _) in &plan.delete {
-            let run = RunDir::at(&row.path);
-            let is_invalid = run.results().is_some_and(|it| it.verdict == Outcome::Invalid);
-            if !is_run(&run) || is_invalid {
+        for (run, _lock) in plan.locked_runs() {
+            if run.results().is_some_and(|it| it.verdict == Outcome::Invalid) {
                 continue;
             }
-            // The lock keeps other processes from writing to the run.
-            let Some(_lock) = run.try_lock() else { continue };
             result = fs::remove_dir_all(run.path()).map_err(io_error("delete", run.path()));
             if result.is_err() {
                 break;
             }
-            deleted.push(row.id.clone());
+            deleted.push(id_of(run.path()));
         }
         self.remove_from_index(&deleted)?;
         self.repair_links()?;

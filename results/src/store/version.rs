@@ -4,9 +4,8 @@
 //! versions are rejected, because they may parse but mean something else. The history and schedule parsers
 //! check the versions of their files themselves.
 
-use super::{DOCUMENT_BYTES_MAX, RunDir, StoreError, read_bounded};
-use crate::document;
-use crate::document::RunInfo;
+use super::{DOCUMENT_MIB_MAX, RunDir, StoreError};
+use crate::document::{self, RunInfo};
 use crate::text::visible;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
@@ -31,7 +30,6 @@ struct OptionsFile<'a> {
 
 #[derive(Deserialize)]
 struct SchemaField {
-    #[serde(default)]
     schema: Option<serde_json::Value>,
 }
 
@@ -60,7 +58,7 @@ impl RunDir {
     pub fn check_version(&self) -> Result<(), StoreError> {
         for (name, understood) in KNOWN_SCHEMAS {
             let path = self.file(name);
-            let bytes = read_bounded(&path, DOCUMENT_BYTES_MAX).unwrap_or_default();
+            let bytes = crate::files::read(&path, DOCUMENT_MIB_MAX).unwrap_or_default();
             if let Some(found) = unknown_schema(&bytes, understood) {
                 let found = visible(&found, 60);
                 return Err(StoreError::Version {

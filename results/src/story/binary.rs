@@ -46,33 +46,31 @@ pub fn label(message: &Message, order: ByteOrder) -> Option<String> {
 
 /// The names in a binary message, in their order.
 pub fn names(message: &Message) -> Vec<String> {
-    let hex = message.hex.as_deref().unwrap_or_default();
-    let byte = |start: usize| u8::from_str_radix(hex.get(start..start + 2)?, 16).ok();
-    let text: String = (0..hex.len())
-        .step_by(2)
-        .map_while(byte)
-        .map(char::from)
-        .collect();
+    let text: String = bytes(message).map(char::from).collect();
     let runs = text.split(|char: char| !char.is_ascii_alphanumeric() && !"._".contains(char));
     runs.filter(|run| run.len() >= NAME_CHARS_MIN)
         .map(str::to_owned)
         .collect()
 }
 
+/// The bytes that the trace has of a binary message.
+fn bytes(message: &Message) -> impl Iterator<Item = u8> {
+    let hex = message.hex.as_deref().unwrap_or_default();
+    (0..)
+        .step_by(2)
+        .map_while(|start| u8::from_str_radix(hex.get(start..start + 2)?, 16).ok())
+}
+
 /// `None` unless the trace has the whole message, and its size is a multiple of 4.
 fn words(message: &Message, order: ByteOrder) -> Option<Vec<i32>> {
-    let is_whole = |hex: &&String| hex.len() / 2 == message.bytes && hex.len().is_multiple_of(8);
-    let hex = message.hex.as_ref().filter(is_whole)?;
-    let word = |start: usize| {
-        let word = u32::from_str_radix(hex.get(start..start + 8)?, 16)
-            .ok()?
-            .cast_signed();
-        Some(match order {
-            ByteOrder::Big => word,
-            ByteOrder::Little => word.swap_bytes(),
-        })
+    let bytes: Vec<u8> = bytes(message).collect();
+    let (words, rest) = bytes.as_chunks();
+    let word = |word: &[u8; 4]| match order {
+        ByteOrder::Big => i32::from_be_bytes(*word),
+        ByteOrder::Little => i32::from_le_bytes(*word),
     };
-    (0..hex.len()).step_by(8).map(word).collect()
+    let is_whole = message.hex.is_some() && bytes.len() == message.bytes && rest.is_empty();
+    is_whole.then(|| words.iter().map(word).collect())
 }
 
 #[cfg(test)]

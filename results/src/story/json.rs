@@ -1,7 +1,9 @@
 //! JSON with its fields in the order of the message, and a compact notation for it:
 //! `{"type": "accept", "ballot": {"round": 2, "node": "n1"}}` becomes `accept ballot={round=2 node=n1}`.
 
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+use indexmap::IndexMap;
+use serde::Deserialize;
+use serde_json::Value;
 
 /// Names of the field that says which kind of message an object is, in lower case.
 const TYPE_FIELDS: [&str; 8] = [
@@ -16,7 +18,8 @@ const TYPE_FIELDS: [&str; 8] = [
 ];
 
 /// A JSON value. `serde_json` limits its depth to 128, which bounds the recursion here.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(from = "Ordered")]
 pub enum Json {
     /// A number, string or keyword. A string has quotes only if it needs them.
     Scalar(String),
@@ -121,56 +124,25 @@ impl Json {
     }
 }
 
-impl<'de> Deserialize<'de> for Json {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Json, D::Error> {
-        deserializer.deserialize_any(JsonVisitor)
-    }
+/// The form in which [`Json`] is parsed. A [`Value`] would sort the fields of an object.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Ordered {
+    List(Vec<Json>),
+    Object(IndexMap<String, Json>),
+    Scalar(Value),
 }
 
-struct JsonVisitor;
-
-impl<'de> Visitor<'de> for JsonVisitor {
-    type Value = Json;
-
-    fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str("JSON")
-    }
-
-    fn visit_unit<E>(self) -> Result<Json, E> {
-        Ok(Json::Scalar("null".to_owned()))
-    }
-
-    fn visit_bool<E>(self, value: bool) -> Result<Json, E> {
-        Ok(Json::Scalar(value.to_string()))
-    }
-
-    fn visit_i64<E>(self, value: i64) -> Result<Json, E> {
-        Ok(Json::Scalar(value.to_string()))
-    }
-
-    fn visit_u64<E>(self, value: u64) -> Result<Json, E> {
-        Ok(Json::Scalar(value.to_string()))
-    }
-
-    fn visit_f64<E>(self, value: f64) -> Result<Json, E> {
-        Ok(Json::Scalar(format!("{value:?}")))
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<Json, E> {
-        let is_bare = !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || "_-.:/█".contains(c));
-        Ok(Json::Scalar(match is_bare {
-            true => text.to_owned(),
-            false => serde_json::Value::from(text).to_string(),
-        }))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Json, A::Error> {
-        let items = std::iter::from_fn(|| items.next_element().transpose());
-        items.collect::<Result<_, _>>().map(Json::List)
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Json, A::Error> {
-        let fields = std::iter::from_fn(|| fields.next_entry().transpose());
-        fields.collect::<Result<_, _>>().map(Json::Object)
+impl From<Ordered> for Json {
+    fn from(json: Ordered) -> Json {
+        let is_bare = |c: char| c.is_alphanumeric() || "_-.:/█".contains(c);
+        match json {
+            Ordered::List(items) => Json::List(items),
+            Ordered::Object(fields) => Json::Object(fields.into_iter().collect()),
+            Ordered::Scalar(Value::String(text)) if !text.is_empty() && text.chars().all(is_bare) => {
+                Json::Scalar(text)
+            }
+            Ordered::Scalar(value) => Json::Scalar(value.to_string()),
+        }
     }
 }

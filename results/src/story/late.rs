@@ -11,7 +11,7 @@
 use steps::{Action, Trace};
 
 /// The message that arrives in a step.
-fn delivered(action: Action) -> Option<usize> {
+pub fn delivered(action: Action) -> Option<usize> {
     match action {
         Action::Deliver { message } | Action::DeliverAndCutPower { message } => Some(message),
         _ => None,

@@ -3,7 +3,7 @@
 //! Each step has its event on the left and its effects on the right. If the messages are too long for two
 //! columns, the effects are indented below the event.
 
-use super::late::Lateness;
+use super::late::{Lateness, delivered};
 use super::values::{Span, Style, columns};
 use super::{Broadcast, Story, actor};
 use crate::text::{count, counted, visible, wrap};
@@ -52,14 +52,8 @@ impl Story<'_> {
         let has_two_columns =
             start + right <= TWO_COLUMNS_MAX && start + right.min(EFFECT_COLUMNS_MIN) <= width;
         let mut lines = Vec::new();
-        for (
-            step,
-            Entry {
-                mut event,
-                mut effects,
-            },
-        ) in entries
-        {
+        for (step, entry) in entries {
+            let (mut event, mut effects) = (entry.event, entry.effects);
             if step == skipped.end && !skipped.is_empty() {
                 let gap = format!("… {} in the report", counted(skipped.len(), "more step"));
                 lines.push((vec![Span::new(gap, Style::Quiet)], 0));
@@ -145,9 +139,6 @@ impl Story<'_> {
     }
 
     fn event(&self, step: usize) -> Vec<Line> {
-        let around = |before: String, middle: Line, after: String| {
-            [vec![Span::plain(before)], middle, vec![Span::plain(after)]].concat()
-        };
         let network = |verb: &str, index: usize| {
             let message = &self.trace.messages[index];
             let route = format!("  from {} to {}", self.node(message.from), self.node(message.to));
@@ -159,8 +150,8 @@ impl Story<'_> {
         };
         match self.trace.steps[step].action {
             Action::Propose { node, .. } | Action::Read { node } => {
-                let before = format!("client calls {}: ", self.node(node));
-                vec![around(before, self.request(step), String::new())]
+                let caller = Span::plain(format!("client calls {}: ", self.node(node)));
+                vec![[vec![caller], self.request(step)].concat()]
             }
             Action::Deliver { message: index } | Action::DeliverAndCutPower { message: index } => {
                 let message = &self.trace.messages[index];
@@ -168,10 +159,9 @@ impl Story<'_> {
                     true => " from itself".to_owned(),
                     false => format!(" from {}", self.node(message.from)),
                 };
-                let receiver = format!("{} gets ", self.node(message.to));
-                let mut lines = vec![around(receiver, self.content(index), sender)];
-                lines.extend(self.anomaly_line(index));
-                lines
+                let receiver = Span::plain(format!("{} gets ", self.node(message.to)));
+                let line = [vec![receiver], self.content(index), vec![Span::plain(sender)]].concat();
+                [line].into_iter().chain(self.anomaly_line(index)).collect()
             }
             Action::Duplicate { message } => network("copies", message),
             Action::Drop { message } => {
@@ -263,9 +253,12 @@ impl Story<'_> {
     fn sending(&self, step: usize, broadcast: &Broadcast) -> Line {
         let (arrived, lost): (Vec<usize>, Vec<usize>) =
             broadcast.messages.iter().partition(|index| self.arrives(**index));
-        let is_reply = match (self.trace.steps[step].action, broadcast.messages.as_slice()) {
-            (Action::Deliver { message } | Action::DeliverAndCutPower { message }, [only]) => {
-                let (request, response) = (&self.trace.messages[message], &self.trace.messages[*only]);
+        let is_reply = match (
+            delivered(self.trace.steps[step].action),
+            broadcast.messages.as_slice(),
+        ) {
+            (Some(request), [only]) => {
+                let (request, response) = (&self.trace.messages[request], &self.trace.messages[*only]);
                 (request.from, request.to) == (response.to, response.from)
             }
             _ => false,

@@ -100,12 +100,15 @@ fn the_only_fault_in_the_common_interval_is_named_with_the_sizes_of_the_files() 
         summary.contains(&losses.sentence) && page.contains(&losses.sentence),
         "{summary}"
     );
-    let moments: Vec<&str> = results.restarts[0]
+    let moments: Vec<_> = results.restarts[0]
         .listings
         .iter()
-        .map(|it| it.moment.as_str())
+        .map(|it| serde_json::to_value(it.moment).unwrap())
         .collect();
-    assert_eq!((results.restarts.len(), moments), (1, vec!["before", "after"]));
+    assert_eq!(
+        (results.restarts.len(), moments),
+        (1, vec!["before".into(), "after".into()])
+    );
     assert!(page.contains("The data shrank from 24,000 to 3,500 bytes on n2."));
     assert!(page.contains("&#60;b&#62;state\\u{1b}") && !page.contains("<b>state"));
 }

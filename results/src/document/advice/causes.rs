@@ -87,11 +87,6 @@ impl<'a> Run<'a> {
         operations.filter(|operation| operation.outcome == Outcome::Ok)
     }
 
-    /// Whether a function succeeded in any phase.
-    pub(super) fn has_worked(&self, function: &str) -> bool {
-        self.results.ops.by_f.get(function).is_some_and(|row| row.ok > 0)
-    }
-
     pub(super) fn is_in_main_phase(&self, operation: &Operation) -> bool {
         (self.coverage.main_ns.0..=self.coverage.main_ns.1).contains(&operation.start_ns)
     }
@@ -121,12 +116,8 @@ impl<'a> Run<'a> {
     /// Whether the run had faults, and the cause is rare among the operations that no fault disturbed.
     pub(super) fn is_due_to_faults(&self, cause: Cause) -> bool {
         let aftermath_ns = self.failover_ns().max(AFTERMATH_NS);
-        let active = self
-            .coverage
-            .faults
-            .iter()
-            .filter_map(|span| span.active_ns(u64::MAX));
-        let mut active: Vec<(u64, u64)> = active.collect();
+        let faults = self.coverage.faults.iter();
+        let mut active: Vec<(u64, u64)> = faults.filter_map(|span| span.active_ns(u64::MAX)).collect();
         active.sort_unstable();
         // Each interval ends when all faults that have begun so far are over.
         let mut latest_ns = 0;
@@ -145,12 +136,8 @@ impl<'a> Run<'a> {
                 .is_none_or(|(_, end_ns)| *end_ns < operation.start_ns);
             is_after_faults && operation.start_ns >= first.start_ns && self.is_in_main_phase(operation)
         };
-        let all = self
-            .history
-            .operations
-            .iter()
-            .filter(|it| is_undisturbed(it))
-            .count();
+        let operations = self.history.operations.iter();
+        let all = operations.filter(|it| is_undisturbed(it)).count();
         let hit = self
             .misses()
             .filter(|miss| miss.cause == cause && is_undisturbed(miss.operation));
@@ -163,6 +150,19 @@ impl Dominant<'_> {
     pub fn error(&self) -> String {
         let error = most_frequent(self.misses.iter().map(|miss| miss.error));
         visible(error.unwrap_or_default().trim_end_matches([':', ' ', '.']), 160)
+    }
+
+    /// Whether each function of these operations succeeded in some phase.
+    pub fn has_worked(&self, run: &Run<'_>) -> bool {
+        let row = |miss: &Miss<'_>| {
+            run.results
+                .ops
+                .by_f
+                .get(run.history.function_name(miss.operation))
+        };
+        self.misses
+            .iter()
+            .all(|miss| row(miss).is_some_and(|row| row.ok > 0))
     }
 
     /// The operations with this cause in the whole run: `212 of 400 operations`.
@@ -184,7 +184,7 @@ impl Dominant<'_> {
 }
 
 /// The smallest of the most frequent items.
-pub fn most_frequent<T: Ord + std::hash::Hash + Copy>(items: impl Iterator<Item = T>) -> Option<T> {
+fn most_frequent<T: Ord + std::hash::Hash + Copy>(items: impl Iterator<Item = T>) -> Option<T> {
     let mut counts: FxHashMap<T, usize> = FxHashMap::default();
     items.for_each(|item| *counts.entry(item).or_default() += 1);
     let most = counts

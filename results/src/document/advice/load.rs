@@ -19,29 +19,15 @@ fn latency_s(operation: &Operation) -> f64 {
     seconds(operation.known_end_ns().saturating_sub(operation.start_ns))
 }
 
-/// The latencies of all successes in seconds, ascending.
-fn latencies(run: &Run<'_>) -> Vec<f64> {
-    let mut latencies: Vec<f64> = run.successes().map(latency_s).collect();
-    latencies.sort_by(f64::total_cmp);
-    latencies
-}
-
-fn percentile(sorted: &[f64], percent: usize) -> Option<f64> {
-    sorted.get(sorted.len() * percent / 100).copied()
-}
-
 /// Whether timeouts come from the load or from a slow system, and not from faults or a standstill.
 pub fn is_overloaded(run: &Run<'_>) -> bool {
     let timeout_s = run.options.value(Flag::CLIENT_TIMEOUT).unwrap_or(f64::INFINITY);
     let in_main_phase = run.successes().filter(|it| run.is_in_main_phase(it));
-    let (slow, all) = in_main_phase.fold((0, 0), |(slow, all), operation| {
-        (
-            slow + usize::from(latency_s(operation) > timeout_s / TIMEOUT_MARGIN),
-            all + 1,
-        )
-    });
+    let (slow, fast): (Vec<f64>, Vec<f64>) = in_main_phase
+        .map(latency_s)
+        .partition(|it| *it > timeout_s / TIMEOUT_MARGIN);
     // Under faults, some operations wait for the end of a fault.
-    let is_slow = slow * 2 >= all;
+    let is_slow = slow.len() >= fast.len();
     let stands_still = !run.coverage.progress.stalls.is_empty();
     is_slow || !stands_still && !run.is_due_to_faults(Cause::TimedOut)
 }
@@ -65,34 +51,27 @@ pub fn for_overload(run: &Run<'_>, timeouts: &Dominant<'_>) -> Option<AdviceRow>
     let nodes = run.history.nodes.len().max(1) as f64;
     let fewest = (CLIENTS_MIN / nodes).ceil() * nodes;
     // The clients of a round wait for each other.
-    let is_limited = |wanted: f64| {
-        if run.history.setup.rounds {
-            clients
-        } else {
-            wanted.min(clients)
-        }
+    let least = if run.history.setup.rounds {
+        clients
+    } else {
+        fewest.min(clients)
     };
     let timed_out = format!("{} timed out after {}", timeouts.share(run), took(timeout_s));
-    let mut functions = timeouts
-        .misses
-        .iter()
-        .map(|miss| run.history.function_name(miss.operation));
-    if !functions.all(|function| run.has_worked(function)) {
+    if !timeouts.has_worked(run) {
         // Nothing shows how long these operations need.
         let longer_s = round_up((10.0 * timeout_s).max(2.0));
-        let flags = options.set(&[
-            (Flag::CONCURRENCY, is_limited(fewest)),
-            (Flag::CLIENT_TIMEOUT, longer_s),
-        ])?;
+        let flags = options.set(&[(Flag::CONCURRENCY, least), (Flag::CLIENT_TIMEOUT, longer_s)])?;
         let remedy = format!("{flags}; if operations still time out, {}", options.inspection());
         return Some(AdviceRow::new("overload", timed_out + ".", remedy));
     }
-    let latencies = latencies(run);
-    let (fastest_s, median_s) = (percentile(&latencies, 5)?, percentile(&latencies, 50)?);
+    let mut latencies: Vec<f64> = run.successes().map(latency_s).collect();
+    latencies.sort_by(f64::total_cmp);
+    let percentile = |percent: usize| latencies.get(latencies.len() * percent / 100).copied();
+    let (fastest_s, median_s) = (percentile(5)?, percentile(50)?);
     let per_second = throughput(run);
     // By Little's law, a client waits for the operations of all other clients.
     let fitting = (per_second * timeout_s / TIMEOUT_MARGIN).min(clients / 2.0);
-    let fewer = is_limited((fitting / nodes).floor() * nodes).max(is_limited(fewest));
+    let fewer = ((fitting / nodes).floor() * nodes).max(least);
     let needed_s = TIMEOUT_MARGIN * (fewer / per_second).max(fastest_s);
     // Timeouts hide the slowest operations, so the timeout grows unless much load goes away.
     let needed_s = if fewer * 4.0 > clients {
@@ -101,23 +80,16 @@ pub fn for_overload(run: &Run<'_>, timeouts: &Dominant<'_>) -> Option<AdviceRow>
         needed_s
     };
     let rate = round_down(UTILISATION * per_second);
+    let limit = options.value(Flag::RATE).filter(|now| *now > 0.0);
+    let longer_s = if needed_s > timeout_s {
+        round_up(needed_s)
+    } else {
+        timeout_s
+    };
     let flags = options.set(&[
         (Flag::CONCURRENCY, fewer),
-        (
-            Flag::RATE,
-            options
-                .value(Flag::RATE)
-                .filter(|now| *now > 0.0)
-                .map_or(rate, |now| now.min(rate)),
-        ),
-        (
-            Flag::CLIENT_TIMEOUT,
-            if needed_s > timeout_s {
-                round_up(needed_s)
-            } else {
-                timeout_s
-            },
-        ),
+        (Flag::RATE, limit.map_or(rate, |now| now.min(rate))),
+        (Flag::CLIENT_TIMEOUT, longer_s),
     ])?;
     let finding = format!(
         "{timed_out}. At most {per_second} a second succeeded, with a median latency of {}.",

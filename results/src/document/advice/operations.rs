@@ -107,11 +107,7 @@ pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
 
 /// Advice for the causes that would keep operations from succeeding even without faults.
 pub fn in_descriptor_or_load(run: &Run<'_>, dominant: &Dominant<'_>) -> Option<AdviceRow> {
-    let mut functions = dominant
-        .misses
-        .iter()
-        .map(|miss| run.history.function_name(miss.operation));
-    let has_worked = functions.all(|function| run.has_worked(function));
+    let has_worked = dominant.has_worked(run);
     let wrong_request = || AdviceRow::new("wrong-request", dominant.finding(run), run.options.inspection());
     match dominant.cause {
         Cause::TimedOut if !has_worked || load::is_overloaded(run) => load::for_overload(run, dominant),

@@ -58,44 +58,31 @@ impl Flag {
     }
 }
 
-pub struct Options {
-    pub info: RunInfo,
-    has_rounds: bool,
-    has_one_key: bool,
-    is_at_op_limit: bool,
+pub struct Options<'a> {
+    pub info: &'a RunInfo,
+    pub history: &'a History,
 }
 
-impl Options {
-    pub fn new(info: &RunInfo, history: &History) -> Options {
-        Options {
-            info: info.clone(),
-            has_rounds: history.setup.rounds,
-            has_one_key: history.keys.len() <= 1,
-            is_at_op_limit: info
-                .number("op_limit")
-                .is_some_and(|limit| history.operations.len() as f64 >= limit),
-        }
-    }
-
-    fn text(&self, key: &str) -> Option<&str> {
-        self.info.options.get(key)?.as_str()
-    }
-
+impl Options<'_> {
     /// The value of a numeric flag in this run.
     pub fn value(&self, flag: Flag) -> Option<f64> {
         self.info.number(flag.key)
     }
 
     pub fn has_effect(&self, flag: Flag) -> bool {
-        let has_schedule = self.text("schedule").is_some();
+        let (has_schedule, has_rounds) = (self.info.has_schedule(), self.history.setup.rounds);
+        let operations = self.history.operations.len() as f64;
+        let is_at_op_limit = self
+            .value(Flag::OP_LIMIT)
+            .is_some_and(|limit| operations >= limit);
         match flag {
             // In rounds, the rate only delays the next round.
-            Flag::RATE | Flag::RECOVERY_TIME => !self.has_rounds,
-            Flag::KEY_COUNT => !self.has_rounds && !self.has_one_key,
-            Flag::TIME_LIMIT => !self.is_at_op_limit,
-            Flag::OP_LIMIT => self.is_at_op_limit,
+            Flag::RATE | Flag::RECOVERY_TIME => !has_rounds,
+            Flag::KEY_COUNT => !has_rounds && self.history.keys.len() > 1,
+            Flag::TIME_LIMIT => !is_at_op_limit,
+            Flag::OP_LIMIT => is_at_op_limit,
             Flag::NEMESIS => !has_schedule,
-            Flag::NEMESIS_INTERVAL => !has_schedule && !self.has_rounds && !self.info.nemesis.is_empty(),
+            Flag::NEMESIS_INTERVAL => !has_schedule && !has_rounds && !self.info.nemesis.is_empty(),
             _ => true,
         }
     }
@@ -132,28 +119,27 @@ impl Options {
         if !self.has_effect(Flag::NEMESIS) || kinds.iter().all(|kind| is_kept(kind)) {
             return None;
         }
-        let typed = self.text("nemesis").unwrap_or_default().split(',').map(str::trim);
+        let typed = self
+            .info
+            .text("nemesis")
+            .unwrap_or_default()
+            .split(',')
+            .map(str::trim);
         let with_forms = |kind: &String| {
             let mut typed = typed.clone();
             let package = typed.find(|package| package.split(':').next() == Some(kind));
             visible(package.unwrap_or(kind), 100)
         };
-        let kept: Vec<String> = kinds
-            .iter()
-            .filter(|kind| is_kept(kind))
-            .map(with_forms)
-            .collect();
-        let list = if kept.is_empty() {
-            "none".to_owned()
-        } else {
-            kept.join(",")
-        };
-        Some(format!("--nemesis {list}"))
+        let kept = Vec::from_iter(kinds.iter().filter(|kind| is_kept(kind)).map(with_forms)).join(",");
+        Some(format!(
+            "--nemesis {}",
+            if kept.is_empty() { "none" } else { &kept }
+        ))
     }
 
     /// A line for the descriptor. `None` for a Maelstrom program, which has no descriptor.
     pub fn edit(&self, place: String, text: String, condition: &str) -> Option<EditRow> {
-        self.text("maelstrom").is_none().then(|| EditRow {
+        self.info.text("maelstrom").is_none().then(|| EditRow {
             place,
             text,
             condition: condition.to_owned(),
@@ -167,10 +153,10 @@ impl Options {
 
     /// The best way to see requests and responses. The doctor starts local nodes from a descriptor.
     pub fn inspection(&self) -> String {
-        if self.text("maelstrom").or(self.text("hosts")).is_some() {
+        if self.info.text("maelstrom").or(self.info.text("hosts")).is_some() {
             return "the errors in history.jsonl and the logs in nodes/ of the run".to_owned();
         }
-        let mut words = vec![self.text("system").unwrap_or(&self.info.system).to_owned()];
+        let mut words = vec![self.info.text("system").unwrap_or(&self.info.system).to_owned()];
         let flags = self.info.argv.windows(2);
         words.extend(
             flags

@@ -3,15 +3,14 @@
 use super::causes::Cause;
 use super::suggestion::{Expectation, Request, Response, Suggestion};
 use super::{AdviceRow, Run};
-use crate::document::errors::observed_updates;
+use crate::document::unknown_updates::observed_updates;
 use crate::text::{count, counted, listed};
+use history::functions::{self, Returns};
 use indexmap::IndexMap;
 use std::cmp::Reverse;
 
 const RULES_MAX: usize = 6;
 const NAMES_MAX: usize = 3;
-/// Functions whose *ok* needs a result.
-const RETURNING: [&str; 6] = ["read", "contains", "propose", "dequeue", "txn", "generate"];
 
 /// The operations of one function that one rule would match.
 struct Group {
@@ -69,12 +68,12 @@ pub fn missing_rules(run: &Run<'_>) -> Option<AdviceRow> {
 
 /// The rule for a group, unless the run shows that the rule is false or useless.
 fn suggest(run: &Run<'_>, function: &str, group: &Group) -> Option<Suggestion> {
-    let has_result = RETURNING.contains(&function);
+    let has_result = functions::returns(function) == Returns::Required;
     // A rule for empty objects does not show that there is one for results.
     let mut successes = run.successes().filter(|it| !(has_result && it.output.is_null()));
     let has_worked = successes.any(|it| run.history.function_name(it) == function);
     let suggestion = group.response.suggest(&Request {
-        is_read: history::functions::is_read_only(function),
+        is_read: functions::is_read_only(function),
         has_result,
         // If a function never succeeds, "not found" more likely means a wrong path than an empty object.
         expectation: if has_worked {

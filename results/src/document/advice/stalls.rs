@@ -3,7 +3,7 @@
 use super::causes::{Cause, Dominant};
 use super::operations::{for_errors, in_descriptor_or_load};
 use super::options::{Flag, round_up};
-use super::{AdviceRow, Run};
+use super::{AdviceRow, EditRow, Run};
 use crate::text::{names, seconds, took, visible};
 use history::timeline::phase_start_ns;
 use history::{Operation, Phase};
@@ -67,10 +67,7 @@ pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         "if the system may take so long to fail over; otherwise its logs may show a liveness bug",
     );
     Some(match edit {
-        Some(edit) => AdviceRow {
-            edits: vec![edit],
-            ..AdviceRow::new("slow-failover", finding, "this line in the descriptor")
-        },
+        Some(edit) => with_edit("slow-failover", finding, edit),
         None => logs(finding),
     })
 }
@@ -91,20 +88,12 @@ pub fn at_the_end(run: &Run<'_>) -> Option<AdviceRow> {
     }
     let finding = after_faults(run, &dominant);
     // The harness waits only as long as some node has no success.
-    Some(
-        match run
-            .options
-            .set(&[(Flag::RECOVERY_TIME, longer_s)])
-            .filter(|_| is_recovering)
-        {
-            Some(flag) => {
-                let remedy =
-                    format!("{flag}; if the nodes still do not serve, their logs in nodes/ of the run");
-                AdviceRow::new("slow-recovery", finding, remedy)
-            }
-            None => logs(finding),
-        },
-    )
+    let longer = run.options.set(&[(Flag::RECOVERY_TIME, longer_s)]);
+    let Some(flag) = longer.filter(|_| is_recovering) else {
+        return Some(logs(finding));
+    };
+    let remedy = format!("{flag}; if the nodes still do not serve, their logs in nodes/ of the run");
+    Some(AdviceRow::new("slow-recovery", finding, remedy))
 }
 
 fn after_faults(run: &Run<'_>, dominant: &Dominant<'_>) -> String {
@@ -137,14 +126,18 @@ fn only_primary_serves(run: &Run<'_>) -> Option<AdviceRow> {
         "served_by = \"primary\"".to_owned(),
         "if the other nodes refuse requests by design",
     )?;
-    Some(AdviceRow {
+    Some(with_edit(
+        "only-primary-serves",
+        after_faults(run, &dominant),
+        edit,
+    ))
+}
+
+fn with_edit(cause: &str, finding: String, edit: EditRow) -> AdviceRow {
+    AdviceRow {
         edits: vec![edit],
-        ..AdviceRow::new(
-            "only-primary-serves",
-            after_faults(run, &dominant),
-            "this line in the descriptor",
-        )
-    })
+        ..AdviceRow::new(cause, finding, "this line in the descriptor")
+    }
 }
 
 /// Advice for a system that stopped serving for no reason that an option could remove.

@@ -4,6 +4,7 @@
 //! explain the missing value.
 
 use super::super::build::bounded;
+use super::super::sources::swapped_in;
 use checker::{AnyAnalysis, Severity};
 use history::timeline::phase_start_ns;
 use history::{History, Operation, Outcome, Phase, functions};
@@ -85,24 +86,20 @@ impl<'a> Object<'a> {
 
     /// The last read must have returned a value that is older than an acknowledged update.
     fn of_register(&self, last: &'a Operation) -> Option<Interval<'a>> {
-        let written = |update: &Operation| match self.function(update) {
-            "cas" => self.json(update.input).get(1).cloned(),
-            _ => Some(self.json(update.input)),
-        };
+        let written =
+            |update: &Operation| swapped_in(self.history, update).unwrap_or_else(|| self.json(update.input));
         let old = self.json(last.output);
         let update = self.updates().rfind(|update| update.precedes(last))?;
-        let mut sources = self
-            .updates()
-            .filter(|other| written(other).as_ref() == Some(&old));
+        let mut sources = self.updates().filter(|other| written(other) == old);
         if !sources.all(|source| source.precedes(update)) {
             return None;
         }
-        let value = written(update)?;
+        let value = written(update);
         let returns = |read: &Operation, value: &Value| self.json(read.output) == *value;
         let (seen, missed) =
             self.enclose(update, |read| returns(read, &value), |read| returns(read, &old))?;
         let input = bounded(self.history, update.input);
-        let new = input.get(1).filter(|_| self.function(update) == "cas").cloned();
+        let new = swapped_in(self.history, update).and(input.get(1).cloned());
         let value = new.unwrap_or(input);
         Some(Interval { value, seen, missed })
     }
@@ -163,6 +160,6 @@ impl<'a> Object<'a> {
     }
 
     fn json(&self, value: history::Value) -> Value {
-        history::value::exact_json(&self.history.values.json(value))
+        self.history.values.to_json(value)
     }
 }

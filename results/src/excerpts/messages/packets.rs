@@ -9,7 +9,6 @@ use pcap_parser::traits::{PcapNGPacketBlock, PcapReaderIterator};
 use pcap_parser::{Block, EnhancedPacketBlock, OptionCode, PcapBlockOwned, PcapError, PcapNGReader};
 use serde::Deserialize;
 use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 /// Maximum size of a block. The harness cuts packets at 256 KiB.
@@ -60,8 +59,8 @@ struct Clock {
 /// Visits the packets up to `end_ns`, and returns the names of the endpoints. A damaged capture is read up to the
 /// damage. `None` if the run has no capture.
 pub fn read(directory: &Path, end_ns: u64, mut visit: impl FnMut(Packet<'_>)) -> Option<Vec<String>> {
-    let clock = File::open(directory.join("capture.json")).ok()?;
-    let clock: Clock = serde_json::from_reader(clock.take(4096)).ok()?;
+    let clock = crate::files::read(&directory.join("capture.json"), 1).ok()?;
+    let clock: Clock = serde_json::from_slice(&clock).ok()?;
     let file = File::open(directory.join("capture.pcapng")).ok()?;
     let mut reader = PcapNGReader::new(BLOCK_BYTES_MAX, file).ok()?;
     let (mut endpoints, mut has_refilled) = (Vec::new(), false);

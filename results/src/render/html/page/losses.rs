@@ -1,6 +1,6 @@
 //! The report section about lost data: when each value was last seen, and the data files around the restarts.
 
-use crate::document::restarts::{ListingRow, NodeListing, RestartRow};
+use crate::document::restarts::{ListingRow, Moment, NodeListing, RestartRow};
 use crate::document::{FaultRow, LossRow, Results};
 use crate::text::{count, counted, listed, visible};
 
@@ -105,13 +105,13 @@ fn restart(row: &RestartRow, fault: &FaultRow) -> RestartView {
     });
     let shrunk: Vec<String> = shrunk.collect();
     let column = |listing: &ListingRow| {
-        let name = match (listing.moment.as_str(), fault.kind == "disk") {
-            ("before", _) => "Before",
-            ("during", true) => "During",
-            ("during", false) => "Stopped",
-            ("after", true) => "Healed",
-            ("after", false) => "Restarted",
-            _ => "Later",
+        let name = match (listing.moment, fault.kind == "disk") {
+            (Moment::Before, _) => "Before",
+            (Moment::During, true) => "During",
+            (Moment::During, false) => "Stopped",
+            (Moment::After, true) => "Healed",
+            (Moment::After, false) => "Restarted",
+            (Moment::Later, _) => "Later",
         };
         (name, format!("{:.3} s", listing.at_s))
     };

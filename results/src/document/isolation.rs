@@ -1,9 +1,7 @@
 //! Transaction isolation levels: their section of the document, and sentences that describe them.
 
-use crate::text::{count, counted, listed};
+use crate::text::{count, listed};
 use checker::{AnyAnalysis, IsolationLevel, IsolationLevels};
-use evidence::Rule;
-use history::History;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -42,27 +40,6 @@ fn names(levels: &[IsolationLevel]) -> Vec<&'static str> {
     levels.iter().map(|level| level.name()).collect()
 }
 
-/// `All 2,000 transactions satisfy isolation level serializable, without faults.`
-pub(super) fn valid_sentence(history: &History, analysis: &AnyAnalysis) -> Option<String> {
-    let level = analysis.isolation.as_ref()?.level;
-    let without_faults = super::without_faults(history);
-    let transactions = match history.operations.len() {
-        1 => "The only transaction satisfies".to_owned(),
-        transactions => format!("All {} satisfy", counted(transactions, "transaction")),
-    };
-    Some(format!("{transactions} isolation level {level}{without_faults}."))
-}
-
-/// The reason if neither a violation nor an order of the transactions was found.
-pub(super) fn open_sentence(analysis: &AnyAnalysis, failed: &Rule) -> Option<String> {
-    let level = analysis.isolation.as_ref()?.level;
-    (failed.rule == "checker-finished").then(|| {
-        format!(
-            "No violation of {level} was found, but no order of the transactions explains all reads either."
-        )
-    })
-}
-
 /// Remarks on the levels that the transactions satisfy and violate, and on the anomalies. Empty if they would
 /// add nothing to the headline, or if no level was checked.
 pub fn remarks(analysis: &AnyAnalysis) -> Vec<String> {
@@ -73,7 +50,7 @@ pub fn remarks(analysis: &AnyAnalysis) -> Vec<String> {
     let independent = "No transaction depends on another, so this shows nothing about isolation.";
     [
         satisfied(levels),
-        anomalies(levels, levels.holds()),
+        anomalies(levels),
         shows_nothing.then(|| independent.to_owned()),
     ]
     .into_iter()
@@ -96,12 +73,12 @@ fn satisfied(levels: &IsolationLevels) -> Option<String> {
 
 /// `Anomalies: 3 G-single, 1 lost-update.` If the requested level holds, the sentence says that the level
 /// allows them.
-fn anomalies(levels: &IsolationLevels, are_allowed: bool) -> Option<String> {
+fn anomalies(levels: &IsolationLevels) -> Option<String> {
     let anomalies = levels.anomalies.iter();
     let anomalies: Vec<String> = anomalies
         .map(|(name, number)| format!("{} {name}", count(*number)))
         .collect();
-    let title = match are_allowed {
+    let title = match levels.holds() {
         true => format!("Anomalies that {} allows", levels.level),
         false => "Anomalies".to_owned(),
     };
