@@ -2,6 +2,7 @@
 //!
 //! Read next: `crate::run::stepped` for the rounds themselves.
 
+use super::Plan;
 use super::config::{RunConfig, StepsChoice};
 use super::workload::Chosen;
 use anyhow::{Result, bail};
@@ -187,12 +188,8 @@ fn obstacle(inputs: &Inputs<'_>) -> Option<&'static str> {
 }
 
 /// What the search may do. It always delays and loses messages; all other faults must be among the requested faults.
-pub fn search_options(
-    config: &RunConfig,
-    layout: &[NodeInfo],
-    update: &str,
-    has_read: bool,
-) -> steps::Options {
+pub fn search_options(plan: &Plan, update: &str) -> steps::Options {
+    let (config, layout) = (&plan.config, &plan.layout);
     let duplicates = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "duplicate"));
     let indexes = |is_selected: &dyn Fn(&NodeInfo) -> bool| -> Vec<usize> {
         (0..layout.len())
@@ -200,8 +197,15 @@ pub fn search_options(
             .collect()
     };
     let killed_role = config.nemesis.roles.get("kill");
+    let readers = indexes(&|node| plan.operations.has("read") && node.serves("read"));
+    let has_learners = update == "propose"
+        && !plan.operations.returns_value(update)
+        && layout
+            .iter()
+            .any(|node| node.serves(update) && !node.serves("read"));
     steps::Options {
-        readers: indexes(&|node| has_read && node.serves("read")),
+        learners: if has_learners { readers.clone() } else { Vec::new() },
+        readers,
         proposers: indexes(&|node| node.serves(update)),
         crashable: indexes(&|node| killed_role.is_none_or(|role| node.is_named(role))),
         may_duplicate: config.nemesis.packages.iter().any(duplicates),

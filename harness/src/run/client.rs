@@ -49,6 +49,7 @@ pub use fault_control::FaultControls;
 pub use framing::Framing;
 pub use job::Resources;
 pub use sql::sql_script;
+pub use stepped::StepSignal;
 pub use subscription::{Ended, Subscription, SubscriptionSource};
 
 use crate::plan::model;
@@ -267,7 +268,7 @@ pub struct ClientSpec {
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
     /// In stepped rounds: changes after each step. A client then waits for that instead of a time.
-    pub steps: Option<Arc<tokio::sync::watch::Sender<()>>>,
+    pub steps: Option<Arc<StepSignal>>,
     pub terminals: Arc<Terminals>,
     pub addresses: Arc<Addresses>,
     /// The TLS and login settings, by node.

@@ -128,12 +128,7 @@ impl SteppedRounds<'_> {
     fn search(&self, stepper: &mut ClusterStepper<'_>, duration: Duration) -> Option<Trace> {
         self.progress.phase("steps", Some(duration));
         let (plan, end) = (self.plan, Instant::now() + duration);
-        let options = stepping::search_options(
-            &plan.config,
-            &plan.layout,
-            self.stepping.update,
-            plan.operations.has("read"),
-        );
+        let options = stepping::search_options(plan, self.stepping.update);
         stepper.set_deadline(end + LAST_ROUND_TIME);
         let mut search = Search::new(options.clone(), plan.seed);
         loop {
@@ -161,8 +156,7 @@ impl SteppedRounds<'_> {
             None => "Every step happened as in the step file.".to_owned(),
         });
         let trace = stepper.trace().clone();
-        let options =
-            stepping::search_options(&self.plan.config, &self.plan.layout, self.stepping.update, false);
+        let options = stepping::search_options(self.plan, self.stepping.update);
         conclude(stepper, &options).ok()?;
         let trace = match stepper.trace().is_violation {
             true => stepper.trace().clone(),

@@ -186,7 +186,7 @@ fn each_interface_of_paxos_reveals_a_bug() {
     let cases = [
         ("start-and-status", "--steps only"),
         ("arguments", "--steps only"),
-        ("roles", "--steps off --nemesis partition --fail-fast"),
+        ("roles", "--steps only"),
         ("terminal", "--steps only"),
         ("proposer-arguments", "--steps only"),
     ];

@@ -29,6 +29,8 @@ pub struct Options {
     pub proposers: Vec<usize>,
     /// The nodes that accept reads from clients. Empty if the system has no read.
     pub readers: Vec<usize>,
+    /// The readers that tell the results of other nodes' proposals. Empty if each proposer tells its own result.
+    pub learners: Vec<usize>,
     /// The nodes that may crash.
     pub crashable: Vec<usize>,
     /// Whether a datagram may be delivered twice.
@@ -37,4 +39,13 @@ pub struct Options {
     pub may_kill: bool,
     /// Whether a node may lose power.
     pub may_cut_power: bool,
+}
+
+impl Options {
+    /// The learner that is to hear of a proposer's decision. Proposers get different learners if possible, because a
+    /// learner may ignore all decisions after its first.
+    pub(crate) fn learner_of(&self, proposer: usize) -> Option<usize> {
+        let position = self.proposers.iter().position(|&node| node == proposer)?;
+        Some(self.learners[position.checked_rem(self.learners.len())?])
+    }
 }

@@ -194,6 +194,24 @@ impl Trace {
             && (message.connection.is_none() || !self.messages[..index].iter().any(is_ahead))
     }
 
+    /// The node whose call, timer or crash began the chain of messages that has led to an action.
+    pub fn origin(&self, mut action: Action) -> usize {
+        loop {
+            match action {
+                Action::Propose { node, .. }
+                | Action::Read { node }
+                | Action::Wait { node, .. }
+                | Action::Crash { node, .. } => return node,
+                Action::Deliver { message }
+                | Action::Duplicate { message }
+                | Action::Drop { message }
+                | Action::DeliverAndCutPower { message } => {
+                    action = self.steps[self.messages[message].sent].action
+                }
+            }
+        }
+    }
+
     /// The messages that a step can deliver or drop now, oldest first.
     pub fn ready(&self) -> impl Iterator<Item = usize> {
         (0..self.messages.len()).filter(|&index| self.is_ready(index))

@@ -6,7 +6,7 @@
 //! returns a value in time, the outcome is unknown, and the proposal may take effect at any later time.
 
 use super::exchange::Tap;
-use super::{Client, Failure, Outcome};
+use super::{Client, Failure, Outcome, StepSignal};
 use history::EventType;
 use serde_json::Value;
 use std::time::Duration;
@@ -42,10 +42,15 @@ impl Client {
 
     /// Reads through the client's node, or else through each node that serves reads, until one has a value.
     async fn learn(&mut self, key: u64, last_error: &mut Option<String>) -> Outcome {
-        let readers = match self.spec.info(&self.node).serves("read") {
+        let (proposer, is_reader) = (self.node.clone(), self.serves("read"));
+        let readers = match is_reader {
             true => vec![(self.node.clone(), self.ip.clone())],
             false => self.servers_of("read"),
         };
+        let steps = self.spec.steps.clone();
+        if let Some(steps) = steps.as_ref().filter(|_| !is_reader) {
+            wait_for_turn(steps, Some(&proposer)).await;
+        }
         let mut pause = READ_PAUSES.0;
         loop {
             for (node, ip) in &readers {
@@ -59,9 +64,8 @@ impl Client {
                 }
                 *last_error = read.error;
             }
-            match &self.spec.steps {
-                // Fails only if the sender is dropped, but `self` owns it.
-                Some(steps) => drop(steps.subscribe().changed().await),
+            match &steps {
+                Some(steps) => wait_for_turn(steps, (!is_reader).then_some(&proposer)).await,
                 None => sleep(pause).await,
             }
             pause = (pause * 2).min(READ_PAUSES.1);
@@ -103,5 +107,15 @@ impl Client {
         servers
             .map(|(node, ip)| (node.name.clone(), ip.clone()))
             .collect()
+    }
+}
+
+/// Waits for the next step that names this proposer, or for any step.
+async fn wait_for_turn(steps: &StepSignal, proposer: Option<&String>) {
+    let mut receiver = steps.subscribe();
+    while receiver.changed().await.is_ok() {
+        if proposer.is_none_or(|proposer| receiver.borrow().contains(proposer)) {
+            return;
+        }
     }
 }

@@ -5,7 +5,10 @@ use crate::plan::workload::PlannedOperation;
 use anyhow::Result;
 use cluster::Cluster;
 use history::EventType;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
+
+/// Changes after each step. It names the proposers whose clients may now read from other nodes.
+pub type StepSignal = watch::Sender<Vec<String>>;
 
 impl Client {
     /// Like [`Client::perform`], but gives up with an unknown outcome when the sender of `give_up` is dropped.

@@ -2,7 +2,7 @@
 
 use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
-use crate::run::client::{Client, ClientSpec};
+use crate::run::client::{Client, ClientSpec, StepSignal};
 use anyhow::Result;
 use cluster::Cluster;
 use descriptor::Values;
@@ -10,9 +10,9 @@ use history::EventType;
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use steps::{Call, Outcome, Trace};
+use steps::{Action, Call, Outcome, Trace};
 use tokio::runtime::Handle;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 /// Longer than any round.
@@ -32,7 +32,7 @@ pub struct Calls<'a> {
     /// The position in a list of values that all proposals of the round use.
     only_value: Option<u64>,
     /// Wakes the clients that read after each step, to learn the result of their proposals.
-    steps: Arc<watch::Sender<()>>,
+    steps: Arc<StepSignal>,
 }
 
 struct OpenCall {
@@ -179,9 +179,29 @@ impl<'a> Calls<'a> {
         known.map_or(number.into(), |(_, value)| self.number_of(value))
     }
 
-    /// Lets the clients that wait for a decision read again. Returns whether there are any.
-    pub fn read_again(&self) -> bool {
-        self.steps.send(()).is_ok()
+    /// Lets the clients that wait for a decision read again, after an action that is not yet in the trace. Returns
+    /// whether there are any.
+    ///
+    /// A learner that knows a value would end every proposal at its first read, and the search would stop steering
+    /// the proposals that might choose another value. So from then on, a client reads from a learner only when its
+    /// own proposal has reached one, or its node has fallen silent.
+    pub fn read_again(&self, trace: &Trace, action: Action, is_silent: bool) -> bool {
+        let has_value = |call: &Call| matches!(&call.outcome, Outcome::Ok(value) if !value.is_null());
+        let is_due = match action {
+            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
+                self.plan.layout[trace.messages[message].to].serves("read")
+            }
+            Action::Wait { .. } => is_silent,
+            _ => false,
+        };
+        let proposers = if !trace.calls.iter().any(has_value) {
+            self.plan.nodes.clone()
+        } else if is_due {
+            vec![self.plan.nodes[trace.origin(action)].clone()]
+        } else {
+            Vec::new()
+        };
+        self.steps.send(proposers).is_ok()
     }
 
     pub fn has_response(&self) -> bool {

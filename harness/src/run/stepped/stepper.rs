@@ -298,7 +298,7 @@ impl<'a> ClusterStepper<'a> {
     /// Adds a step to the trace, with everything that has happened in it.
     fn record(&mut self, action: Action) -> Result<()> {
         let (step, mut events) = (self.trace.steps.len(), self.take_events()?);
-        if self.calls.read_again() {
+        if self.calls.read_again(&self.trace, action, events.sent.is_empty()) {
             self.nodes.settle()?;
             self.events = events;
             events = self.take_events()?;

@@ -130,7 +130,9 @@ impl Round<'_> {
         if self.profile.needs_relays
             && let Some(relay) = self.find_held(|index, message, role| {
                 let is_rival = message.to != proposer && self.options.proposers.contains(&message.to);
-                role == Role::Relay && !is_rival && self.trace().is_ready(index)
+                let is_for_rival = self.options.learners.contains(&message.to)
+                    && self.options.learner_of(proposer) != Some(message.to);
+                role == Role::Relay && !is_rival && !is_for_rival && self.trace().is_ready(index)
             })
         {
             return self.deliver(relay).map(|()| true);

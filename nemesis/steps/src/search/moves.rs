@@ -25,7 +25,8 @@ pub(super) enum Move {
     Suspend(usize, Vec<usize>),
     /// The first phase succeeds, with as many retries as it takes.
     Prepare(usize, Vec<usize>),
-    /// The second phase runs, and the client gets its result. No other node learns the result.
+    /// The second phase runs, and the client gets its result. No other node learns the result, unless the
+    /// client reads it there.
     Accept(usize, Vec<usize>),
     /// Both phases, unless a call of the proposer has succeeded.
     Choose(usize, Vec<usize>),
@@ -178,8 +179,10 @@ impl Round<'_> {
                 return Ok(());
             }
         }
-        // Some proposers announce the decision before they respond. Most of them tolerate its loss.
-        for audience in [&[], nodes] {
+        // Some proposers announce the decision before they respond. Most of them tolerate its loss, but a
+        // client that reads the result from a learner depends on it.
+        let learner = self.options.learner_of(proposer);
+        for audience in [learner.as_slice(), nodes] {
             let mut allowance = Allowance::new(if self.profile.is_sequential { 5 } else { 2 }, 0);
             while self.has_pending_call(proposer)
                 && self.wave(proposer).phase > ACCEPT

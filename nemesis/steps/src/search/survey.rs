@@ -99,7 +99,8 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Divides the proposer's messages into phases: a phase ends when a receiver gets another message.
+    /// Divides the proposer's messages into phases: a phase ends when a receiver gets another message, or a
+    /// learner its first.
     fn learn_requests(&mut self, proposer: usize, start: usize) {
         let trace = self.trace().clone();
         let mut phase: Vec<(&Message, Content)> = Vec::new();
@@ -126,9 +127,17 @@ impl Round<'_> {
             {
                 continue;
             }
-            if phase
-                .iter()
-                .any(|(earlier, _)| earlier.to == message.to && earlier.sent != message.sent)
+            let is_learner =
+                |node| self.options.learners.contains(node) && !self.profile.acceptors.contains(node);
+            let is_announcement = is_learner(&message.to)
+                && self.profile.requests.len() > 1
+                && phase
+                    .iter()
+                    .all(|(earlier, _)| !is_learner(&earlier.to) && earlier.sent != message.sent);
+            if is_announcement
+                || phase
+                    .iter()
+                    .any(|(earlier, _)| earlier.to == message.to && earlier.sent != message.sent)
             {
                 phase.clear();
             }

@@ -57,6 +57,7 @@ impl Cluster {
                 proposers.clone()
             },
             proposers,
+            learners: Vec::new(),
             crashable: (0..self.style.nodes()).collect(),
             may_duplicate: true,
             may_kill: true,
