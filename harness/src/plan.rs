@@ -2,11 +2,15 @@
 //! the seed.
 //!
 //! Read next: `config` for the configuration, `systems` and `workload` for the system and its operations,
-//! `schedule` for the faults, `stepping` for stepped rounds, `placement` for the machines, `info` for the description of the run in its
-//! files.
+//! `schedule` for the faults, `stepping` for stepped rounds, `placement` for the machines,
+//! `capabilities` for their limits, `guarantees` for what is checked, `durations` for the lengths of the phases,
+//! `info` for the description of the run in its files.
 
+mod capabilities;
 pub mod config;
+mod durations;
 pub mod final_limits;
+mod guarantees;
 mod info;
 mod mix;
 pub mod model;
@@ -18,41 +22,27 @@ pub mod stepping;
 pub mod systems;
 pub mod workload;
 
-use crate::process;
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use checker::Model;
-use cluster::{Backend, Capabilities, Need, Placement, Site};
-use config::{
-    RunConfig, Seed, StepsChoice, check_consistency, parse_bug, parse_consistency, parse_consistency_models,
-    parse_isolation,
-};
+use cluster::{Backend, Need, Placement};
+use config::{RunConfig, Seed, StepsChoice, parse_bug};
 use descriptor::{
-    CommandLine, NodeInfo, NodeVariables, Operations, Redelivery, ServedBy, SubscriptionRecipe, System,
-    WATCH, WATCH_ALL, WorkloadPromises, WorkloadRecipe,
+    NodeInfo, Operations, ServedBy, SubscriptionRecipe, System, WorkloadPromises, WorkloadRecipe,
 };
 use disk::DiskSpec;
-use history::timeline::CATCH_UP_NS;
+use guarantees::{consistency, isolation_level, subscriptions};
 use mix::Mix;
-use nemesis::availability::{self, Unsupported};
 use nemesis::{Package, PlannedFault, Schedule};
 use placement::FaultChoice;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::sync::Arc;
-use std::time::Duration;
 use stepping::Stepping;
-use workload::{Chosen, Workload};
+use workload::Workload;
 
 pub const SUBSCRIBERS_PER_NODE: usize = 2;
-/// Default time in which a broker delivers its remaining messages, without and with redelivery. The
-/// descriptor can override it.
-const DELIVERED_WITHIN: Duration = Duration::from_secs(1);
-const REDELIVERED_WITHIN: Duration = Duration::from_secs(10);
 
 /// The subscription recipes, by function name.
 pub type Subscriptions = BTreeMap<String, Arc<SubscriptionRecipe>>;
-/// Workloads whose objects have fixed names, or that involve all data of a cluster.
-const NEEDS_NEW_CLUSTER: [&str; 3] = ["bank", "guarded", "watch"];
 
 /// The system, the operations and the faults of a run. A plan is immutable plain data.
 pub struct Plan {
@@ -240,123 +230,6 @@ impl Plan {
         })
     }
 
-    /// The plan without the faults that probing shows the site's machines not to support. Must be called
-    /// before the process starts a thread or enters the sandbox.
-    ///
-    /// # Errors
-    /// If the user requested such a fault. The error names the missing capability and how to get it.
-    pub fn fitted_to(self, site: &Site) -> Result<Plan> {
-        let capabilities = site.probe(&self.system.node, self.sample_commands()?)?;
-        self.restricted_to(&*capabilities)
-    }
-
-    fn restricted_to(self, capabilities: &dyn Capabilities) -> Result<Plan> {
-        let (mut config, mut notes) = (self.config.clone(), self.notes.clone());
-        let note = self.fault_choice.restrict(&mut config.nemesis, capabilities)?;
-        let mut stepping = self.stepping.clone();
-        let obstacle = stepping.as_ref().and_then(|it| it.obstacle(capabilities));
-        if let Some(reason) = &obstacle {
-            if stepping.take().is_some_and(|stepping| stepping.is_requested) {
-                let remedy = "use timed faults, without --steps or a step file";
-                return Err(Unsupported::new("a stepped round", capabilities, reason, remedy).into());
-            }
-            config.steps = StepsChoice::Auto;
-            notes.push(stepping::fallback(reason));
-        }
-        let inputs = schedule::Inputs {
-            system: &self.system,
-            layout: &self.layout,
-            versions: &self.versions,
-            seed: self.seed,
-            lease: self.promises().lease.map(|lease| lease.0),
-            has_rounds: self.has_rounds,
-            stepping: stepping.as_ref(),
-        };
-        let schedule = match note.is_some() || obstacle.is_some() {
-            true => schedule::new(&config, &inputs)?,
-            false => self.schedule,
-        };
-
-        notes.extend(note);
-        let plan = Plan {
-            config,
-            notes,
-            schedule,
-            stepping,
-            ..self
-        };
-        plan.check_needs(capabilities)?;
-        Ok(plan)
-    }
-
-    /// [`Plan::fitted_to`], unless that would need connections to other machines.
-    pub fn fitted_without_connections(self) -> Result<Plan> {
-        match self.placement.unopened_site() {
-            Some(site) => self.fitted_to(&site),
-            None => Ok(self),
-        }
-    }
-
-    /// Checks that `capabilities` cover all needs of the schedule, the workload and the options.
-    fn check_needs(&self, capabilities: &dyn Capabilities) -> Result<(), Unsupported> {
-        availability::check_schedule(&self.schedule, capabilities)?;
-        let require = |need, subject: &str, remedy| match capabilities.obstacle(need) {
-            Some(reason) => Err(Unsupported::new(subject, capabilities, &reason, remedy)),
-            None => Ok(()),
-        };
-        if self.config.leave_db_running {
-            require(Need::LeaveRunning, "--leave-db-running", "omit the flag")?;
-        }
-        if self.is_keyless {
-            let subject = format!(
-                "[workload.{}], in which no request contains {{key}},",
-                self.section
-            );
-            require(Need::EmptyCluster, &subject, "add {key} to the requests")?;
-        }
-        if self.has_rounds {
-            require(Need::Reset, "a run of rounds", "add --no-rounds")?;
-        }
-        if NEEDS_NEW_CLUSTER.contains(&self.kind.name) {
-            let subject = format!(
-                "--workload {}, which needs a cluster without data,",
-                self.workload_name
-            );
-            require(Need::EmptyCluster, &subject, "choose another workload")?;
-        }
-        Ok(())
-    }
-
-    /// The command of the first node that serves clients, followed by the commands of its companions. Their
-    /// addresses and directories are placeholders; only the programs are accurate.
-    pub fn sample_commands(&self) -> Result<Vec<CommandLine>> {
-        let harness = process::program()?;
-        let hosts: Vec<_> = self
-            .layout
-            .iter()
-            .map(|node| (node.clone(), Ipv4Addr::LOCALHOST))
-            .collect();
-        let variables = NodeVariables {
-            node: self.info(&self.servers[0]),
-            ip: Ipv4Addr::LOCALHOST,
-            data: "/",
-            harness: harness
-                .to_str()
-                .context("the path of the harness must be UTF-8")?,
-            dir: &self.system.dir,
-            hosts: &hosts,
-            joins: &BTreeMap::new(),
-        };
-        let recipe = self.system.node.of(variables.node);
-        let companions = recipe
-            .companions(&variables)
-            .into_iter()
-            .map(|(_, command)| command);
-        Ok(std::iter::once(recipe.command_line(&variables))
-            .chain(companions)
-            .collect())
-    }
-
     /// The role, number and ports of a node.
     pub fn info(&self, node: &str) -> &NodeInfo {
         self.layout
@@ -396,56 +269,11 @@ impl Plan {
         self.system.promises(&self.section)
     }
 
-    /// How long queues are polled for missing messages at the end of the run.
-    pub fn redelivered_within(&self) -> Duration {
-        if self.kind.name != "queue" {
-            return Duration::ZERO;
-        }
-        let promises = self.promises();
-        let default = match promises.redelivery {
-            None | Some(Redelivery::Never) => DELIVERED_WITHIN,
-            Some(Redelivery::Announced | Redelivery::Always) => REDELIVERED_WITHIN,
-        };
-        promises.redelivered_within.map_or(default, |within| within.0)
-    }
-
-    /// How long the final operations on a key are retried while no node serves them. If only the primary
-    /// serves requests, an election looks like the usual refusals, so the whole recovery time is added.
-    pub fn election_time_max(&self) -> Duration {
-        let failover = self.system.failover.map_or(Duration::ZERO, |failover| failover.0);
-        match self.served_by() {
-            ServedBy::Primary => failover + self.config.recovery_time,
-            ServedBy::EveryNode => failover,
-        }
-    }
-
-    /// How much longer than usual the final operations may take, to empty queues, wait for an election, or
-    /// let lagging nodes catch up.
-    pub fn final_ops_delay_max(&self) -> Duration {
-        let drain_time = match self.kind.name {
-            "queue" => final_limits::drain_time_max(self.redelivered_within()),
-            _ => Duration::ZERO,
-        };
-        drain_time + self.election_time_max() + self.config.recovery_time
-    }
-
     /// Whether the run has more than stepped rounds.
     pub fn has_main_phase(&self) -> bool {
         self.stepping
             .as_ref()
             .is_none_or(|stepping| !stepping.is_whole_run)
-    }
-
-    /// The length of the main phase, after stepped rounds have taken this long.
-    pub fn main_time(&self, stepped_time: Duration) -> Duration {
-        let planned = self.stepping.as_ref().map_or(Duration::ZERO, Stepping::time);
-        // Only a schedule of rounds covers the whole time limit.
-        self.config.time_limit
-            - if self.has_rounds {
-                planned.min(stepped_time)
-            } else {
-                planned
-            }
     }
 
     /// The kinds of timed faults.
@@ -483,112 +311,10 @@ impl Plan {
         faults.filter(|planned| planned.needs_clocks()).map(scope).max()
     }
 
-    /// Quiet period before the final reads, in which nodes that may return stale state catch up.
-    pub fn catch_up_time(&self) -> Duration {
-        /// More than the checker requires, since clients may finish late.
-        const SHORTEST: Duration = Duration::from_nanos(CATCH_UP_NS * 6 / 5);
-        let model = self.kind.model;
-        let may_be_stale = match self.isolation {
-            Some(level) => !level.respects_real_time(),
-            None => model == Model::Bank,
-        };
-        let has_replicas = self.nodes.len() > 1 && self.served_by() != ServedBy::Primary;
-        if model.needs_final_reads() || may_be_stale && has_replicas {
-            self.config.recovery_time
-        } else if self.isolation.is_some() || may_be_stale {
-            SHORTEST
-        } else {
-            Duration::ZERO
-        }
-    }
-
     pub fn served_by(&self) -> ServedBy {
         self.workload_recipe()
             .map_or(ServedBy::EveryNode, |recipe| recipe.served_by)
     }
-}
-
-/// The subscription recipes of the workload. Empty unless it is the watch workload.
-fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Subscriptions> {
-    if chosen.kind.model != Model::Watch {
-        if config.promises.is_some() {
-            bail!("--promises is for subscriptions; use it with --workload watch");
-        }
-        return Ok(BTreeMap::new());
-    }
-    let recipe = system.workloads.get(&chosen.section);
-    let recipes = recipe
-        .map(|recipe| recipe.subscriptions.clone())
-        .unwrap_or_default();
-    if let Operations::Program(program) = &chosen.operations {
-        if ![WATCH, WATCH_ALL].iter().any(|f| program.has_optional(f)) {
-            bail!(
-                "{}: [workload.{}]: the client program cannot subscribe; if it can, add functions = [\"watch\"] or \
-                 [\"watch-all\"]",
-                config.system,
-                chosen.section
-            );
-        }
-        return Ok(BTreeMap::new());
-    }
-    if recipes.is_empty() {
-        bail!(
-            "{}: [workload.{}.watch] is missing; describe how to subscribe to a key, or with watch-all to all keys",
-            config.system,
-            chosen.section
-        );
-    }
-    let database = system.node.database.as_ref();
-    let checked = recipes.into_iter().map(|(name, recipe)| {
-        let place = || format!("{}: [workload.{}.{name}]", config.system, chosen.section);
-        recipe
-            .check(database)
-            .map_err(|problem| anyhow!("{}: {problem}", place()))?;
-        Ok((name, Arc::new(recipe)))
-    });
-    checked.collect()
-}
-
-/// The consistency model of a workload: from `--consistency`, or else from the descriptor.
-fn consistency(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<checker::Consistency> {
-    let checked = |consistency| check_consistency(consistency, chosen.kind.model).map(|()| consistency);
-    if let Some(consistency) = config.consistency {
-        return checked(consistency).map_err(|error| anyhow!("--workload {}: {error}", chosen.name));
-    }
-    let recipe = system.workloads.get(&chosen.section);
-    let Some(name) = recipe.and_then(|recipe| recipe.consistency.as_deref()) else {
-        return Ok(checker::Consistency::default());
-    };
-    let consistency = parse_consistency(name).and_then(checked);
-    consistency.map_err(|error| anyhow!("{}: [workload.{}]: {error}", config.system, chosen.section))
-}
-
-/// The isolation level at which a workload's transactions are checked: from `--isolation` or
-/// `--consistency-models`, or else from the descriptor. `None` for workloads without transactions.
-fn isolation_level(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Option<isolation::Level>> {
-    if !chosen.kind.has_isolation() {
-        if config.isolation.is_some() {
-            bail!(
-                "--isolation is for transactions, not for --workload {}; use txn, rw-register or long-fork",
-                chosen.name
-            );
-        }
-        return Ok(None);
-    }
-    if let Some(level) = config.isolation {
-        return Ok(Some(level));
-    }
-    if let Some(models) = &config.consistency_models {
-        return parse_consistency_models(models)
-            .map(Some)
-            .map_err(|error| anyhow!("--consistency-models: {error}"));
-    }
-    let Some(name) = system.isolation(&chosen.section) else {
-        return Ok(Some(isolation::Level::default()));
-    };
-    let level = parse_isolation(name);
-    let level = level.map_err(|error| anyhow!("[workload.{}]: isolation: {error}", chosen.section))?;
-    Ok(Some(level))
 }
 
 /// The default fault options of a configuration, by option ID. They depend on the system, the workload and
