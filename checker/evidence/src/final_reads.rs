@@ -10,14 +10,13 @@ const NAME: &str = "final-reads";
 pub fn every_node_read(history: &History) -> Rule {
     let reads = checker::eventual::final_reads(history);
     if reads.is_empty() {
-        return Rule::new(NAME, false, "no final read succeeded".to_owned());
+        return Rule::new(NAME, false, "no final read succeeded");
     }
-    let is_missing = |node: usize| {
-        !reads
-            .iter()
-            .any(|number| usize::from(history.operations[*number as usize].node) == node)
-    };
-    let missing = nodes_where(history, is_missing);
+    let served: Vec<u16> = reads
+        .iter()
+        .map(|it| history.operations[*it as usize].node)
+        .collect();
+    let missing = missing_nodes(history, |node| served.contains(node));
     let value = match missing.as_slice() {
         [] if history.nodes.is_empty() => {
             format!("{}, through unknown nodes", counted(reads.len(), "final read"))
@@ -32,9 +31,9 @@ pub fn every_node_read(history: &History) -> Rule {
 pub fn every_log_read(history: &History) -> Rule {
     let read = checker::anomalies::read_out(history);
     if history.nodes.is_empty() {
-        return Rule::not_applicable(NAME, "the history does not name the nodes".to_owned());
+        return Rule::not_applicable(NAME, "the history does not name the nodes");
     }
-    let missing = nodes_where(history, |node| !read.contains(&(node as u16)));
+    let missing = missing_nodes(history, |node| read.contains(node));
     let value = match missing.as_slice() {
         [] => "every log was read to its end through every node".to_owned(),
         missing => format!("not every log was read to its end through {}", list(missing)),
@@ -42,10 +41,9 @@ pub fn every_log_read(history: &History) -> Rule {
     Rule::new(NAME, missing.is_empty(), value)
 }
 
-fn nodes_where(history: &History, is_wanted: impl Fn(usize) -> bool) -> Vec<&str> {
-    let nodes = history.nodes.iter().enumerate();
-    nodes
-        .filter(|(index, name)| is_wanted(*index) && history.setup.serves_clients(name))
-        .map(|(_, name)| name.as_str())
-        .collect()
+/// The nodes that serve clients, but served no read.
+fn missing_nodes(history: &History, has_served: impl Fn(&u16) -> bool) -> Vec<&str> {
+    let nodes = history.nodes.iter().zip(0..);
+    let missing = nodes.filter(|(name, node)| !has_served(node) && history.setup.serves_clients(name));
+    missing.map(|(name, _)| name.as_str()).collect()
 }

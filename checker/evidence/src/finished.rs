@@ -90,7 +90,7 @@ pub(crate) fn run_finished(
 /// Checks the final operations of a run that performed them.
 fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponses) -> Rule {
     if responses.operations == 0 {
-        return Rule::new(NAME, true, "the run finished; it had nothing to read".to_owned());
+        return Rule::new(NAME, true, "the run finished; it had nothing to read");
     }
     if responses.answered == 0 {
         let none = match responses.operations {
@@ -125,7 +125,7 @@ fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Cover
     let is_early =
         |(_, note): &(u64, Note)| matches!(note, Note::Stop(StopReason::Violation | StopReason::Stall));
     if !history.notes.iter().any(is_early) {
-        return Rule::new(NAME, true, "the run finished".to_owned());
+        return Rule::new(NAME, true, "the run finished");
     }
     let has_reason = !analysis.violations.is_empty() || !coverage.progress.stalls.is_empty();
     let value = "the run was stopped early, before its final reads".to_owned();

@@ -72,11 +72,7 @@ pub fn rules(
     if analysis.model.has(Capability::FinalPolls) {
         rules.push(final_reads::every_log_read(history));
     }
-    let requested: Vec<String> = history
-        .header
-        .iter()
-        .flat_map(|header| header.nemesis.clone())
-        .collect();
+    let requested = history.header.as_ref().map_or(&[][..], |it| &it.nemesis);
     if history.setup.rounds {
         rules.push(rounds::decided(history));
     }
@@ -84,11 +80,11 @@ pub fn rules(
         rules.extend(progress::without_faults(&coverage.progress));
         rules.extend(silent_nodes::stopped_answering(history));
     } else {
-        rules.push(faults::took_effect(&requested, coverage));
+        rules.push(faults::took_effect(requested, coverage));
         rules.push(faults::confirmed(coverage));
         rules.extend(upgrades::succeeded(&coverage.faults));
         if !history.setup.rounds {
-            rules.push(faults::worked_under_faults(&requested, coverage));
+            rules.push(faults::worked_under_faults(requested, coverage));
             rules.push(progress::under_faults(&coverage.progress));
         }
         // A run that was cut off during recovery did not wait for its nodes.

@@ -14,7 +14,7 @@ const UNKNOWN_SHARE_MAX: f64 = 0.30;
 pub fn every_function_worked(coverage: &Coverage) -> Rule {
     const NAME: &str = "every-operation-worked";
     if coverage.functions.is_empty() {
-        return Rule::new(NAME, false, "there were no operations".to_owned());
+        return Rule::new(NAME, false, "there were no operations");
     }
     let missing: Vec<&String> = coverage
         .functions
@@ -29,18 +29,12 @@ pub fn every_function_worked(coverage: &Coverage) -> Rule {
 
 /// Fails if no operation got a valid response, because any verdict would then be vacuous.
 pub fn nothing_answered(history: &History) -> Option<Rule> {
-    if history
-        .operations
-        .iter()
-        .any(|operation| is_answered(history, operation))
-    {
-        return None;
-    }
     let value = match history.operations.is_empty() {
         true => "there are no operations to check",
         false => "no operation succeeded",
     };
-    Some(Rule::new("something-judged", false, value.to_owned()))
+    let has_response = history.operations.iter().any(|it| is_answered(history, it));
+    (!has_response).then(|| Rule::new("something-judged", false, value))
 }
 
 pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
@@ -59,7 +53,7 @@ pub fn overlap(model: AnyModel, coverage: &Coverage) -> Rule {
     const NAME: &str = "operations-overlap";
     if model.has(Capability::Eventual) || model.has(Capability::Anomalies) || model.has(Capability::OrderFree)
     {
-        return Rule::not_applicable(NAME, "this model does not need overlap".to_owned());
+        return Rule::not_applicable(NAME, "this model does not need overlap");
     }
     let value = format!(
         "{:.0} % of operations overlapped another on the same object",

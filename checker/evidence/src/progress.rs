@@ -74,7 +74,7 @@ pub fn under_faults(progress: &Progress) -> Rule {
     if progress.judged == 0 && progress.has_long_span {
         // Clients were slow, or used only decided decrees and held locks.
         let reason = "too few operations under faults needed the connected majority";
-        return Rule::not_applicable(NAME, reason.to_owned());
+        return Rule::not_applicable(NAME, reason);
     }
     if progress.judged == 0 {
         let beyond = failover_time.map_or(String::new(), |time| format!(", beyond the {time}"));
@@ -94,6 +94,6 @@ pub fn without_faults(progress: &Progress) -> Option<Rule> {
     match stall(progress) {
         Some(stall) => Some(Rule::new(NAME, false, stall)),
         None => (progress.judged_throughout > 0)
-            .then(|| Rule::new(NAME, true, "every kind of operation kept succeeding".to_owned())),
+            .then(|| Rule::new(NAME, true, "every kind of operation kept succeeding")),
     }
 }

@@ -22,6 +22,11 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
     timeline::phase_start_ns(history, Phase::Final)
 }
 
+/// Whether only the primary serves clients.
+pub(crate) fn is_served_by_primary(history: &History) -> bool {
+    history.header.as_ref().is_some_and(|it| it.served_by_primary)
+}
+
 /// Whether the objects are counters that jobs increment under a lock. The counters are in the harness's
 /// memory, so only the lock can cause a violation.
 pub fn counts_jobs(history: &History) -> bool {

@@ -24,16 +24,16 @@ fn applies() -> bool {
 }
 
 impl Rule {
-    pub(crate) fn new(rule: &str, ok: bool, value: String) -> Rule {
+    pub(crate) fn new(rule: &str, ok: bool, value: impl Into<String>) -> Rule {
         Rule {
             rule: rule.to_owned(),
             ok,
             asked: true,
-            value,
+            value: value.into(),
         }
     }
 
-    pub(crate) fn not_applicable(rule: &str, reason: String) -> Rule {
+    pub(crate) fn not_applicable(rule: &str, reason: impl Into<String>) -> Rule {
         Rule {
             asked: false,
             ..Rule::new(rule, true, reason)

@@ -25,8 +25,7 @@ struct Silence {
 ///
 /// A node that refuses operations is not silent: it may no longer be the primary.
 pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
-    let served_by_primary = history.header.as_ref()?.served_by_primary;
-    let final_ns = recorded::final_ops_ns(history).filter(|_| !served_by_primary)?;
+    let final_ns = recorded::final_ops_ns(history).filter(|_| !recorded::is_served_by_primary(history))?;
     let recover_ns = phase_start_ns(history, Phase::Recover)?;
     let mut nodes = vec![Silence::default(); history.nodes.len()];
     for operation in &history.operations {

@@ -115,7 +115,7 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
         standstill.nodes.insert(operation.node);
     }
     let is_still = |standstill: &&Standstill| {
-        standstill.is_certain() && !has_final_response[standstill.key] && end.is_reached_by(standstill)
+        standstill.is_certain() && !has_final_response[standstill.key] && standstill.until_ns >= end.used_ns
     };
     let mut still: Vec<&Standstill> = open.iter().filter(is_still).collect();
     still.sort_by_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
@@ -142,11 +142,7 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
     }
     // If only the primary serves clients, a series of refusals by other nodes does not show that the object
     // stalled.
-    let is_primary_only = history
-        .header
-        .as_ref()
-        .is_some_and(|header| header.served_by_primary);
-    (longest.lasted_ns() >= REPORTED_NS_MIN && !is_primary_only).then(|| {
+    (longest.lasted_ns() >= REPORTED_NS_MIN && !recorded::is_served_by_primary(history)).then(|| {
         let place = longest.place(history, model);
         let lasted_s = seconds(longest.lasted_ns());
         let value =
@@ -179,11 +175,6 @@ impl End {
             from_ns: begin_ns + lasted_ns / 2,
             used_ns: end_ns - lasted_ns / 10,
         })
-    }
-
-    /// Whether clients still tried to use the object at the end.
-    fn is_reached_by(&self, standstill: &Standstill) -> bool {
-        standstill.until_ns >= self.used_ns
     }
 }
 

@@ -4,6 +4,7 @@ use super::Checker;
 use super::results::{CheckedResults, Update};
 use crate::{AnyModel, CheckError, Family, Kind, Promises};
 use history::History;
+use std::borrow::Cow;
 
 /// Everything about a model. A model starts from [`Definition::new`], and sets the fields that differ.
 pub(crate) struct Definition {
@@ -44,6 +45,8 @@ pub(crate) struct Definition {
     pub for_history: fn(&History) -> Option<AnyModel>,
     /// Fills in the default promises, and returns another model if that model has to check them.
     pub for_promises: fn(&mut Promises) -> Option<AnyModel>,
+    /// The history in the form that the exported counterexamples of a sequential object need.
+    pub for_export: fn(&History) -> Cow<'_, History>,
     pub checker: &'static dyn Checker,
 }
 
@@ -71,6 +74,7 @@ impl Definition {
             for_isolation_level: None,
             for_history: |_| None,
             for_promises: |_| None,
+            for_export: |history| Cow::Borrowed(history),
             checker,
         }
     }

@@ -4,15 +4,13 @@ use super::checker::BoxedCheck;
 use super::damage::Damage;
 use super::earliest;
 use super::object::{Access, KeyHistory, Object};
-use crate::proof::counterexample::Context;
+use crate::proof::counterexample::{Context, events};
 use crate::proof::{shrink, verify};
 use crate::search::erased::ErasedCalls;
 use crate::spec::is_pure;
 use crate::verdict::elements::ElementSummary;
-use crate::{
-    Algorithm, Budget, Call, CallOf, CheckError, Inconclusive, SearchResult, Undecided, Violation, search,
-};
-use history::{History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
+use crate::{Algorithm, Budget, Call, CallOf, CheckError, SearchResult, Undecided, Violation, search};
+use history::{Event, History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
 use rustc_hash::FxHashMap;
 
 pub(crate) fn boxed<'h>(history: &'h History, model: impl Object<'h> + 'h) -> BoxedCheck<'h> {
@@ -34,6 +32,29 @@ pub(crate) enum KeyVerdict {
     Valid,
     Invalid(Contradiction),
     Unknown(Undecided),
+}
+
+impl KeyVerdict {
+    /// Converts the result of a search. A search that reached a limit gets operation numbers instead of call
+    /// indices.
+    pub fn new<I, O>(key: u32, calls: &[Call<I, O>], result: SearchResult) -> KeyVerdict {
+        match result {
+            SearchResult::Legal { .. } => KeyVerdict::Valid,
+            SearchResult::Illegal { suspects } => {
+                KeyVerdict::Invalid(Contradiction::new(key, calls, Damage::Reads, suspects))
+            }
+            SearchResult::Unknown(search) => KeyVerdict::Unknown(Undecided {
+                key,
+                limit: search.limit,
+                placed: search.placed,
+                of: search.of,
+                event: search.event,
+                width: search.width,
+                suspects: numbers_of(calls, &search.open),
+                course: search.course,
+            }),
+        }
+    }
 }
 
 /// An invalid key, with the calls that contradict each other.
@@ -106,11 +127,8 @@ pub(crate) trait ObjectCheck: Sync {
         budget: &Budget,
     ) -> Result<Violation, String>;
 
-    /// Returns the operations that an exported counterexample needs in addition to its core.
-    fn context(&self, violation: &Violation, operations: &[u32]) -> Result<Context, CheckError>;
-
-    /// See [`Object::exported_input`].
-    fn exported_input(&self, operation: &Operation) -> Option<serde_json::Value>;
+    /// Exports a violation as a small history.
+    fn counterexample(&self, violation: &Violation, operations: &[u32]) -> Result<Vec<Event>, CheckError>;
 
     /// See [`Object::access`].
     fn access(&self, operation: &Operation) -> Access;
@@ -159,18 +177,11 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
             Algorithm::Best => self.model.decide(&calls, budget),
             Algorithm::Search => search::decide(&self.model, &calls, budget),
         };
-        let verdict = match result {
-            SearchResult::Legal { order } => {
-                let verified = verify::linearization(&self.model, &calls, &order);
-                verified.map_err(|problem| CheckError::disagreement(self.history, key, problem))?;
-                KeyVerdict::Valid
-            }
-            SearchResult::Illegal { suspects } => {
-                KeyVerdict::Invalid(Contradiction::new(key, &calls, Damage::Reads, suspects))
-            }
-            SearchResult::Unknown(search) => KeyVerdict::Unknown(undecided(key, search, &calls)),
-        };
-        Ok((algorithm, verdict))
+        if let SearchResult::Legal { order } = &result {
+            let verified = verify::linearization(&self.model, &calls, order);
+            verified.map_err(|problem| CheckError::disagreement(self.history, key, problem))?;
+        }
+        Ok((algorithm, KeyVerdict::new(key, &calls, result)))
     }
 
     fn erased(&self, operations: &[u32]) -> ErasedCalls<'_> {
@@ -221,50 +232,42 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
         Ok(violation)
     }
 
-    fn context(&self, violation: &Violation, operations: &[u32]) -> Result<Context, CheckError> {
+    fn counterexample(&self, violation: &Violation, operations: &[u32]) -> Result<Vec<Event>, CheckError> {
         let mut calls = self.parse_calls(operations)?;
-        // If the response of a core operation is irrelevant, treat the operation as pending.
-        let members = violation.core.iter();
-        let answer_counts: FxHashMap<u32, bool> = members
-            .map(|member| (member.operation, member.answer_counts))
+        let answer_counts: FxHashMap<u32, bool> = violation
+            .core
+            .iter()
+            .map(|it| (it.operation, it.answer_counts))
             .collect();
+        // If the response of a core operation is irrelevant, treat the operation as pending.
         for call in &mut calls {
             if answer_counts.get(&call.number) == Some(&false) {
                 (call.output, call.complete) = (None, NEVER);
             }
         }
-        let is_configuration = |number: &u32| {
-            self.model
-                .is_configuration(&self.history.operations[*number as usize])
-        };
         let is_member = |call: &CallOf<M>| answer_counts.contains_key(&call.number);
         let members = (0u32..).zip(&calls).filter(|(_, call)| is_member(call));
-        let (indices, members): (Vec<u32>, Vec<&CallOf<M>>) = members.unzip();
-        let mut context = Context {
-            configuration: operations.iter().copied().filter(is_configuration).collect(),
-            ..Context::default()
-        };
-        let Some(possible) = &violation.possible else {
+        let (indices, mut kept): (Vec<u32>, Vec<&CallOf<M>>) = members.unzip();
+        let mut context = Context::default();
+        if let Some(possible) = &violation.possible {
+            // The possible states depend on all earlier operations. Later reads do not matter.
+            let end = kept.iter().map(|call| call.complete).max().unwrap_or(0);
+            let others = calls.iter().filter(|call| call.invoke < end && !is_member(call));
+            let unchanged = others.filter(|call| call.invoke < possible.event || !is_pure(&self.model, call));
+            context.unchanged = unchanged.clone().map(|call| call.number).collect();
+            kept = unchanged.chain(kept).collect();
+        } else {
             let free = shrink::free(&self.model, &calls, &indices);
-            context.setup = self.model.setup_operation(&members);
             context.free = free.into_iter().map(|call| call.number).collect();
-            return Ok(context);
+        }
+        context.setup = self.model.setup_operation(&kept);
+        let is_configuration = |it: &u32| {
+            self.model
+                .is_configuration(&self.history.operations[*it as usize])
         };
-        // The possible states depend on all earlier operations. Later reads do not matter.
-        let end = members.iter().map(|call| call.complete).max().unwrap_or(0);
-        let is_unchanged = |call: &&CallOf<M>| {
-            call.invoke < end
-                && !is_member(call)
-                && (call.invoke < possible.event || !is_pure(&self.model, call))
-        };
-        let unchanged: Vec<&CallOf<M>> = calls.iter().filter(is_unchanged).collect();
-        context.unchanged = unchanged.iter().map(|call| call.number).collect();
-        context.setup = self.model.setup_operation(&[unchanged, members].concat());
-        Ok(context)
-    }
-
-    fn exported_input(&self, operation: &Operation) -> Option<serde_json::Value> {
-        self.model.exported_input(operation)
+        context.configuration = operations.iter().copied().filter(is_configuration).collect();
+        let exported_input = |operation: &Operation| self.model.exported_input(operation);
+        Ok(events(self.history, violation, &context, &exported_input))
     }
 
     fn access(&self, operation: &Operation) -> Access {
@@ -317,20 +320,6 @@ impl<'h, M: Object<'h>> ModelCheck<'h, M> {
             ..*operation
         };
         self.model.parse(&unknown).is_ok()
-    }
-}
-
-/// Reports a search that reached a limit, with operation numbers instead of call indices.
-fn undecided<I, O>(key: u32, search: Inconclusive, calls: &[Call<I, O>]) -> Undecided {
-    Undecided {
-        key,
-        limit: search.limit,
-        placed: search.placed,
-        of: search.of,
-        event: search.event,
-        width: search.width,
-        suspects: numbers_of(calls, &search.open),
-        course: search.course,
     }
 }
 

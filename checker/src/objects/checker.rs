@@ -4,11 +4,9 @@ use super::check::ObjectCheck;
 use super::job::Job;
 use super::weaker;
 use crate::model::{Checker, Orders, Task, responses};
-use crate::proof::counterexample;
 use crate::search::groups::Groups;
 use crate::{AnyAnalysis, Budget, CheckError, Limits, MalformedResponse, Scope, Settings, Violation, Watch};
-use history::{Event, History, Operation};
-use std::borrow::Cow;
+use history::{Event, History};
 use std::ops::Range;
 
 pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck + 'h>;
@@ -20,11 +18,6 @@ pub(crate) trait ObjectType: Sync {
         history: &'h History,
         settings: &Settings,
     ) -> Result<BoxedCheck<'h>, CheckError>;
-
-    /// The history in the form that exported counterexamples need.
-    fn for_export<'h>(&self, history: &'h History) -> Cow<'h, History> {
-        Cow::Borrowed(history)
-    }
 
     /// See [`Checker::failure`].
     fn failure(&self) -> Option<String> {
@@ -84,29 +77,20 @@ impl<T: ObjectType> Checker for T {
         let (budget, by_key) = (Budget::new(&Limits::default()), Groups::by_key(task.history));
         let mut orders = Vec::new();
         for key in keys {
-            orders.extend(
-                check
-                    .legal_order(by_key.get(key), &budget)?
-                    .map(|order| (key, order)),
-            );
+            let order = check.legal_order(by_key.get(key), &budget)?;
+            orders.extend(order.map(|order| (key, order)));
         }
         Ok(orders)
     }
 
     fn counterexample(&self, task: Task<'_>, violation: &Violation) -> Result<Vec<Event>, CheckError> {
-        let history = &*self.for_export(task.history);
-        let check = self.new_check(history, task.settings)?;
+        let history = &*(task.model.0.for_export)(task.history);
+        let (check, by_key) = (self.new_check(history, task.settings)?, Groups::by_key(history));
         if task.model.has_scope(violation, Scope::History) {
-            return weaker::exported_events(history, &*check, violation);
+            check.validate()?;
+            return Ok(weaker::Objects::new(history, &*check, &by_key).counterexample(violation));
         }
-        let context = check.context(violation, Groups::by_key(history).get(violation.key))?;
-        let exported_input = |operation: &Operation| check.exported_input(operation);
-        Ok(counterexample::events(
-            history,
-            violation,
-            &context,
-            &exported_input,
-        ))
+        check.counterexample(violation, by_key.get(violation.key))
     }
 
     fn failure(&self) -> Option<String> {

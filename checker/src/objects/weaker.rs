@@ -14,8 +14,8 @@ mod regularity;
 mod verify;
 mod whole_history;
 
-pub(crate) use counterexample::exported_events;
 use equal_times::has_overlapping_process;
+pub(super) use problem::Objects;
 
 use super::job::Job;
 use crate::{AnyAnalysis, CheckError, Consistency};

@@ -162,13 +162,14 @@ impl Progress {
         for kind in kinds {
             for (spans, attempts) in judge(&kind.attempts, &spans, &in_long_span) {
                 self.judged += 1;
-                if !attempts.all_failed() {
+                // An open operation may still succeed.
+                if attempts.iter().any(|it| it.is_answered || it.end_ns == u64::MAX) {
                     continue;
                 }
                 let intervals = intervals(spans);
                 self.stalls.push(Stall {
                     function: kind.name.clone(),
-                    begun: attempts.ended,
+                    begun: attempts.len(),
                     from_ns: intervals.first().map_or(0, |first| first.0),
                     to_ns: intervals.last().map_or(0, |last| last.1),
                     lasted_ns: lasted_ns(&intervals),
@@ -204,16 +205,16 @@ fn client_timeout_ns(history: &History) -> u64 {
     header.map_or(0, |header| header.client_timeout_ns)
 }
 
-/// Counts the attempts in each long span that has enough operations. If there is no such span, counts the
+/// Returns the attempts in each long span that has enough operations. If there is no such span, returns the
 /// attempts in all spans together, provided that they reach the minimum length and number of operations.
 fn judge<'a>(
     operations: &[Attempt],
     spans: &'a [Span],
     in_long_span: &Minimum,
-) -> Vec<(&'a [Span], Attempts)> {
-    let mut judged: Vec<(&[Span], Attempts)> = spans
+) -> Vec<(&'a [Span], Vec<Attempt>)> {
+    let mut judged: Vec<(&[Span], Vec<Attempt>)> = spans
         .chunks(1)
-        .filter(|span| lasted_ns(&intervals(span)) >= LONG_SPAN_NS)
+        .filter(|span| span[0].lasted_ns() >= LONG_SPAN_NS)
         .filter_map(|span| Some((span, attempts(operations, span, in_long_span)?)))
         .collect();
     let is_long_enough = || lasted_ns(&intervals(spans)) >= SHORT_SPANS_TOTAL_NS;
@@ -224,27 +225,12 @@ fn judge<'a>(
     judged
 }
 
-/// Number of operations in some spans, by outcome.
-#[derive(Default)]
-struct Attempts {
-    ended: usize,
-    answered: usize,
-    open: usize,
-}
-
-impl Attempts {
-    /// Whether no operation succeeded, and none still can.
-    fn all_failed(&self) -> bool {
-        self.answered == 0 && self.open == 0
-    }
-}
-
-/// Outcomes of the operations that members of the majority handled during some spans, plus the successes of a
+/// The operations that members of the majority handled during some spans, plus the successes of a
 /// primary outside the majority. `None` if too few operations began early enough.
 ///
 /// An operation that began later and succeeded within its span also counts as progress. An operation that
 /// ended after the span may have succeeded only because the fault ended.
-fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option<Attempts> {
+fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option<Vec<Attempt>> {
     // Keyed by index, so that an operation counts once even if spans with different majorities overlap.
     let mut began_early: BTreeMap<usize, bool> = BTreeMap::new();
     for span in spans {
@@ -262,18 +248,8 @@ fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option
             }
         }
     }
-    if began_early.values().filter(|is_early| **is_early).count() < minimum.operations {
-        return None;
-    }
-    let mut attempts = Attempts::default();
-    for operation in began_early.keys().map(|index| operations[*index]) {
-        match operation.end_ns {
-            u64::MAX => attempts.open += 1,
-            _ => attempts.ended += 1,
-        }
-        attempts.answered += usize::from(operation.is_answered);
-    }
-    Some(attempts)
+    let early = began_early.values().filter(|is_early| **is_early).count();
+    (early >= minimum.operations).then(|| began_early.keys().map(|index| operations[*index]).collect())
 }
 
 /// Disjoint intervals that some spans cover.

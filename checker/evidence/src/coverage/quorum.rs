@@ -5,7 +5,7 @@
 //! Without a quorum, no operation can be expected to succeed. Flapping partitions and restart storms can
 //! interrupt the quorum repeatedly.
 
-use super::intervals::contains;
+use super::intervals::{contains, merged};
 use history::fault::Link;
 use history::timeline::FaultSpan;
 use history::{Fault, History, Setup};
@@ -28,38 +28,33 @@ pub fn outages(history: &History, faults: &[FaultSpan], end_ns: u64) -> Outages 
         .iter()
         .filter_map(|span| Some((&span.fault, span.active_ns(end_ns)?)))
         .collect();
-    let mut changes: Vec<u64> = active
-        .iter()
-        .flat_map(|(_, (start_ns, end_ns))| [*start_ns, *end_ns])
-        .collect();
+    let primary = history.nodes.first().filter(|_| history.promises.fixed_primary);
+    let has_quorum = |faults: &[&Fault]| has_quorum(&history.nodes, &history.setup, faults, primary);
+    let (mut lost, mut on_and_off) = (Vec::new(), Vec::new());
+    let mut changes = Vec::from_iter(
+        active
+            .iter()
+            .flat_map(|(_, (start_ns, end_ns))| [*start_ns, *end_ns]),
+    );
     changes.sort_unstable();
     changes.dedup();
-    let primary = history.nodes.first().filter(|_| history.promises.fixed_primary);
-    let mut outages = Outages::default();
     for pair in changes.windows(2) {
-        let (from_ns, to_ns) = (pair[0], pair[1]);
-        let active_faults: Vec<&Fault> = active
-            .iter()
-            .filter(|(_, interval)| contains(*interval, from_ns))
-            .map(|(fault, _)| *fault)
-            .collect();
-        if has_quorum(&history.nodes, &history.setup, &active_faults, primary) {
-            continue;
-        }
-        let steady: Vec<&Fault> = active_faults
-            .into_iter()
-            .filter(|fault| fault.flap().is_none())
-            .collect();
-        let intervals = match has_quorum(&history.nodes, &history.setup, &steady, primary) {
-            true => &mut outages.on_and_off,
-            false => &mut outages.lost,
-        };
-        match intervals.last_mut() {
-            Some(last) if last.1 == from_ns => last.1 = to_ns,
-            _ => intervals.push((from_ns, to_ns)),
+        let now = active.iter().filter(|(_, interval)| contains(*interval, pair[0]));
+        let mut faults: Vec<&Fault> = now.map(|(fault, _)| *fault).collect();
+        if !has_quorum(&faults) {
+            faults.retain(|fault| fault.flap().is_none());
+            let intervals = if has_quorum(&faults) {
+                &mut on_and_off
+            } else {
+                &mut lost
+            };
+            intervals.push((pair[0], pair[1]));
         }
     }
-    outages
+    Outages {
+        lost: merged(lost),
+        on_and_off: merged(on_and_off),
+    }
 }
 
 /// Other nodes that a node exchanges packets with, in both directions, while these links are cut.

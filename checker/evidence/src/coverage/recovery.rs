@@ -1,6 +1,7 @@
 //! Recovery times: after each fault, and of each node after the last fault.
 
 use super::attempts::Kind;
+use crate::recorded;
 use history::timeline::{FaultSpan, phase_start_ns};
 use history::{History, Operation, Outcome, Phase};
 
@@ -29,18 +30,12 @@ impl Recovery {
                 *first = Some(first.map_or(after_ns, |known| known.min(after_ns)));
             }
         }
+        let nodes = history.nodes.iter().cloned().zip(recovered);
         Recovery {
-            nodes: history
-                .nodes
-                .iter()
-                .cloned()
-                .zip(recovered)
+            nodes: nodes
                 .filter(|(node, _)| history.setup.serves_clients(node))
                 .collect(),
-            served_by_primary: history
-                .header
-                .as_ref()
-                .is_some_and(|header| header.served_by_primary),
+            served_by_primary: recorded::is_served_by_primary(history),
         }
     }
 

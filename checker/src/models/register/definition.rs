@@ -3,12 +3,9 @@
 use super::results::{CAS, DELETE, WRITE};
 use super::{Register, deletions, functions};
 use crate::model::{Definition, Inference, results::updates};
-use crate::objects::check::boxed;
-use crate::objects::checker::{BoxedCheck, ObjectType};
+use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, CheckError, Family, Settings};
-use history::History;
-use std::borrow::Cow;
+use crate::{Capability, Family};
 
 pub(crate) static CAS_REGISTER: Definition = Definition {
     names: &["cas-register", "register", "kv"],
@@ -31,20 +28,9 @@ pub(crate) static CAS_REGISTER: Definition = Definition {
     loss: &Family::LOST_WRITE,
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
-    ..Definition::new(&Registers)
+    for_export: functions::without_swaps,
+    ..Definition::new(object!(Register))
 };
-
-struct Registers;
-
-impl ObjectType for Registers {
-    fn new_check<'h>(&self, history: &'h History, settings: &Settings) -> Result<BoxedCheck<'h>, CheckError> {
-        Ok(boxed(history, Register::new(history, settings)?))
-    }
-
-    fn for_export<'h>(&self, history: &'h History) -> Cow<'h, History> {
-        functions::without_swaps(history)
-    }
-}
 
 declare_kinds! {
     READ_FROM_NOWHERE: "register.read-from-nowhere", Family::FROM_NOWHERE;

@@ -1,21 +1,17 @@
-//! Counterexamples to the two sequential models: minimised, verified, explained and exported.
+//! Counterexamples to the two sequential models: minimised, verified and explained.
 //!
 //! The operations of such a counterexample may be on several keys.
 
 use super::problem::{Objects, by_key};
 use super::verify;
 use crate::consistency::process_order::{Entry, RealTime};
-use crate::objects::check::ObjectCheck;
 use crate::objects::job::Job;
-use crate::proof::counterexample::{self, Context};
 use crate::proof::format::{gap, list, plain};
 use crate::proof::parts::{self, letter};
 use crate::proof::verify::CORE_MAX;
-use crate::search::groups::Groups;
 use crate::verdict::kind::kinds;
 use crate::verdict::sentence;
 use crate::{Budget, CheckError, Limit, Relaxation, Shrink, ShrinkEnd, Violation};
-use history::{Event, History};
 use indexmap::IndexMap;
 use std::time::Instant;
 
@@ -40,16 +36,12 @@ pub(super) fn violation(
     let (core, mut shrink) = shrink(objects, kept, real_time, &budget);
     let key = core.last().expect("a part without calls has an order").key;
     if core.len() <= CORE_MAX {
-        match verify::has_order(objects, &objects.part(&core), real_time) {
-            Some(true) => {
-                return Err(CheckError::disagreement(
-                    job.history,
-                    key,
-                    "the counterexample has a legal order",
-                ));
-            }
-            result => shrink.verified = result.is_some(),
+        let has_order = verify::has_order(objects, &objects.part(&core), real_time);
+        if has_order == Some(true) {
+            let problem = "the counterexample has a legal order";
+            return Err(CheckError::disagreement(job.history, key, problem));
         }
+        shrink.verified = has_order.is_some();
     }
     shrink.took = began.elapsed();
     let (kind, rule) = match real_time {
@@ -70,13 +62,8 @@ pub(super) fn violation(
     };
     let wording = Wording { objects, core: &core };
     let numbers: Vec<u32> = core.iter().map(|entry| entry.call.number).collect();
-    let mut violation = parts::violation(
-        key,
-        kind.code,
-        &wording.headline(real_time),
-        &numbers,
-        shrink.from,
-    );
+    let headline = wording.headline(real_time);
+    let mut violation = parts::violation(key, kind.code, &headline, &numbers, shrink.from);
     for (member, entry) in violation.core.iter_mut().zip(&core) {
         member.answer_counts = entry.call.is_required();
     }
@@ -242,31 +229,4 @@ impl Wording<'_> {
         let facts: Vec<&str> = facts.iter().map(String::as_str).collect();
         (!facts.is_empty()).then(|| sentence::unmarked(&format!("{}.", list(&facts))))
     }
-}
-
-/// The counterexample as a history: its operations, and the relevant other updates with an unknown outcome.
-pub(crate) fn exported_events(
-    history: &History,
-    check: &dyn ObjectCheck,
-    violation: &Violation,
-) -> Result<Vec<Event>, CheckError> {
-    check.validate()?;
-    let objects = Objects::new(history, check, &Groups::by_key(history));
-    let mut core = objects.entries();
-    core.retain(|entry| {
-        let index = violation
-            .core
-            .binary_search_by_key(&entry.call.number, |member| member.operation);
-        index.is_ok()
-    });
-    let context = Context {
-        free: objects
-            .relevant_updates(&core)
-            .iter()
-            .map(|call| call.number)
-            .collect(),
-        keeps_processes: true,
-        ..Context::default()
-    };
-    Ok(counterexample::events(history, violation, &context, &|_| None))
 }

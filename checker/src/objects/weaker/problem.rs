@@ -3,17 +3,19 @@
 //! A part *keeps* some operations. The other operations are *relaxed*: reads are dropped, and updates may take
 //! effect at any time or never. If a part has no legal order, the whole history has none.
 
-use crate::Budget;
 use crate::consistency::process_order::{self, Entry, Failure, RealTime};
 use crate::objects::check::ObjectCheck;
 use crate::objects::object::Access;
+use crate::proof::counterexample::{Context, events};
 use crate::search::erased::{ErasedCall, ErasedCalls, ErasedSpec};
 use crate::search::groups::Groups;
 use crate::spec::is_pure;
-use history::History;
+use crate::{Budget, Violation};
+use history::{Event, History};
 use rustc_hash::FxHashSet;
+use std::collections::BTreeMap;
 
-pub(super) struct Objects<'a> {
+pub(crate) struct Objects<'a> {
     pub history: &'a History,
     /// The calls of each key.
     pub calls: Vec<ErasedCalls<'a>>,
@@ -117,11 +119,24 @@ impl<'a> Objects<'a> {
         entries.extend(kept);
         entries
     }
+
+    /// A violation as a history: its operations, and the relevant other updates with an unknown outcome.
+    pub fn counterexample(&self, violation: &Violation) -> Vec<Event> {
+        let members: FxHashSet<u32> = violation.core.iter().map(|member| member.operation).collect();
+        let mut core = self.entries();
+        core.retain(|entry| members.contains(&entry.call.number));
+        let context = Context {
+            free: self.relevant_updates(&core).iter().map(|it| it.number).collect(),
+            keeps_processes: true,
+            ..Context::default()
+        };
+        events(self.history, violation, &context, &|_| None)
+    }
 }
 
 /// The calls of each key that has any.
-pub(super) fn by_key(entries: &[Entry]) -> std::collections::BTreeMap<u32, Vec<&ErasedCall>> {
-    let mut keys = std::collections::BTreeMap::<u32, Vec<&ErasedCall>>::new();
+pub(super) fn by_key(entries: &[Entry]) -> BTreeMap<u32, Vec<&ErasedCall>> {
+    let mut keys = BTreeMap::<u32, Vec<&ErasedCall>>::new();
     for entry in entries {
         keys.entry(entry.key).or_default().push(&entry.call);
     }

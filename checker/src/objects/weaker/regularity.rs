@@ -10,7 +10,7 @@ use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
 use crate::objects::violations::explanation_budget;
 use crate::verdict::sentence;
-use crate::{Analysis, AnyAnalysis, Budget, CheckError, KeyCounts, Limit, Undecided};
+use crate::{Analysis, AnyAnalysis, Budget, CheckError, KeyCounts, Limit, SearchResult};
 use std::time::Duration;
 
 const RULE: &str = "Updates are linearizable, and each read returns a current or concurrent state.";
@@ -86,17 +86,8 @@ fn check_key(job: &Job<'_>, key: u32, all: &[u32]) -> Result<(KeyVerdict, Vec<u3
         }
         // Some algorithms never check the time limit.
         if !groups.is_empty() && job.budget.is_late() {
-            let undecided = Undecided {
-                key,
-                limit: Limit::Time,
-                placed: 0,
-                of: erased.calls().iter().filter(|call| call.is_required()).count(),
-                event: 0,
-                width: 0,
-                suspects: Vec::new(),
-                course: Vec::new(),
-            };
-            return Ok((KeyVerdict::Unknown(undecided), Vec::new()));
+            let result = SearchResult::not_begun(Limit::Time, erased.calls());
+            return Ok((KeyVerdict::new(key, erased.calls(), result), Vec::new()));
         }
     }
     Ok((undecided.unwrap_or(KeyVerdict::Valid), Vec::new()))

@@ -11,6 +11,7 @@
 //! and a returning node may call an election.
 
 use super::super::intervals::{self, contains, flapping};
+use crate::recorded;
 use history::History;
 use history::timeline::{FaultSpan, exits, explain_exit};
 
@@ -102,13 +103,6 @@ impl Quorum {
     }
 }
 
-/// A majority that is still up and connected.
-#[derive(Clone, Copy)]
-struct OpenSpan {
-    majority: NodeSet,
-    since_ns: u64,
-}
-
 /// Nodes and links that may not work during an interval.
 struct Disruption {
     down: NodeSet,
@@ -128,7 +122,8 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
     let of_system = faults.iter().filter(|span| !span.fault.is_of_clients());
     let active_intervals: Vec<(u64, u64)> = of_system.filter_map(fully_active_ns).collect();
     let changes = changes(&disruptions, &active_intervals, main_ns);
-    let mut open: Vec<OpenSpan> = Vec::new();
+    // The majorities that are still up and connected.
+    let mut open: Vec<Span> = Vec::new();
     let mut spans = Vec::new();
     for now_ns in changes.iter().copied() {
         let is_judged = now_ns < main_ns.1
@@ -139,33 +134,28 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
             true => connected_majorities(quorum, &disruptions, now_ns),
             false => Vec::new(),
         };
-        for span in &open {
-            if !majorities.iter().any(|set| is_subset(span.majority, *set)) {
-                spans.push(Span::new(span.majority, span.since_ns, now_ns));
-            }
-        }
-        let mut next: Vec<OpenSpan> = Vec::new();
+        let has_ended = |span: &&Span| !majorities.iter().any(|set| is_subset(span.majority, *set));
+        let until_now = |majority, start_ns| Span::new(majority, start_ns, now_ns);
+        spans.extend(
+            open.iter()
+                .filter(has_ended)
+                .map(|it| until_now(it.majority, it.start_ns)),
+        );
+        let mut next = Vec::new();
         for majority in majorities {
-            next.push(OpenSpan {
-                majority,
-                since_ns: now_ns,
-            });
+            next.push(until_now(majority, now_ns));
             // The intersection with an older majority may still be a majority.
-            next.extend(open.iter().map(|span| OpenSpan {
-                majority: span.majority & majority,
-                ..*span
-            }));
+            next.extend(
+                open.iter()
+                    .map(|it| until_now(it.majority & majority, it.start_ns)),
+            );
         }
         open = largest(next, quorum);
     }
     if failover_ns > 0 {
         spans = after_failover(&spans, &changes, &flapping(faults), failover_ns, quorum);
     }
-    if history
-        .header
-        .as_ref()
-        .is_some_and(|header| header.served_by_primary)
-    {
+    if recorded::is_served_by_primary(history) {
         for pair in changes.windows(2) {
             let nodes = nodes_reaching_a_majority(quorum, &disruptions, pair[0]);
             let overlaps = |span: &&mut Span| span.start_ns < pair[1] && pair[0] < span.end_ns;
@@ -232,13 +222,9 @@ fn after_failover(
         let covering = spans
             .iter()
             .filter(|span| span.start_ns <= start_ns && end_ns <= span.end_ns);
-        let covering = covering.map(|span| OpenSpan {
-            majority: span.majority,
-            since_ns: start_ns,
-        });
+        let covering = covering.map(|span| Span::new(span.majority, start_ns, end_ns));
         // All these spans now start at the same time, so a subset of another majority is redundant.
-        let largest = largest(covering.collect(), quorum).into_iter();
-        remaining.extend(largest.map(|span| Span::new(span.majority, start_ns, end_ns)));
+        remaining.extend(largest(covering.collect(), quorum));
     }
     remaining
 }
@@ -294,13 +280,9 @@ fn connectivity(nodes: usize, disruptions: &[Disruption], now_ns: u64) -> (NodeS
     for disruption in disruptions.iter().filter(|it| contains(it.interval, now_ns)) {
         up &= !disruption.down;
         for (a, b) in disruption.cut.iter().filter(|(a, b)| a != b) {
-            for (node, unreachable) in (0..nodes).map(bit).zip(&mut unreachable) {
-                if *a == node {
-                    *unreachable |= *b;
-                }
-                if *b == node {
-                    *unreachable |= *a;
-                }
+            // A link to the clients has an empty end.
+            for (from, to) in [(a, b), (b, a)].into_iter().filter(|(from, _)| **from != 0) {
+                unreachable[from.trailing_zeros() as usize] |= to;
             }
         }
     }
@@ -338,9 +320,9 @@ fn connected_majorities(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64
 }
 
 /// Drops sets that are not a majority, and subsets of other sets that are at least as old.
-fn largest(mut spans: Vec<OpenSpan>, quorum: &Quorum) -> Vec<OpenSpan> {
-    spans.sort_by_key(|span| (span.since_ns, std::cmp::Reverse(span.majority.count_ones())));
-    let mut kept: Vec<OpenSpan> = Vec::new();
+fn largest(mut spans: Vec<Span>, quorum: &Quorum) -> Vec<Span> {
+    spans.sort_by_key(|span| (span.start_ns, std::cmp::Reverse(span.majority.count_ones())));
+    let mut kept: Vec<Span> = Vec::new();
     for span in spans {
         let is_redundant = kept.iter().any(|other| is_subset(span.majority, other.majority));
         if quorum.has(span.majority) && kept.len() < SETS_MAX && !is_redundant {
