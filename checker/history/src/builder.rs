@@ -41,6 +41,22 @@ pub struct EventRef<'a> {
     pub revision: Option<u64>,
 }
 
+impl EventRef<'_> {
+    /// An event whose fields are still to be set.
+    pub const EMPTY: EventRef<'static> = EventRef {
+        time: 0,
+        process: 0,
+        kind: EventType::Info,
+        f: b"",
+        key: Value::NULL,
+        value: Value::NULL,
+        node: None,
+        error: None,
+        redelivered: false,
+        revision: None,
+    };
+}
+
 /// A history, and further facts about its file.
 pub struct Parsed {
     pub history: History,
@@ -51,6 +67,7 @@ pub struct Parsed {
 }
 
 /// The part of the history that has been read so far.
+#[derive(Default)]
 pub struct Builder {
     pub history: History,
     keys: FxHashMap<Value, u32>,
@@ -124,6 +141,28 @@ fn process_number(process: u64) -> Result<u32, Problem> {
     })
 }
 
+/// The index of a name in the table of a field. Adds a new name, unless the table has `count_max` names.
+#[inline]
+fn name_index(
+    names: &mut Vec<String>,
+    name: &[u8],
+    field: &str,
+    count_max: usize,
+    remedy: &str,
+) -> Result<usize, Problem> {
+    if let Some(index) = names.iter().position(|known| known.as_bytes() == name) {
+        return Ok(index);
+    }
+    let no_text = |_| Problem::syntax(name, format!("the field `{field}` is not UTF-8"));
+    let name = std::str::from_utf8(name).map_err(no_text)?;
+    if names.len() >= count_max {
+        let problem = format!("the field `{field}` has more than {count_max} different values; {remedy}");
+        return Err(Problem::semantic(problem));
+    }
+    names.push(name.to_owned());
+    Ok(names.len() - 1)
+}
+
 /// The effect of an event on the operation with this index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
@@ -141,30 +180,18 @@ impl Builder {
         history.operations.reserve(size / 200);
         Builder {
             history,
-            keys: FxHashMap::default(),
-            last_key: None,
-            processes: Processes::new(FREE),
-            released: Vec::new(),
-            first_invocations: Vec::new(),
-            deferred: Vec::new(),
-            unmatched: Unmatched::default(),
-            line: 0,
-            times: TimeOrder::default(),
             clock: Clock::with_unit(mapping.time_unit()),
-            node_synonym: None,
             mapping: mapping.clone(),
-            unused: UnusedFields::default(),
-            mapped_outcomes: FxHashMap::default(),
+            ..Builder::default()
         }
     }
 
     /// A builder for a section of about `size` bytes in the middle of a file, to be
     /// [appended](Builder::append) to the section before it.
     pub fn mid_file(size: usize, mapping: &Mapping) -> Builder {
-        Builder {
-            processes: Processes::new(UNSEEN),
-            ..Builder::new(size, mapping)
-        }
+        let mut builder = Builder::new(size, mapping);
+        builder.processes.is_mid_file = true;
+        builder
     }
 
     /// Forgets a completed operation. Its index is reused.
@@ -184,7 +211,8 @@ impl Builder {
         let mut state = self.processes.get(process);
         if state == UNSEEN {
             if event.kind != EventType::Invoke {
-                return self.defer_completion(event, process, number);
+                self.processes.set(process, state_after(event.kind));
+                return self.defer_completion(event, number).map(|()| Change::Deferred);
             }
             self.first_invocations.push(process);
             state = FREE;
@@ -266,20 +294,6 @@ impl Builder {
         Ok(index)
     }
 
-    /// Stores the completion of an operation that was invoked in an earlier section of the file.
-    fn defer_completion(
-        &mut self,
-        event: &EventRef<'_>,
-        process: u32,
-        number: u32,
-    ) -> Result<Change, Problem> {
-        let f = self.function(event.f)?;
-        self.deferred
-            .push(append::Completion::new(event, process, f, number));
-        self.processes.set(process, state_after(event.kind));
-        Ok(Change::Deferred)
-    }
-
     fn complete(
         &mut self,
         event: &EventRef<'_>,
@@ -351,36 +365,14 @@ impl Builder {
     }
 
     fn function(&mut self, name: &[u8]) -> Result<u8, Problem> {
-        let functions = &mut self.history.functions;
-        if let Some(index) = functions.iter().position(|f| f.as_bytes() == name) {
-            return Ok(index as u8);
-        }
-        let name =
-            std::str::from_utf8(name).map_err(|_| Problem::syntax(name, "the field `f` is not UTF-8"))?;
-        if functions.len() == usize::from(u8::MAX) {
-            return Err(Problem::semantic(
-                "the field `f` has more than 255 different values; put arguments into `value`",
-            ));
-        }
-        functions.push(name.to_owned());
-        Ok(functions.len() as u8 - 1)
+        let remedy = "put arguments into `value`";
+        Ok(name_index(&mut self.history.functions, name, "f", 255, remedy)? as u8)
     }
 
-    fn node(&mut self, name: Option<&[u8]>) -> Result<u16, Problem> {
+    pub fn node(&mut self, name: Option<&[u8]>) -> Result<u16, Problem> {
         let Some(name) = name else { return Ok(u16::MAX) };
-        let nodes = &mut self.history.nodes;
-        if let Some(index) = nodes.iter().position(|node| node.as_bytes() == name) {
-            return Ok(index as u16);
-        }
-        let name =
-            std::str::from_utf8(name).map_err(|_| Problem::syntax(name, "the field `node` is not UTF-8"))?;
-        if nodes.len() >= 1000 {
-            return Err(Problem::semantic(
-                "the field `node` has more than 1000 different values; it must be the name of a node",
-            ));
-        }
-        nodes.push(name.to_owned());
-        Ok(nodes.len() as u16 - 1)
+        let remedy = "it must be the name of a node";
+        Ok(name_index(&mut self.history.nodes, name, "node", 1000, remedy)? as u16)
     }
 
     pub fn last_ns(&self) -> u64 {

@@ -26,6 +26,7 @@ use std::borrow::Cow;
 /// The effect of a line on the operations; `None` for headers, notes and subscriptions.
 pub type Decoded = Result<Option<Change>, Problem>;
 
+#[derive(Default)]
 pub struct Decoder {
     pub builder: Builder,
     /// Numbers of the processes that have names, in the order of their first event.
@@ -43,8 +44,7 @@ impl Decoder {
     pub fn new(builder: Builder) -> Decoder {
         Decoder {
             builder,
-            names: FxHashMap::default(),
-            has_numbers: false,
+            ..Decoder::default()
         }
     }
 
@@ -241,8 +241,7 @@ fn function<'a>(fields: &Fields<'a>) -> Result<Cow<'a, str>, Problem> {
 /// Interns the JSON text of a field, if the event has that field.
 fn intern(json: Option<&str>, fields: &Fields<'_>, values: &mut Values) -> Result<Option<Value>, Problem> {
     let Some(json) = json else { return Ok(None) };
-    let integer = || json.parse().ok().and_then(Value::integer);
-    if let Some(inline) = (json == "null").then_some(Value::NULL).or_else(integer) {
+    if let Some(inline) = Value::inline(json) {
         return Ok(Some(inline));
     }
     let start = || memchr::memmem::find(fields.source, json.as_bytes()).unwrap_or(0);

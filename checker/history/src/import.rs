@@ -14,7 +14,7 @@ use crate::builder::Parsed;
 use crate::events::jepsen::drain;
 use crate::fields::vocabulary::{Role, is_synonym};
 use crate::meaning::readings::Candidates;
-use crate::meaning::{keys, rename_functions, results, types};
+use crate::meaning::{keys, results, types};
 use crate::{History, Independent, Outcome, ReadError, SourceLines, order, read};
 use std::path::{Path, PathBuf};
 
@@ -104,61 +104,49 @@ impl Import {
     }
 
     fn finish(&self, parsed: Parsed, source: Option<Source>) -> Result<Imported, ReadError> {
-        let Parsed {
-            history,
-            lines,
-            unused,
-            has_split_pairs,
-        } = parsed;
+        let (mut history, unused) = (parsed.history, parsed.unused);
         let alternatives = Alternatives {
             candidates: Candidates::new(&unused, &history),
             import: self.clone(),
             source: source.filter(|_| !unused.by_path.is_empty()),
         };
         let was_in_order = history.backwards.is_empty();
-        let mut imported = self
-            .adjust(history, has_split_pairs)
-            .map_err(|error| lines.correct(error))?;
-        let is_sorted = !was_in_order && imported.history.backwards.is_empty() && self.order != Order::Lines;
-        // Sorting and the expansion of drains renumber the events.
-        if !is_sorted && !imported.history.has_drains {
-            imported.lines = lines;
-        }
-        Ok(Imported {
-            alternatives,
-            ..imported
-        })
-    }
-
-    fn adjust(&self, mut history: History, has_split_pairs: bool) -> Result<Imported, ReadError> {
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
-            if !has_split_pairs && self.options.independent == Independent::Yes {
-                keys::split(&mut history)?;
-            }
-            rename_functions(&mut history, &self.mapping);
-            drain::expand(&mut history);
-            // Bare versions look like values until `results` has named them.
-            let has_versions = history
-                .functions
-                .iter()
-                .any(|f| self.mapping.meaning(f, "result") == Some("version"));
-            let asks_later = has_versions && self.types == Types::Ask;
-            if !asks_later {
-                types::unify(&mut history, self.types)?;
-            }
-            results::apply(&mut history, &self.mapping)?;
-            if asks_later {
-                types::unify(&mut history, self.types)?;
-            }
-            remarks.extend(order::apply(&mut history, self.order)?);
+            let remark = self.adjust(&mut history, parsed.has_split_pairs);
+            remarks.extend(remark.map_err(|error| parsed.lines.correct(error))?);
         }
+        let is_sorted = !was_in_order && history.backwards.is_empty() && self.order != Order::Lines;
+        // Sorting and the expansion of drains renumber the events.
+        let lines = (!is_sorted && !history.has_drains).then_some(parsed.lines);
         Ok(Imported {
             history,
             remarks,
-            lines: SourceLines::default(),
-            alternatives: Alternatives::default(),
+            lines: lines.unwrap_or_default(),
+            alternatives,
         })
+    }
+
+    /// Adapts the history of another program. Returns a remark if the events were sorted.
+    fn adjust(&self, history: &mut History, has_split_pairs: bool) -> Result<Option<String>, ReadError> {
+        if !has_split_pairs && self.options.independent == Independent::Yes {
+            keys::split(history)?;
+        }
+        if !self.mapping.is_empty() {
+            history.rename_functions(|f| self.mapping.function(f).to_owned());
+        }
+        drain::expand(history);
+        // Bare versions look like values until `results` has named them.
+        let has_versions = |f: &String| self.mapping.meaning(f, "result") == Some("version");
+        let asks_later = self.types == Types::Ask && history.functions.iter().any(has_versions);
+        if !asks_later {
+            types::unify(history, self.types)?;
+        }
+        results::apply(history, &self.mapping)?;
+        if asks_later {
+            types::unify(history, self.types)?;
+        }
+        order::apply(history, self.order)
     }
 }
 

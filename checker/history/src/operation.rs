@@ -4,6 +4,7 @@
 //! [`History::values`]; names of functions, nodes and objects are indices into tables.
 
 use crate::{ExtensionNote, Header, Note, Promises, Subscription, Value, Values, WatchEvent};
+use indexmap::IndexSet;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 pub use crate::outcome::{NEVER, Outcome};
@@ -184,28 +185,38 @@ impl History {
         let Some(key) = find(name).or_else(|| find(&quoted)) else {
             return false;
         };
-        let (mut errors, mut redelivered) = (FxHashMap::default(), FxHashSet::default());
-        let mut revisions = FxHashMap::default();
+        let mut numbers = Vec::with_capacity(self.operations.len());
         let mut kept = Vec::new();
-        for (number, operation) in self.operations.iter().enumerate() {
+        for operation in &self.operations {
+            numbers.push((operation.key == key).then_some(kept.len() as u32));
             if operation.key == key {
-                if let Some(error) = self.errors.remove(&(number as u32)) {
-                    errors.insert(kept.len() as u32, error);
-                }
-                if self.redelivered.contains(&(number as u32)) {
-                    redelivered.insert(kept.len() as u32);
-                }
-                if let Some(revision) = self.revisions.remove(&(number as u32)) {
-                    revisions.insert(kept.len() as u32, revision);
-                }
                 kept.push(Operation { key: 0, ..*operation });
             }
         }
-        self.keys = vec![self.keys[key as usize]];
-        (self.operations, self.errors) = (kept, errors);
-        (self.redelivered, self.revisions) = (redelivered, revisions);
+        (self.operations, self.keys) = (kept, vec![self.keys[key as usize]]);
+        self.renumber_details(|number| *numbers.get(number as usize)?);
         self.keep_subscriptions(self.keys[0]);
         true
+    }
+
+    /// Moves errors, redeliveries and revisions to the new numbers of their operations. `None` drops them.
+    pub(crate) fn renumber_details(&mut self, new: impl Fn(u32) -> Option<u32>) {
+        let errors = self.errors.drain();
+        self.errors = errors.filter_map(|(old, it)| Some((new(old)?, it))).collect();
+        let revisions = self.revisions.drain();
+        self.revisions = revisions.filter_map(|(old, it)| Some((new(old)?, it))).collect();
+        self.redelivered = self.redelivered.drain().filter_map(new).collect();
+    }
+
+    /// Renames functions, and merges functions that get the same name.
+    pub(crate) fn rename_functions(&mut self, new_name: impl Fn(&str) -> String) {
+        let mut functions: IndexSet<String> = IndexSet::new();
+        let new_index = |name: &String| functions.insert_full(new_name(name)).0 as u8;
+        let new_indices: Vec<u8> = self.functions.iter().map(new_index).collect();
+        self.functions = functions.into_iter().collect();
+        for operation in &mut self.operations {
+            operation.f = new_indices[operation.f as usize];
+        }
     }
 
     /// The client behind a subscription, like [`History::client`].

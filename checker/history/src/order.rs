@@ -152,17 +152,12 @@ fn sort_by(
             SameTime::InOrder => (0, 0),
             SameTime::Overlap => call_order(operation.outcome, (start_ns, end_ns)),
         };
-        events.push(TimedEvent {
-            time_ns: start_ns,
-            call,
-            event: operation.invoke,
-            operation: index as u32,
-        });
-        if operation.complete != NEVER {
+        let ends = [(operation.invoke, start_ns), (operation.complete, end_ns)];
+        for (event, time_ns) in ends.into_iter().filter(|(event, _)| *event != NEVER) {
             events.push(TimedEvent {
-                time_ns: end_ns,
+                time_ns,
                 call,
-                event: operation.complete,
+                event,
                 operation: index as u32,
             });
         }
@@ -190,18 +185,7 @@ fn sort_by(
         }
     }
     history.operations = operations;
-    history.errors = std::mem::take(&mut history.errors)
-        .into_iter()
-        .map(|(index, error)| (new_indices[index as usize], error))
-        .collect();
-    history.redelivered = std::mem::take(&mut history.redelivered)
-        .into_iter()
-        .map(|index| new_indices[index as usize])
-        .collect();
-    history.revisions = std::mem::take(&mut history.revisions)
-        .into_iter()
-        .map(|(index, revision)| (new_indices[index as usize], revision))
-        .collect();
+    history.renumber_details(|index| Some(new_indices[index as usize]));
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
     history.backwards.clear();
     new_indices

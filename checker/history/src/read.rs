@@ -86,18 +86,13 @@ pub(crate) fn parse_file(
     }
     let shape = detect(chunks.bytes(), import)?;
     if matches!(shape, Shape::JsonLines)
-        && let Some(parsed) = parallel::read(path, chunks.size(), &import.mapping)?
+        && let Some(parsed) = parallel::read(path, chunks.size(), &import.mapping)
     {
         return Ok((parsed, None));
     }
     let mut reader = shape.reader(chunks.bytes(), chunks.size() as usize, import);
-    loop {
-        let consumed = reader.feed(chunks.bytes())?;
-        if chunks.is_last() {
-            return Ok((reader.finish(&chunks.bytes()[consumed..])?, chunks.into_copy()));
-        }
-        chunks.advance(consumed)?;
-    }
+    let rest = chunks.feed(|bytes| reader.feed(bytes))?;
+    Ok((reader.finish(rest)?, chunks.into_copy()))
 }
 
 /// Like [`parse_file`], from memory.
@@ -170,8 +165,8 @@ impl Shape {
         let (independent, mapping) = (import.options.independent, &import.mapping);
         match self {
             Shape::JsonLines => Box::new(json_lines::JsonLines::new(size, mapping)),
-            Shape::JsonEvents => Box::new(JsonObjects::of_events(size, import)),
-            Shape::JsonRows => Box::new(JsonObjects::of_rows(import)),
+            Shape::JsonEvents => Box::new(JsonObjects::new(import, true)),
+            Shape::JsonRows => Box::new(JsonObjects::new(import, false)),
             Shape::Table(table) => Box::new(table::TableReader(table, import)),
             Shape::Edn => Box::new(edn::Edn::new(size, independent, mapping)),
             Shape::Log => Box::new(log::Log::new(size, independent, head, mapping)),

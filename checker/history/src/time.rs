@@ -9,12 +9,13 @@ use crate::error::{Problem, printable};
 use crate::value::normal;
 use jiff::{Timestamp as Date, civil::DateTime, tz::TimeZone};
 
+/// A unit of time. The discriminant is the number of decimal places between the unit and nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    Nanoseconds,
-    Microseconds,
-    Milliseconds,
-    Seconds,
+    Nanoseconds = 0,
+    Microseconds = 3,
+    Milliseconds = 6,
+    Seconds = 9,
 }
 
 /// The years 2010 to 2039, in seconds since 1970.
@@ -30,47 +31,31 @@ impl Unit {
         Unit::Seconds,
     ];
 
+    /// The symbol, the noun, and other names.
+    fn names(self) -> &'static [&'static str] {
+        match self {
+            Unit::Nanoseconds => &["ns", "nanoseconds", "nano", "nanos"],
+            Unit::Microseconds => &["us", "microseconds", "µs", "micro", "micros"],
+            Unit::Milliseconds => &["ms", "milliseconds", "milli", "millis"],
+            Unit::Seconds => &["s", "seconds", "sec", "secs"],
+        }
+    }
+
     /// Parses a unit name, as in `--map time=ms` or at the end of `timestamp_ms`.
     pub fn from_name(name: &str) -> Option<Unit> {
-        match name {
-            "ns" | "nano" | "nanos" | "nanoseconds" => Some(Unit::Nanoseconds),
-            "us" | "µs" | "micro" | "micros" | "microseconds" => Some(Unit::Microseconds),
-            "ms" | "milli" | "millis" | "milliseconds" => Some(Unit::Milliseconds),
-            "s" | "sec" | "secs" | "seconds" => Some(Unit::Seconds),
-            _ => None,
-        }
+        Unit::ALL.into_iter().find(|unit| unit.names().contains(&name))
     }
 
     pub fn name(self) -> &'static str {
-        match self {
-            Unit::Nanoseconds => "ns",
-            Unit::Microseconds => "us",
-            Unit::Milliseconds => "ms",
-            Unit::Seconds => "s",
-        }
+        self.names()[0]
     }
 
     pub fn noun(self) -> &'static str {
-        match self {
-            Unit::Nanoseconds => "nanoseconds",
-            Unit::Microseconds => "microseconds",
-            Unit::Milliseconds => "milliseconds",
-            Unit::Seconds => "seconds",
-        }
-    }
-
-    /// Number of decimal places between this unit and nanoseconds.
-    fn places(self) -> usize {
-        match self {
-            Unit::Nanoseconds => 0,
-            Unit::Microseconds => 3,
-            Unit::Milliseconds => 6,
-            Unit::Seconds => 9,
-        }
+        self.names()[1]
     }
 
     pub fn nanoseconds(self) -> u64 {
-        10u64.pow(self.places() as u32)
+        10u64.pow(self as u32)
     }
 
     /// The range of plausible Unix times in this unit.
@@ -190,7 +175,7 @@ fn scaled(number: &str, unit: Unit) -> Option<u64> {
     }
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let fraction = fraction.chars().chain(std::iter::repeat('0'));
-    let digits: String = whole.chars().chain(fraction.take(unit.places())).collect();
+    let digits: String = whole.chars().chain(fraction.take(unit as usize)).collect();
     digits.parse().ok()
 }
 

@@ -7,7 +7,6 @@
 pub(crate) mod normal;
 
 use indexmap::IndexSet;
-use serde_json::value::RawValue;
 use std::borrow::Cow;
 
 /// A JSON value: null, an integer of up to 61 bits, or the index of a text in [`Values`]. Within
@@ -29,6 +28,13 @@ impl Value {
     pub fn integer(n: i64) -> Option<Value> {
         let shifted = n << TAG_BITS;
         (shifted >> TAG_BITS == n).then_some(Value(shifted as u64 | TAG_INTEGER))
+    }
+
+    /// The value of a JSON text that needs no interning.
+    #[inline]
+    pub(crate) fn inline(json: &str) -> Option<Value> {
+        let integer = || json.parse().ok().and_then(Value::integer);
+        (json == "null").then_some(Value::NULL).or_else(integer)
     }
 
     /// Whether this is null.
@@ -103,13 +109,7 @@ impl Values {
 
     /// Interns a value given as JSON text in normal form.
     fn intern_normal(&mut self, json: &str) -> Value {
-        match json {
-            "null" => Value::NULL,
-            _ => match json.parse().ok().and_then(Value::integer) {
-                Some(integer) => integer,
-                None => self.intern_text(json),
-            },
-        }
+        Value::inline(json).unwrap_or_else(|| self.intern_text(json))
     }
 
     /// Interns a value other than null and inline integers, given as JSON text in normal form: no
@@ -130,13 +130,7 @@ impl Values {
     /// Like [`Values::find`], for JSON text. Numbers of any size are exact.
     pub fn find_text(&self, json: &str) -> Option<Value> {
         let text = normal::text(json).ok()?;
-        if text == "null" {
-            return Some(Value::NULL);
-        }
-        match text.parse().ok().and_then(Value::integer) {
-            Some(integer) => Some(integer),
-            None => self.texts.get_index_of(&*text).map(Value::text),
-        }
+        Value::inline(&text).or_else(|| self.texts.get_index_of(&*text).map(Value::text))
     }
 
     /// The content of every register before the first operation, if it is known.
@@ -172,22 +166,8 @@ impl Values {
     pub fn elements(&mut self, array: Value) -> Option<Vec<Value>> {
         let text = self.json(array).into_owned();
         let inner = text.strip_prefix('[')?.strip_suffix(']')?;
-        // Fast path: long lists are usually lists of numbers.
-        if !inner.is_empty() && !inner.contains(['"', '[', '{']) {
-            return Some(
-                inner
-                    .split(',')
-                    .map(|element| self.intern_normal(element))
-                    .collect(),
-            );
-        }
-        let elements: Vec<&RawValue> = serde_json::from_str(&text).ok()?;
-        Some(
-            elements
-                .iter()
-                .map(|element| self.intern_normal(element.get()))
-                .collect(),
-        )
+        let elements = crate::transaction::elements(inner);
+        Some(elements.map(|element| self.intern_normal(element)).collect())
     }
 
     /// All interned texts, in insertion order.

@@ -4,7 +4,8 @@
 //! recorded event and at most one truncated line, which [`crate::read`] accepts.
 
 use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
-use crate::{Event, EventType, Header, Note, Promises, Setup, WatchLine};
+use crate::{Event, Header, Note, Promises, Setup, WatchLine};
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::io::{self, Write};
 
@@ -17,42 +18,46 @@ pub struct Writer<W> {
     next_index: u64,
 }
 
-#[derive(Serialize)]
-struct HeaderLine<'a> {
+/// The first line of a file that a run wrote.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HeaderLine<'a> {
     #[serde(flatten)]
     header: &'a Header,
-    #[serde(skip_serializing_if = "Promises::is_default")]
+    /// The system's guarantees where they differ from the model's; absent if none differ.
+    #[serde(default, skip_serializing_if = "Promises::is_default")]
     promises: Promises,
-    #[serde(skip_serializing_if = "Setup::is_default")]
+    /// The roles and rounds of the run; absent if the run has neither.
+    #[serde(default, skip_serializing_if = "Setup::is_default")]
     setup: Setup,
 }
 
+/// An event of an operation.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OperationLine<'a> {
+    #[serde(flatten)]
+    event: &'a Event,
+    /// Whether the broker marked the message of this `dequeue` as redelivered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    redelivered: bool,
+    /// The revision that an `ok` operation created or saw.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    revision: Option<u64>,
+}
+
 /// A line that is not an operation's event. `process` is a name in place of a number.
-#[derive(Serialize)]
-struct NoteLine<'a, V: Serialize> {
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(crate) struct NoteLine<'a, V> {
+    /// Number of the line among all events of the file, from 0.
     index: u64,
+    /// Nanoseconds since the run's clock started.
     time: u64,
     process: &'a str,
     #[serde(rename = "type")]
-    kind: EventType,
+    #[schemars(extend("const" = "info"))]
+    kind: &'a str,
     f: &'a str,
     value: V,
-}
-
-/// The delivery of a message that the broker had delivered before.
-#[derive(Serialize)]
-struct RedeliveryLine<'a> {
-    #[serde(flatten)]
-    event: &'a Event,
-    redelivered: bool,
-}
-
-/// A completion with a known revision.
-#[derive(Serialize)]
-struct RevisionLine<'a> {
-    #[serde(flatten)]
-    event: &'a Event,
-    revision: u64,
 }
 
 impl<W: Write> Writer<W> {
@@ -105,9 +110,10 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn redelivery(&mut self, event: &mut Event) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_event(&RedeliveryLine {
+        self.write_event(&OperationLine {
             event,
             redelivered: true,
+            revision: None,
         })
     }
 
@@ -117,7 +123,11 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn event_at(&mut self, event: &mut Event, revision: u64) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_event(&RevisionLine { event, revision })
+        self.write_event(&OperationLine {
+            event,
+            redelivered: false,
+            revision: Some(revision),
+        })
     }
 
     /// Appends an event of a subscription, and sets its `index` to the next number. The subscription
@@ -181,7 +191,7 @@ impl<W: Write> Writer<W> {
             index: self.next_index,
             time,
             process,
-            kind: EventType::Info,
+            kind: "info",
             f,
             value,
         })

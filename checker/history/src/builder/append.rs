@@ -2,43 +2,38 @@
 
 use super::processes::{FREE, RETIRED, UNSEEN};
 use super::{Builder, EventRef};
-use crate::{EventType, History, Operation, TornTail, Value};
+use crate::error::Problem;
+use crate::{History, Operation, TornTail, Value};
 
 /// The completion of an operation that was invoked in an earlier section.
 pub struct Completion {
-    process: u32,
-    kind: EventType,
-    /// In the unit of the section's other times.
-    pub(super) time: u64,
-    key: Value,
-    value: Value,
+    /// The event without its texts. Its time has the unit of the section's other times.
+    pub(super) event: EventRef<'static>,
     /// Index into the function table of the completion's section.
     f: u8,
     error: Option<Box<str>>,
-    redelivered: bool,
-    revision: Option<u64>,
     /// Event number within the completion's section.
     number: u32,
 }
 
-impl Completion {
-    pub fn new(event: &EventRef<'_>, process: u32, f: u8, number: u32) -> Completion {
-        Completion {
-            process,
-            kind: event.kind,
-            time: event.time,
-            key: event.key,
-            value: event.value,
-            f,
-            error: event.error.map(Box::from),
-            redelivered: event.redelivered,
-            revision: event.revision,
-            number,
-        }
-    }
-}
-
 impl Builder {
+    /// Stores the completion of an operation that was invoked in an earlier section of the file.
+    pub(super) fn defer_completion(&mut self, event: &EventRef<'_>, number: u32) -> Result<(), Problem> {
+        let completion = Completion {
+            event: EventRef {
+                f: b"",
+                node: None,
+                error: None,
+                ..*event
+            },
+            f: self.function(event.f)?,
+            error: event.error.map(Box::from),
+            number,
+        };
+        self.deferred.push(completion);
+        Ok(())
+    }
+
     /// Appends the next section of the file. Returns `None` if that section is inconsistent with the end of
     /// this one; the builder must not be used afterwards.
     pub fn append(&mut self, next: Builder) -> Option<()> {
@@ -54,25 +49,20 @@ impl Builder {
             return None;
         }
         for completion in next.deferred {
-            let open = self.processes.get(completion.process);
+            let process = completion.event.process as u32;
+            let open = self.processes.get(process);
             if open >= UNSEEN {
                 return None;
             }
-            let name = &next.history.functions[completion.f as usize];
             let event = EventRef {
-                time: completion.time,
-                process: u64::from(completion.process),
-                kind: completion.kind,
-                f: name.as_bytes(),
-                key: indices.value(completion.key),
-                value: indices.value(completion.value),
-                node: None,
+                f: next.history.functions[completion.f as usize].as_bytes(),
+                key: indices.value(completion.event.key),
+                value: indices.value(completion.event.value),
                 error: completion.error.as_deref(),
-                redelivered: completion.redelivered,
-                revision: completion.revision,
+                ..completion.event
             };
             let number = events as u32 + completion.number;
-            self.complete(&event, completion.process, open, number).ok()?;
+            self.complete(&event, process, open, number).ok()?;
         }
         for (process, state) in next.processes.changed() {
             let state = match state {

@@ -13,30 +13,26 @@ pub const UNSEEN: u32 = u32::MAX - 2;
 /// Process numbers below this index a plain table of at most 16 MiB; larger numbers use a hash map.
 const DENSE_MAX: usize = 4 << 20;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Processes {
     dense: Vec<u32>,
     sparse: FxHashMap<u32, u32>,
-    /// State of all processes that were never set.
-    initial: u32,
+    /// Whether earlier sections of the file may have used any process.
+    pub is_mid_file: bool,
 }
 
 impl Processes {
-    /// All processes start as `initial`: [`FREE`] or [`UNSEEN`].
-    pub fn new(initial: u32) -> Processes {
-        Processes {
-            dense: Vec::new(),
-            sparse: FxHashMap::default(),
-            initial,
-        }
+    /// The state of all processes that were never set.
+    fn initial(&self) -> u32 {
+        if self.is_mid_file { UNSEEN } else { FREE }
     }
 
     #[inline]
     pub fn get(&self, process: u32) -> u32 {
         match self.dense.get(process as usize) {
             Some(state) => *state,
-            None if (process as usize) < DENSE_MAX => self.initial,
-            None => self.sparse.get(&process).copied().unwrap_or(self.initial),
+            None if (process as usize) < DENSE_MAX => self.initial(),
+            None => self.sparse.get(&process).copied().unwrap_or(self.initial()),
         }
     }
 
@@ -48,8 +44,8 @@ impl Processes {
             return;
         }
         if index >= self.dense.len() {
-            self.dense
-                .resize((index + 1).next_power_of_two().min(DENSE_MAX), self.initial);
+            let length = (index + 1).next_power_of_two().min(DENSE_MAX);
+            self.dense.resize(length, self.initial());
         }
         self.dense[index] = state;
     }
@@ -58,6 +54,6 @@ impl Processes {
     pub fn changed(&self) -> impl Iterator<Item = (u32, u32)> {
         let dense = (0u32..).zip(self.dense.iter().copied());
         let sparse = self.sparse.iter().map(|(process, state)| (*process, *state));
-        dense.chain(sparse).filter(|(_, state)| *state != self.initial)
+        dense.chain(sparse).filter(|(_, state)| *state != self.initial())
     }
 }

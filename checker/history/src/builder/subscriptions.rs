@@ -16,9 +16,9 @@ pub enum Line {
     Begin {
         key: Option<Value>,
         from: Option<u64>,
-        node: Option<String>,
+        node: u16,
     },
-    /// The client received an event. Its subscription and its event number are filled in later.
+    /// The client received an event. Its subscription, its event number and its time are filled in later.
     Event(WatchEvent),
     /// The subscription ends.
     End {
@@ -27,26 +27,19 @@ pub enum Line {
     },
 }
 
-struct End {
+/// A line that has not been matched yet.
+struct Pending {
+    content: Line,
+    /// The line number in the file or the section.
+    line: usize,
     process: u32,
     time_ns: u64,
     event: u32,
-    outcome: Outcome,
-    error: Option<Box<str>>,
 }
 
-/// A line that has not been matched yet. Until it is matched, the `subscription` field of an event holds the
-/// process number.
-enum Pending {
-    // Boxed, since nearly all lines are events, which are smaller.
-    Begin(Box<Subscription>),
-    Event(WatchEvent),
-    End(End),
-}
-
-/// The pending lines of a file or a section, in file order and with their line numbers.
+/// The pending lines of a file or a section, in file order.
 #[derive(Default)]
-pub struct Unmatched(Vec<(usize, Pending)>);
+pub struct Unmatched(Vec<Pending>);
 
 impl Builder {
     /// Forgets the lines about subscriptions.
@@ -55,42 +48,16 @@ impl Builder {
     }
 
     /// Adds a line about the subscription of a process.
-    pub fn subscription_line(&mut self, process: u64, time_ns: u64, line: Line) -> Result<(), Problem> {
+    pub fn subscription_line(&mut self, process: u64, time_ns: u64, content: Line) -> Result<(), Problem> {
         let event = self.next_event()?;
         self.times.event(time_ns, event, self.line);
-        let process = super::process_number(process)?;
-        let pending = match line {
-            Line::Begin { key, from, node } => Pending::Begin(Box::new(Subscription {
-                process,
-                key,
-                from,
-                node: self.node(node.as_deref().map(str::as_bytes))?,
-                start_ns: time_ns,
-                end_ns: u64::MAX,
-                invoke: event,
-                complete: NEVER,
-                outcome: Outcome::Info,
-                error: None,
-            })),
-            Line::Event(found) => Pending::Event(WatchEvent {
-                subscription: process,
-                event,
-                time_ns,
-                ..found
-            }),
-            Line::End { kind, error } => Pending::End(End {
-                process,
-                time_ns,
-                event,
-                outcome: match kind {
-                    EventType::Ok => Outcome::Ok,
-                    EventType::Fail => Outcome::Fail,
-                    EventType::Info | EventType::Invoke => Outcome::Info,
-                },
-                error,
-            }),
-        };
-        self.unmatched.0.push((self.line, pending));
+        self.unmatched.0.push(Pending {
+            content,
+            line: self.line,
+            process: super::process_number(process)?,
+            time_ns,
+            event,
+        });
         Ok(())
     }
 
@@ -105,31 +72,48 @@ impl Builder {
         events.reserve(lines.len());
         // The number of each process's open subscription.
         let mut open: FxHashMap<u32, u32> = FxHashMap::default();
-        for (line, pending) in lines {
-            let refuse = |process: u32, what: &str| ReadError::at(line, format!("process {process} {what}"));
-            match pending {
-                Pending::Begin(begin) => {
-                    if open.insert(begin.process, subscriptions.len() as u32).is_some() {
-                        let what = "subscribes again before its previous subscription has ended";
-                        return Err(refuse(begin.process, what));
+        for pending in lines {
+            let (process, time_ns, event) = (pending.process, pending.time_ns, pending.event);
+            let refuse = |what: &str| ReadError::at(pending.line, format!("process {process} {what}"));
+            match pending.content {
+                Line::Begin { key, from, node } => {
+                    if open.insert(process, subscriptions.len() as u32).is_some() {
+                        return Err(refuse(
+                            "subscribes again before its previous subscription has ended",
+                        ));
                     }
-                    subscriptions.push(*begin);
+                    subscriptions.push(Subscription {
+                        process,
+                        key,
+                        from,
+                        node,
+                        start_ns: time_ns,
+                        end_ns: u64::MAX,
+                        invoke: event,
+                        complete: NEVER,
+                        outcome: Outcome::Info,
+                        error: None,
+                    });
                 }
-                Pending::Event(mut event) => {
-                    let process = event.subscription;
+                Line::Event(mut found) => {
                     let Some(number) = open.get(&process) else {
-                        return Err(refuse(process, "receives an event, but has not subscribed"));
+                        return Err(refuse("receives an event, but has not subscribed"));
                     };
-                    event.subscription = *number;
-                    events.push(event);
+                    (found.subscription, found.event, found.time_ns) = (*number, event, time_ns);
+                    events.push(found);
                 }
-                Pending::End(end) => {
-                    let Some(number) = open.remove(&end.process) else {
-                        return Err(refuse(end.process, "ends a subscription that it has not begun"));
+                Line::End { kind, error } => {
+                    let Some(number) = open.remove(&process) else {
+                        return Err(refuse("ends a subscription that it has not begun"));
                     };
                     let subscription = &mut subscriptions[number as usize];
-                    (subscription.end_ns, subscription.complete) = (end.time_ns, end.event);
-                    (subscription.outcome, subscription.error) = (end.outcome, end.error);
+                    (subscription.end_ns, subscription.complete) = (time_ns, event);
+                    subscription.error = error;
+                    subscription.outcome = match kind {
+                        EventType::Ok => Outcome::Ok,
+                        EventType::Fail => Outcome::Fail,
+                        EventType::Info | EventType::Invoke => Outcome::Info,
+                    };
                 }
             }
         }
@@ -141,31 +125,27 @@ impl Unmatched {
     /// Appends the lines of the next section, which begins after this many events and lines.
     pub fn append(&mut self, next: Unmatched, events: u32, lines: usize, indices: &Indices) {
         self.0.reserve(next.0.len());
-        for (line, mut pending) in next.0 {
-            match &mut pending {
-                Pending::Begin(begin) => {
-                    begin.key = begin.key.map(|key| indices.value(key));
-                    begin.node = indices.node(begin.node);
-                    begin.invoke += events;
+        for mut pending in next.0 {
+            match &mut pending.content {
+                Line::Begin { key, node, .. } => {
+                    *key = key.map(|key| indices.value(key));
+                    *node = indices.node(*node);
                 }
-                Pending::Event(event) => {
-                    event.event += events;
+                Line::Event(event) => {
                     for value in [&mut event.key, &mut event.value, &mut event.previous] {
                         *value = indices.value(*value);
                     }
                 }
-                Pending::End(end) => end.event += events,
+                Line::End { .. } => {}
             }
-            self.0.push((line + lines, pending));
+            pending.event += events;
+            pending.line += lines;
+            self.0.push(pending);
         }
     }
 
     /// All times, to convert them when their unit becomes known.
     pub fn times(&mut self) -> impl Iterator<Item = &mut u64> {
-        self.0.iter_mut().map(|(_, pending)| match pending {
-            Pending::Begin(begin) => &mut begin.start_ns,
-            Pending::Event(event) => &mut event.time_ns,
-            Pending::End(end) => &mut end.time_ns,
-        })
+        self.0.iter_mut().map(|pending| &mut pending.time_ns)
     }
 }

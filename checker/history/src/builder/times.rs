@@ -58,7 +58,7 @@ impl Builder {
         }
         self.history.notes.iter_mut().for_each(|(time, _)| convert(time));
         for completion in &mut self.deferred {
-            convert(&mut completion.time);
+            convert(&mut completion.event.time);
         }
         self.unmatched.times().for_each(convert);
         self.times.convert(scale.unit_ns());

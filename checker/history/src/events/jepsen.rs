@@ -20,7 +20,6 @@ use crate::fields::unused::{self, Line};
 use crate::time::{Clock, Unit};
 use crate::{EventType, Mapping};
 use clients::Clients;
-use final_reads::FinalReads;
 use keys::Keys;
 use nemesis::Nemesis;
 use serde_json::Value as Json;
@@ -71,13 +70,13 @@ pub struct Event<'a> {
     pub others: Vec<(Cow<'a, str>, String)>,
 }
 
+#[derive(Default)]
 pub struct Operations {
     builder: Builder,
     keys: Keys,
     clients: Clients,
-    final_reads: FinalReads,
+    first_final_read: Option<usize>,
     nemesis: Nemesis,
-    ignores_time: bool,
     skipped: Skipped,
 }
 
@@ -87,11 +86,7 @@ impl Operations {
         Operations {
             builder: Builder::new(size, mapping),
             keys: Keys::new(independent),
-            clients: Clients::default(),
-            final_reads: FinalReads::default(),
-            nemesis: Nemesis::default(),
-            ignores_time: mapping.ignores_time(),
-            skipped: Skipped::default(),
+            ..Operations::default()
         }
     }
 
@@ -112,7 +107,7 @@ impl Operations {
         // An event without a timestamp inherits the timestamp of the previous event.
         let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.last_ns());
         if event.is_final && event.kind == EventType::Invoke {
-            self.final_reads.mark(self.builder.history.events);
+            self.first_final_read.get_or_insert(self.builder.history.events);
         }
         if let Some(independent) = event.independent {
             self.keys.set_independent(independent);
@@ -168,7 +163,7 @@ impl Operations {
     fn time_ns(&mut self, event: &Event<'_>) -> Result<Option<u64>, Problem> {
         let time_ns = match &event.time {
             None => return Ok(None),
-            _ if self.ignores_time => return Ok(None),
+            _ if self.builder.mapping.ignores_time() => return Ok(None),
             Some(Time::Nanoseconds(time_ns)) => {
                 self.builder.clock = Clock::with_unit(Some(Unit::Nanoseconds));
                 return Ok(Some(*time_ns));
@@ -197,7 +192,9 @@ impl Operations {
     pub fn finish(self) -> Result<Parsed, ReadError> {
         let mut parsed = self.builder.finish()?;
         parsed.has_split_pairs = true;
-        self.final_reads.finish(&mut parsed.history);
+        if let Some(event) = self.first_final_read {
+            final_reads::begin_final_phase(&mut parsed.history, event);
+        }
         drain::expand(&mut parsed.history);
         parsed.history.remarks.extend(self.skipped.remark());
         Ok(parsed)

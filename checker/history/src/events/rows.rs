@@ -37,9 +37,10 @@ pub struct Rows<'m> {
     pub skips_other_lines: bool,
     /// The layout of the first row that has one. All rows of a file have the same layout.
     layout: Option<Layout>,
+    notation: Notation,
     events: Events,
     records: Records,
-    decoder: Decoder,
+    pub decoder: Decoder,
     /// The line of each event.
     lines: Vec<usize>,
     skipped: Skipped,
@@ -53,8 +54,9 @@ impl<'m> Rows<'m> {
             columns: Columns::new(mapping),
             skips_other_lines,
             layout: None,
-            events: Events::new(notation),
-            records: Records::new(notation),
+            notation,
+            events: Events::default(),
+            records: Records::default(),
             decoder: Decoder::new(Builder::new(0, mapping)),
             lines: Vec::new(),
             skipped: Skipped::default(),
@@ -96,8 +98,8 @@ impl<'m> Rows<'m> {
         let (columns, decoder) = (&self.columns, &mut self.decoder);
         decoder.builder.line = line;
         let read = match layout {
-            Layout::Events => self.events.row(&mut row, columns, decoder),
-            Layout::Records => self.records.row(&mut row, columns, decoder),
+            Layout::Events => self.events.row(&mut row, columns, self.notation, decoder),
+            Layout::Records => self.records.row(&mut row, columns, self.notation, decoder),
             Layout::Export => self.records.exported_row(&row, mapping, decoder),
         };
         self.lines.resize(decoder.builder.history.events, line);
@@ -138,7 +140,7 @@ impl<'m> Rows<'m> {
         }
         let (mut parsed, mut lines) = (self.decoder.builder.finish()?, self.lines);
         if matches!(self.layout, Some(Layout::Records | Layout::Export)) {
-            lines = self.records.finish(&mut parsed, self.columns.mapping)?;
+            lines = self.records.finish(&mut parsed, &lines, self.columns.mapping)?;
         }
         parsed.history.remarks.extend(self.skipped.remark());
         parsed.lines = SourceLines::new(lines);

@@ -3,7 +3,7 @@
 mod request;
 
 use super::{Decoded, Decoder, intern};
-use crate::builder::SubscriptionLine;
+use crate::builder::{Builder, SubscriptionLine};
 use crate::error::{Problem, printable};
 use crate::fields::Fields;
 use crate::fields::vocabulary::Role;
@@ -25,12 +25,7 @@ impl Decoder {
         kind: EventType,
         fields: &Fields<'_>,
     ) -> Decoded {
-        let line = begin_or_end(
-            fields,
-            kind,
-            &mut self.builder.history.values,
-            &self.builder.mapping,
-        )?;
+        let line = begin_or_end(fields, kind, &mut self.builder)?;
         self.subscription_line(process, line, fields)
     }
 
@@ -46,8 +41,7 @@ impl Decoder {
 fn begin_or_end(
     fields: &Fields<'_>,
     kind: EventType,
-    values: &mut Values,
-    mapping: &Mapping,
+    builder: &mut Builder,
 ) -> Result<SubscriptionLine, Problem> {
     let value = fields.non_null(Role::Value);
     if kind != EventType::Invoke {
@@ -61,14 +55,16 @@ fn begin_or_end(
         return Ok(SubscriptionLine::End { kind, error });
     }
     fields.refuse_synonym(Role::Key).map_err(Problem::semantic)?;
-    let request = Request::parse(fields, mapping)?;
+    let request = Request::parse(fields, &builder.mapping)?;
+    let (values, node) = (
+        &mut builder.history.values,
+        fields.non_null(Role::Node).map(json::text),
+    );
     let key = intern(fields.non_null(Role::Key), fields, values)?;
     Ok(SubscriptionLine::Begin {
         key: request.keys(key, values)?,
         from: request.from,
-        node: fields
-            .non_null(Role::Node)
-            .map(|node| json::text(node).into_owned()),
+        node: builder.node(node.as_deref().map(str::as_bytes))?,
     })
 }
 

@@ -28,44 +28,40 @@ pub fn decode_file(path: &Path) -> Result<Decoded, ReadError> {
     let mut chunks = Chunks::open(path)?;
     let mut scanner = Scanner::new();
     let mut decoded = Decoded::default();
-    loop {
-        let bytes = chunks.bytes();
+    let rest = chunks.feed(|bytes| {
         // A new table for each chunk, so that memory does not grow with the file.
         let mut values = Values::default();
-        let mut consumed = 0;
+        let mut rest = bytes;
         loop {
-            let rest = &bytes[consumed..];
             if let Some((event, length)) = scanner.event(rest, &mut values) {
                 std::hint::black_box(event);
                 decoded.fast += 1;
-                consumed += length;
-                continue;
+                decoded.bytes += length as u64;
+                rest = &rest[length..];
+            } else if let Some(end) = memchr::memchr(b'\n', rest) {
+                decode_json(&rest[..=end], &mut decoded)?;
+                rest = &rest[end + 1..];
+            } else {
+                return Ok(bytes.len() - rest.len());
             }
-            let length = match memchr::memchr(b'\n', rest) {
-                Some(end) => end + 1,
-                None if chunks.is_last() && !rest.is_empty() => rest.len(),
-                None => break,
-            };
-            decoded.general += 1;
-            decode_json(&rest[..length])
-                .map_err(|problem| problem.at((decoded.fast + decoded.general) as usize))?;
-            consumed += length;
         }
-        decoded.bytes += consumed as u64;
-        if chunks.is_last() {
-            return Ok(decoded);
-        }
-        chunks.advance(consumed)?;
+    })?;
+    if !rest.is_empty() {
+        decode_json(rest, &mut decoded)?;
     }
+    Ok(decoded)
 }
 
-fn decode_json(line: &[u8]) -> Result<(), Problem> {
-    if line.iter().all(u8::is_ascii_whitespace) {
-        return Ok(());
+fn decode_json(line: &[u8], decoded: &mut Decoded) -> Result<(), ReadError> {
+    decoded.general += 1;
+    decoded.bytes += line.len() as u64;
+    match serde_json::from_slice::<serde::de::IgnoredAny>(line) {
+        Err(error) if !line.trim_ascii().is_empty() => {
+            let problem = Problem::syntax(line, format!("is not JSON ({error})"));
+            Err(problem.at((decoded.fast + decoded.general) as usize))
+        }
+        _ => Ok(()),
     }
-    serde_json::from_slice::<serde::de::IgnoredAny>(line)
-        .map(drop)
-        .map_err(|error| Problem::syntax(line, format!("is not JSON ({error})")))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use crate::events::jepsen::{Independent, Operations, map};
 use crate::fields::mapping::Mapping;
 use crate::syntax::edn::extent::{self, Extent};
 
+#[derive(Default)]
 pub struct Edn {
     operations: Operations,
     /// Number of newlines so far.
@@ -24,10 +25,7 @@ impl Edn {
     pub fn new(size: usize, independent: Independent, mapping: &Mapping) -> Edn {
         Edn {
             operations: Operations::new(size, independent, mapping),
-            lines: 0,
-            closing: None,
-            is_closed: false,
-            has_bare_events: false,
+            ..Edn::default()
         }
     }
 
@@ -57,8 +55,7 @@ impl Edn {
                     consumed += 1;
                 }
                 Some(_) => {
-                    let extent = Extent::find(rest, is_last)
-                        .map_err(|error| error.problem(rest).at(line + error.lines_before(rest)))?;
+                    let extent = Extent::find(rest, is_last).map_err(|error| error.at(rest, line))?;
                     let Some(extent) = extent else {
                         return Ok(consumed);
                     };
@@ -76,7 +73,7 @@ impl Edn {
 
     fn form(&mut self, form: &[u8], line: usize) -> Result<(), ReadError> {
         let text = std::str::from_utf8(form).map_err(|_| Problem::syntax(form, "is not UTF-8").at(line))?;
-        let event = map::parse(text, self.operations.mapping()).map_err(|error| error.at(text, line))?;
+        let event = map::parse(text, line, self.operations.mapping())?;
         self.operations
             .event(event, line)
             .map_err(|problem| problem.at(line))

@@ -40,33 +40,25 @@ pub fn follow_file(path: &Path, follower: &mut impl Follow) -> Result<History, R
         return Err(ReadError::at(1, problem));
     }
     let mut reader = JsonLines::new(0, &import.mapping);
-    loop {
-        let mut has_stopped = false;
-        let consumed = reader.lines(chunks.bytes(), |builder, change| {
-            has_stopped = pass_on(builder, change, follower).is_break();
-            // An error is the only way to stop the reader.
-            if has_stopped {
-                Err(Problem::semantic("the follower has stopped"))
-            } else {
-                Ok(())
-            }
-        });
+    let mut has_stopped = false;
+    let mut observe = |builder: &mut Builder, change| {
+        has_stopped = pass_on(builder, change, follower).is_break();
+        // An error is the only way to stop the reader.
         if has_stopped {
-            break;
+            Err(Problem::semantic("the follower has stopped"))
+        } else {
+            Ok(())
         }
-        if chunks.is_last() {
-            let change = reader.last_line(&chunks.bytes()[consumed?..])?;
-            _ = pass_on(&mut reader.decoder.builder, change, follower);
-            break;
-        }
-        chunks.advance(consumed?)?;
+    };
+    let rest = chunks.feed(|bytes| reader.lines(bytes, &mut observe));
+    if !has_stopped {
+        let change = reader.last_line(rest?)?;
+        _ = pass_on(&mut reader.decoder.builder, change, follower);
     }
     let mut history = reader.decoder.builder.finish()?.history;
     // Operations still in flight.
     history.operations.clear();
-    history.errors.clear();
-    history.redelivered.clear();
-    history.revisions.clear();
+    history.renumber_details(|_| None);
     Ok(history)
 }
 

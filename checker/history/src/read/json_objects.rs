@@ -4,9 +4,8 @@
 use super::Reader;
 use super::options::Import;
 use crate::TornTail;
-use crate::builder::{Builder, Parsed};
+use crate::builder::Parsed;
 use crate::error::{Problem, ReadError};
-use crate::events::Decoder;
 use crate::events::rows::times::Notation;
 use crate::events::rows::{self, Rows, layout};
 use crate::fields::columns::Columns;
@@ -42,117 +41,92 @@ pub fn is_log(head: &[u8]) -> bool {
     contains(OBJECT) && contains(b"\":") && !contains(b"{:") && !contains(b":process ")
 }
 
-/// Receives the parts of a file.
-pub trait Target {
-    /// Reads a part whose text is `source`, and returns the length that was read.
-    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError>;
-
-    fn into_parsed(self) -> Result<Parsed, ReadError>;
+pub struct JsonObjects<'i> {
+    splitter: Splitter,
+    rows: Rows<'i>,
+    /// Whether the objects are standard events, which need no translation.
+    are_events: bool,
 }
 
-pub struct JsonObjects<T>(Splitter, T);
-
-impl JsonObjects<Decoder> {
-    /// A reader for standard events in a file of about `size` bytes.
-    pub fn of_events(size: usize, import: &Import) -> Self {
-        JsonObjects(
-            Splitter::default(),
-            Decoder::new(Builder::new(size, &import.mapping)),
-        )
+impl<'i> JsonObjects<'i> {
+    pub fn new(import: &'i Import, are_events: bool) -> Self {
+        JsonObjects {
+            splitter: Splitter::default(),
+            rows: Rows::new(Notation::Json, &import.mapping, import.skips_other_lines),
+            are_events,
+        }
     }
-}
 
-impl<'i> JsonObjects<Rows<'i>> {
-    pub fn of_rows(import: &'i Import) -> Self {
-        JsonObjects(
-            Splitter::default(),
-            Rows::new(Notation::Json, &import.mapping, import.skips_other_lines),
-        )
-    }
-}
-
-impl<T: Target> JsonObjects<T> {
     fn parts(&mut self, bytes: &[u8], is_last: bool) -> Result<usize, ReadError> {
-        let (JsonObjects(splitter, target), mut rest) = (self, bytes);
-        while let Some((part, length)) = splitter.next(rest, is_last)? {
-            let read = target.part(part, &rest[..length], splitter)?;
-            splitter.advance(&rest[..read]);
-            rest = &rest[read..];
+        let mut rest = bytes;
+        while let Some((part, mut length)) = self.splitter.next(rest, is_last)? {
+            if self.are_events {
+                self.event(part, &rest[..length])?;
+            } else {
+                length = self.row(part, &rest[..length])?;
+            }
+            self.splitter.advance(&rest[..length]);
+            rest = &rest[length..];
         }
         Ok(bytes.len() - rest.len())
     }
-}
 
-impl<T: Target> Reader for JsonObjects<T> {
-    fn feed(&mut self, bytes: &[u8]) -> Result<usize, ReadError> {
-        self.parts(bytes, false)
-    }
-
-    fn finish(mut self: Box<Self>, rest: &[u8]) -> Result<Parsed, ReadError> {
-        self.parts(rest, true)?;
-        if self.0.is_in_array {
-            return Err(self.0.truncated());
-        }
-        self.1.into_parsed()
-    }
-}
-
-impl Target for Decoder {
-    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError> {
-        let is_first = self.builder.line == 0 && !position.is_in_array;
-        let decoded = match part {
-            Part::Punctuation => Ok(None),
-            _ if position.has_closed_array => Err(Problem::syntax(
-                source,
-                "unexpected content after the end of the array; a file has one history",
-            )),
-            Part::Object(members) => {
-                self.builder.line = position.line();
-                self.object(members, source, is_first)
+    fn event(&mut self, part: Part<'_>, source: &[u8]) -> Result<(), ReadError> {
+        let (decoder, line) = (&mut self.rows.decoder, self.splitter.line());
+        let problem = match part {
+            Part::Punctuation => return Ok(()),
+            _ if self.splitter.has_closed_array => {
+                "unexpected content after the end of the array; a file has one history"
             }
-            Part::Text => Err(Problem::syntax(
-                source,
-                "is not an event: a history is made of JSON objects",
-            )),
-            Part::Truncated => return Err(position.truncated()),
+            Part::Object(members) => {
+                let is_first = decoder.builder.line == 0 && !self.splitter.is_in_array;
+                decoder.builder.line = line;
+                let decoded = decoder.object(members, source, is_first);
+                return decoded.map(drop).map_err(|problem| problem.at(line));
+            }
+            Part::Text => "is not an event: a history is made of JSON objects",
+            Part::Truncated => return Err(self.splitter.truncated()),
         };
-        decoded
-            .map(|_| source.len())
-            .map_err(|problem| problem.at(position.line()))
+        Err(Problem::syntax(source, problem).at(line))
     }
 
-    fn into_parsed(self) -> Result<Parsed, ReadError> {
-        self.builder.finish()
-    }
-}
-
-impl Target for Rows<'_> {
-    fn part(&mut self, part: Part<'_>, source: &[u8], position: &Splitter) -> Result<usize, ReadError> {
-        let (line, bytes) = (position.line(), source.len());
+    /// Reads a part whose text is `source`, and returns the length that was read.
+    fn row(&mut self, part: Part<'_>, source: &[u8]) -> Result<usize, ReadError> {
+        let (rows, line, bytes) = (&mut self.rows, self.splitter.line(), source.len());
         match part {
             Part::Punctuation => {}
-            Part::Object(members) => self.object(members, source, line)?,
-            Part::Truncated => self.truncated_line(TornTail { line, bytes })?,
+            Part::Object(members) => rows.object(members, source, line)?,
+            Part::Truncated => rows.truncated_line(TornTail { line, bytes })?,
             Part::Text => {
                 // A logger may have put a prefix before an event.
-                if self.skips_other_lines
+                if rows.skips_other_lines
                     && let Some(start) = memmem::find(source, OBJECT)
                     && let Ok((members, _)) = first_object(&source[start..])
-                    && let row = self.columns.row(&members, source, true)
-                    && self.accepts(&row)
+                    && let row = rows.columns.row(&members, source, true)
+                    && rows.accepts(&row)
                 {
                     return Ok(start);
                 }
-                self.other_line(line, || {
+                rows.other_line(line, || {
                     Problem::syntax(source, "is not an event: expected a JSON object")
                 })?;
             }
         }
         Ok(bytes)
     }
+}
 
-    fn into_parsed(self) -> Result<Parsed, ReadError> {
-        self.finish()
+impl Reader for JsonObjects<'_> {
+    fn feed(&mut self, bytes: &[u8]) -> Result<usize, ReadError> {
+        self.parts(bytes, false)
+    }
+
+    fn finish(mut self: Box<Self>, rest: &[u8]) -> Result<Parsed, ReadError> {
+        self.parts(rest, true)?;
+        if self.splitter.is_in_array {
+            return Err(self.splitter.truncated());
+        }
+        self.rows.finish()
     }
 }
 

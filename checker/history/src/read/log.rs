@@ -7,11 +7,12 @@ use crate::error::{Problem, ReadError};
 use crate::events::jepsen::{Event, Independent, Operations, ProcessId, Time};
 use crate::fields::mapping::Mapping;
 use crate::syntax::edn;
-use crate::syntax::log::line::{self, Fields};
+use crate::syntax::log::line;
 use crate::syntax::log::{has_loggers, split_at_logger};
 use serde_json::Value as Json;
 use std::borrow::Cow;
 
+#[derive(Default)]
 pub struct Log {
     operations: Operations,
     lines: usize,
@@ -27,10 +28,8 @@ impl Log {
     pub fn new(size: usize, independent: Independent, head: &[u8], mapping: &Mapping) -> Log {
         Log {
             operations: Operations::new(size, independent, mapping),
-            lines: 0,
             has_loggers: has_loggers(head),
-            clock: line::Clock::default(),
-            in_error: false,
+            ..Log::default()
         }
     }
 
@@ -107,13 +106,8 @@ fn parse_event(text: &[u8], time_ns: Option<u64>) -> Result<Event<'_>, Problem> 
         Problem::syntax(text, format!("{what}; {example}"))
     };
     let fields = std::str::from_utf8(text).map_err(|_| invalid("is not UTF-8"))?;
-    let Fields {
-        process,
-        kind,
-        f,
-        value,
-        error,
-    } = Fields::parse(fields);
+    let [process, kind, f, value, error] = line::fields(fields);
+    let process = process.unwrap_or_default();
     let process = match process.strip_prefix(':') {
         Some(name) => ProcessId::Name(Cow::Borrowed(name)),
         None => ProcessId::Number(process.parse().map_err(|_| invalid("has no process number"))?),

@@ -3,13 +3,14 @@
 //! A section that starts in the middle of the file does not know which operations are in flight. Its
 //! [`Builder`] therefore records which processes start with an invocation and which with a completion, and
 //! [`Builder::append`] matches these against the end of the previous section. If the sections are
-//! inconsistent, `json_lines` reads the file again from the beginning and produces the error message.
+//! inconsistent or unreadable, `json_lines` reads the file again from the beginning and produces the error
+//! message.
 
 use super::Reader;
 use super::json_lines::JsonLines;
+use crate::Mapping;
 use crate::builder::{Builder, Parsed};
-use crate::syntax::chunks::{self, Chunks};
-use crate::{Mapping, ReadError};
+use crate::syntax::chunks::Chunks;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::ops::Range;
@@ -23,29 +24,18 @@ const THREADS_MAX: u64 = 8;
 
 /// Reads a JSON Lines file of `size` bytes in parallel. Returns `None` if the file is too short to benefit,
 /// or has to be read sequentially.
-///
-/// # Errors
-/// When the file cannot be read.
-pub fn read(path: &Path, size: u64, mapping: &Mapping) -> Result<Option<Parsed>, ReadError> {
+pub fn read(path: &Path, size: u64, mapping: &Mapping) -> Option<Parsed> {
     let processors = thread::available_parallelism().map_or(1, |processors| processors.get() as u64);
     let count = (size / SECTION_BYTES_MIN).min(processors).min(THREADS_MAX);
     read_in_sections(path, size, count, mapping)
 }
 
 /// Like [`read`], with a given number of sections.
-///
-/// # Errors
-/// When the file cannot be read.
-pub fn read_in_sections(
-    path: &Path,
-    size: u64,
-    count: u64,
-    mapping: &Mapping,
-) -> Result<Option<Parsed>, ReadError> {
+pub fn read_in_sections(path: &Path, size: u64, count: u64, mapping: &Mapping) -> Option<Parsed> {
     if count < 2 {
-        return Ok(None);
+        return None;
     }
-    let sections = split(path, size, count).map_err(|source| chunks::io_error(path, source))?;
+    let sections = split(path, size, count).ok()?;
     let builders = thread::scope(|scope| {
         let threads: Vec<_> = sections
             .into_iter()
@@ -58,14 +48,9 @@ pub fn read_in_sections(
                     .join()
                     .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
             })
-            .collect::<Result<Option<Vec<Builder>>, ReadError>>()
+            .collect::<Option<Vec<Builder>>>()
     })?;
-    Ok(builders.and_then(join))
-}
-
-/// Joins the sections into one history; `None` if they are inconsistent.
-fn join(sections: Vec<Builder>) -> Option<Parsed> {
-    let mut sections = sections.into_iter();
+    let mut sections = builders.into_iter();
     let mut whole = sections.next()?;
     for next in sections {
         whole.append(next)?;
@@ -95,27 +80,15 @@ fn split(path: &Path, size: u64, count: u64) -> std::io::Result<Vec<Range<u64>>>
 }
 
 /// Reads one section; `None` if it contains any error.
-fn read_section(
-    path: &Path,
-    section: Range<u64>,
-    size: u64,
-    mapping: &Mapping,
-) -> Result<Option<Builder>, ReadError> {
+fn read_section(path: &Path, section: Range<u64>, size: u64, mapping: &Mapping) -> Option<Builder> {
     let section_size = section.end.min(size) - section.start;
     let mut reader = match section.start {
         // Allocate for the whole file, because the other sections are appended to this one.
         0 => JsonLines::new(size as usize, mapping),
         _ => JsonLines::mid_file(section_size as usize, mapping),
     };
-    let mut chunks = Chunks::open_range(path, section)?;
-    loop {
-        let Ok(consumed) = reader.feed(chunks.bytes()) else {
-            return Ok(None);
-        };
-        if chunks.is_last() {
-            let is_read = reader.last_line(&chunks.bytes()[consumed..]).is_ok();
-            return Ok(is_read.then_some(reader.decoder.builder));
-        }
-        chunks.advance(consumed)?;
-    }
+    let mut chunks = Chunks::open_range(path, section).ok()?;
+    let rest = chunks.feed(|bytes| reader.feed(bytes)).ok()?;
+    reader.last_line(rest).ok()?;
+    Some(reader.decoder.builder)
 }

@@ -101,51 +101,33 @@ impl Scanner {
     #[inline]
     fn writer_order<'a>(&mut self, bytes: &'a [u8], values: &mut Values) -> Option<(EventRef<'a>, usize)> {
         let mut cursor = Cursor { rest: bytes };
+        let mut event = EventRef::EMPTY;
         cursor.literal(b"{\"index\":")?;
         cursor.digits()?;
         cursor.literal(b",\"time\":")?;
-        let time = cursor.digits()?;
+        event.time = cursor.digits()?;
         cursor.literal(b",\"process\":")?;
-        let process = cursor.digits()?;
+        event.process = cursor.digits()?;
         cursor.literal(b",\"type\":")?;
-        let kind = cursor.kind()?;
+        event.kind = cursor.kind()?;
         cursor.literal(b",\"f\":")?;
-        let f = cursor.plain_string()?;
-        let key = match cursor.literal(b",\"key\":") {
-            Some(()) => self.value(&mut cursor, values)?,
-            None => Value::NULL,
-        };
-        cursor.literal(b",\"value\":")?;
-        let value = self.value(&mut cursor, values)?;
-        let node = match cursor.literal(b",\"node\":") {
-            Some(()) => Some(cursor.plain_string()?),
-            None => None,
-        };
-        let error = match cursor.literal(b",\"error\":") {
-            Some(()) => Some(std::str::from_utf8(cursor.plain_string()?).ok()?),
-            None => None,
-        };
-        let revision = match cursor.literal(b",\"revision\":") {
-            Some(()) => Some(cursor.digits()?),
-            None => None,
-        };
-        cursor.literal(b"}\n")?;
-        if f == WATCH.as_bytes() {
-            return None;
+        event.f = cursor.plain_string()?;
+        if cursor.literal(b",\"key\":").is_some() {
+            event.key = self.value(&mut cursor, values)?;
         }
-        let event = EventRef {
-            time,
-            process,
-            kind,
-            f,
-            key,
-            value,
-            node,
-            error,
-            redelivered: false,
-            revision,
-        };
-        Some((event, bytes.len() - cursor.rest.len()))
+        cursor.literal(b",\"value\":")?;
+        event.value = self.value(&mut cursor, values)?;
+        if cursor.literal(b",\"node\":").is_some() {
+            event.node = Some(cursor.plain_string()?);
+        }
+        if cursor.literal(b",\"error\":").is_some() {
+            event.error = Some(std::str::from_utf8(cursor.plain_string()?).ok()?);
+        }
+        if cursor.literal(b",\"revision\":").is_some() {
+            event.revision = Some(cursor.digits()?);
+        }
+        cursor.literal(b"}\n")?;
+        (event.f != WATCH.as_bytes()).then_some((event, bytes.len() - cursor.rest.len()))
     }
 
     /// Scans a line with any field order.
@@ -153,18 +135,7 @@ impl Scanner {
     fn any_order<'a>(&mut self, bytes: &'a [u8], values: &mut Values) -> Option<(EventRef<'a>, usize)> {
         let mut cursor = Cursor { rest: bytes };
         cursor.byte(b'{')?;
-        let mut event = EventRef {
-            time: 0,
-            process: 0,
-            kind: EventType::Info,
-            f: b"",
-            key: Value::NULL,
-            value: Value::NULL,
-            node: None,
-            error: None,
-            redelivered: false,
-            revision: None,
-        };
+        let mut event = EventRef::EMPTY;
         let (mut last, mut seen) = (START, 0);
         loop {
             cursor.space();

@@ -2,11 +2,11 @@
 
 use crate::ReadError;
 use std::fs::File;
-use std::io::{ErrorKind, Read, Seek, SeekFrom, Take};
+use std::io::{Read, Seek, SeekFrom, Take};
 use std::ops::Range;
 use std::path::Path;
 
-/// Size of the buffer. It grows if a line is longer.
+/// The number of bytes that are read at a time, unless a line is longer.
 pub const CHUNK_BYTES: usize = 256 << 10;
 
 /// A longer pipe is not copied.
@@ -18,7 +18,6 @@ pub struct Chunks<'p> {
     file: Take<File>,
     size: u64,
     buffer: Vec<u8>,
-    filled: usize,
     ended: bool,
     copy: Option<Vec<u8>>,
 }
@@ -41,8 +40,7 @@ impl<'p> Chunks<'p> {
             path,
             file: file.take(range.end - range.start),
             size,
-            buffer: vec![0; CHUNK_BYTES],
-            filled: 0,
+            buffer: Vec::new(),
             ended: false,
             copy: None,
         };
@@ -61,12 +59,23 @@ impl<'p> Chunks<'p> {
 
     /// The bytes that have been read but not consumed.
     pub fn bytes(&self) -> &[u8] {
-        &self.buffer[..self.filled]
+        &self.buffer
     }
 
-    /// Whether [`Chunks::bytes`] reaches the end of the file.
-    pub fn is_last(&self) -> bool {
-        self.ended
+    /// Passes the window to `consume` until the file ends. `consume` returns the length that it has read, and
+    /// gets the other bytes again. Returns the bytes that remain at the end of the file.
+    #[inline]
+    pub fn feed(
+        &mut self,
+        mut consume: impl FnMut(&[u8]) -> Result<usize, ReadError>,
+    ) -> Result<&[u8], ReadError> {
+        loop {
+            let consumed = consume(&self.buffer)?;
+            if self.ended {
+                return Ok(&self.buffer[consumed..]);
+            }
+            self.advance(consumed)?;
+        }
     }
 
     /// Keeps a copy of all bytes from the window on, for a pipe that may have to be read again.
@@ -80,28 +89,17 @@ impl<'p> Chunks<'p> {
     }
 
     /// Drops the first `consumed` bytes and reads more.
-    pub fn advance(&mut self, consumed: usize) -> Result<(), ReadError> {
-        self.buffer.copy_within(consumed..self.filled, 0);
-        self.filled -= consumed;
-        if self.filled == self.buffer.len() {
-            self.buffer.resize(self.buffer.len() * 2, 0);
-        }
-        while self.filled < self.buffer.len() {
-            match self.file.read(&mut self.buffer[self.filled..]) {
-                Ok(0) => {
-                    self.ended = true;
-                    return Ok(());
-                }
-                Ok(length) => {
-                    self.copy.take_if(|copy| copy.len() + length > COPY_BYTES_MAX);
-                    if let Some(copy) = &mut self.copy {
-                        copy.extend_from_slice(&self.buffer[self.filled..][..length]);
-                    }
-                    self.filled += length;
-                }
-                Err(source) if source.kind() == ErrorKind::Interrupted => {}
-                Err(source) => return Err(io_error(self.path, source)),
-            }
+    fn advance(&mut self, consumed: usize) -> Result<(), ReadError> {
+        self.buffer.drain(..consumed);
+        let kept = self.buffer.len();
+        let wanted = kept.max(CHUNK_BYTES);
+        self.buffer.reserve(wanted);
+        let length = (&mut self.file).take(wanted as u64).read_to_end(&mut self.buffer);
+        let length = length.map_err(|source| io_error(self.path, source))?;
+        self.ended |= length < wanted;
+        self.copy.take_if(|copy| copy.len() + length > COPY_BYTES_MAX);
+        if let Some(copy) = &mut self.copy {
+            copy.extend_from_slice(&self.buffer[kept..]);
         }
         Ok(())
     }
@@ -112,7 +110,7 @@ pub fn strip_byte_order_mark(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }
 
-pub fn io_error(path: &Path, source: std::io::Error) -> ReadError {
+fn io_error(path: &Path, source: std::io::Error) -> ReadError {
     ReadError::Io {
         path: path.display().to_string(),
         source,

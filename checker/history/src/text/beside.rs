@@ -4,6 +4,7 @@
 //! after the first ten.
 
 use super::visible;
+use crate::syntax::json::split_value;
 
 /// Number of characters that are shown before the first difference of two texts.
 const CONTEXT_CHARS: usize = 8;
@@ -52,39 +53,19 @@ fn elide_common_elements(list: &str, other: &str, shared: usize, chars_max: usiz
 fn common_prefix_len(one: &str, other: &str) -> usize {
     let pairs = one.bytes().zip(other.bytes());
     let shared = pairs.take_while(|(a, b)| a == b).count();
-    (0..=shared)
-        .rev()
-        .find(|index| one.is_char_boundary(*index))
-        .unwrap_or(0)
+    one.floor_char_boundary(shared)
 }
 
 /// The elements of a JSON array without spaces, each with its end offset. `from` is the offset of the first
 /// element.
 #[inline]
 pub fn array_elements(array: &str, from: usize) -> impl Iterator<Item = (&str, usize)> {
-    let bytes = array.as_bytes();
-    let mut at = from;
+    let mut rest = array.get(from..).unwrap_or_default();
     std::iter::from_fn(move || {
-        let begin = at;
-        let (mut depth, mut in_string, mut escaped) = (0u32, false, false);
-        while let Some(byte) = bytes.get(at) {
-            match byte {
-                _ if escaped => escaped = false,
-                b'\\' if in_string => escaped = true,
-                b'"' => in_string = !in_string,
-                _ if in_string => {}
-                b'[' | b'{' => depth += 1,
-                b',' | b']' if depth == 0 => {
-                    let end = at;
-                    at += 1;
-                    return (end > begin).then(|| (&array[begin..end], end));
-                }
-                b']' | b'}' => depth -= 1,
-                _ => {}
-            }
-            at += 1;
-        }
-        None
+        let (_, after) = split_value(rest.trim_ascii_start())?;
+        let element = &rest[..rest.len() - after.len()];
+        rest = after.strip_prefix([',', ']'])?;
+        Some((element, array.len() - after.len()))
     })
 }
 

@@ -64,7 +64,7 @@ pub fn expand(history: &mut History) {
         .collect();
     history.events = history.events.max(events as usize);
     history.has_drains = true;
-    rename(history, drain);
+    history.rename_functions(|f| if f == "drain" { "dequeue" } else { f }.to_owned());
 }
 
 /// Replaces each drain by its dequeues, which `drains` holds under the index of the drain.
@@ -210,23 +210,6 @@ fn find_dequeues(history: &mut History, drain: u8) -> Option<FxHashMap<usize, De
     }
     let total: usize = drains.values().map(Vec::len).sum();
     (history.events + 2 * total < NEVER as usize).then_some(drains)
-}
-
-/// Renames the function `drain` to `dequeue`.
-fn rename(history: &mut History, drain: u8) {
-    let Some(dequeue) = history.function("dequeue") else {
-        "dequeue".clone_into(&mut history.functions[drain as usize]);
-        return;
-    };
-    history.functions.remove(drain as usize);
-    for operation in &mut history.operations {
-        let f = if operation.f == drain {
-            dequeue
-        } else {
-            operation.f
-        };
-        operation.f = f - u8::from(f > drain);
-    }
 }
 
 #[cfg(test)]

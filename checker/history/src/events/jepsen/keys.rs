@@ -43,7 +43,7 @@ impl Independent {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Keys {
     independent: Independent,
     /// Line of the operation that decided `independent`; 0 if an option or a mark in the file decided it.

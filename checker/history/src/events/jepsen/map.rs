@@ -15,53 +15,43 @@ use std::borrow::Cow;
 
 const EXAMPLE: &str = "an operation is a map such as {:process 0, :type :invoke, :f :read, :value nil}";
 
-/// Why a form is not an event.
-pub enum EventError {
-    /// The form is not valid EDN.
-    Syntax(SyntaxError),
-    /// The form is valid EDN, but a field is missing or invalid.
-    Invalid(String),
-}
-
-impl EventError {
-    /// The error to report for a form that begins on `line`.
-    pub fn at(self, form: &str, line: usize) -> ReadError {
-        let bytes = form.as_bytes();
-        match self {
-            EventError::Syntax(error) => error.problem(bytes).at(line + error.lines_before(bytes)),
-            EventError::Invalid(text) => Problem::syntax(bytes, text).at(line),
-        }
-    }
-}
-
-/// Parses a complete form, and renames its fields and type.
-pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventError> {
-    let mut fields = fields(form, mapping)?;
+/// Parses a complete form that begins on `line`, and renames its fields and type.
+pub fn parse<'a>(form: &'a str, line: usize, mapping: &Mapping) -> Result<Event<'a>, ReadError> {
+    let invalid = |problem: String| Problem::syntax(form.as_bytes(), problem).at(line);
+    let entries = Entries::new(form).ok_or_else(|| invalid(format!("is not an operation; {EXAMPLE}")))?;
+    let mut fields = fields(form, entries, mapping).map_err(|error| error.at(form.as_bytes(), line))?;
     let is_final = fields.take_other("final?").or(fields.take_other("final")) == Some("true");
     let independent = fields
         .take_other("independent?")
         .and_then(|flag| flag.parse().ok());
     // In some files written for Elle, the events of transactions have no function.
     let is_nameless = fields.get(Role::Function).is_none() && fields.is_nameless_transaction(b':');
+    let required = |role: Role| {
+        let missing = || format!("has no :{}; {EXAMPLE}", role.name());
+        let problem = || invalid(fields.refuse_synonym(role).err().unwrap_or_else(missing));
+        fields.get(role).ok_or_else(problem)
+    };
     let process = match fields.get(Role::Process) {
         // Without processes, a single client runs the transactions sequentially.
         None if is_nameless && fields.synonym(Role::Process).is_none() => ProcessId::Number(0),
-        _ => parse_process(required(&fields, Role::Process)?)?,
+        _ => parse_process(required(Role::Process)?).map_err(invalid)?,
     };
-    let kind = mapping.event_type(&value::text(required(&fields, Role::Type)?));
+    let kind = mapping.event_type(&value::text(required(Role::Type)?));
     let kind = kind.ok_or_else(|| {
         let problem = "has an unknown type; expected :invoke, :ok, :fail or :info (rename others with --map, such as \
                        --map call=invoke)";
-        EventError::Invalid(problem.to_owned())
+        invalid(problem.to_owned())
     })?;
     let f = if is_nameless {
         Cow::Borrowed("txn")
     } else {
-        value::text(required(&fields, Role::Function)?)
+        value::text(required(Role::Function)?)
     };
     let to_json = |content| {
-        value::parse(content)
-            .map_err(|error| syntax(error.message, edn::offset(form, content) + error.offset))
+        value::parse(content).map_err(|error| {
+            let offset = edn::offset(form, content) + error.offset;
+            SyntaxError { offset, ..error }.at(form.as_bytes(), line)
+        })
     };
     let key = fields.get(Role::Key).map(to_json).transpose()?;
     let value = fields.value(kind).map(to_json).transpose();
@@ -69,15 +59,15 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
     // Clojure understands.
     let needs_value = matches!(kind, EventType::Invoke | EventType::Ok) && !process.is_nemesis();
     let value = if needs_value {
-        fields.refuse_synonym(Role::Value).map_err(EventError::Invalid)?;
-        fields.refuse_synonym(Role::Key).map_err(EventError::Invalid)?;
+        fields.refuse_synonym(Role::Value).map_err(invalid)?;
+        fields.refuse_synonym(Role::Key).map_err(invalid)?;
         value?
     } else {
         value.unwrap_or_default()
     };
     if needs_value && kind == EventType::Ok {
         let refusal = fields.refuse_second_result(&f, mapping, |content| value::parse(content).ok());
-        refusal.map_err(EventError::Invalid)?;
+        refusal.map_err(invalid)?;
     }
     let node = fields.non_null(Role::Node).map(value::text);
     Ok(Event {
@@ -99,7 +89,7 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
         independent,
         redelivered: fields
             .is_redelivered()
-            .map_err(|problem| EventError::Invalid(problem.to_owned()))?,
+            .map_err(|problem| invalid(problem.to_owned()))?,
         revision: revision(&fields),
         others: fields
             .others()
@@ -108,27 +98,14 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
     })
 }
 
-fn syntax(message: &'static str, offset: usize) -> EventError {
-    EventError::Syntax(SyntaxError::new(message, offset))
-}
-
-fn fields<'a>(form: &'a str, mapping: &Mapping) -> Result<Fields<'a>, EventError> {
-    let no_map = || EventError::Invalid(format!("is not an operation; {EXAMPLE}"));
-    let mut entries = Entries::new(form).ok_or_else(no_map)?;
+fn fields<'a>(form: &'a str, mut entries: Entries<'a>, mapping: &Mapping) -> Result<Fields<'a>, SyntaxError> {
     let mut fields = Fields::new(form.as_bytes());
-    while let Some((name, content)) = entries.next().map_err(EventError::Syntax)? {
+    while let Some((name, content)) = entries.next()? {
         let inserted = fields.insert(value::text(name), content, mapping);
-        inserted.map_err(|_| syntax("a map has the same key twice", edn::offset(form, name)))?;
+        inserted.map_err(|_| SyntaxError::new("a map has the same key twice", edn::offset(form, name)))?;
     }
     fields.resolve_aliases(mapping);
     Ok(fields)
-}
-
-fn required<'a>(fields: &Fields<'a>, role: Role) -> Result<&'a str, EventError> {
-    fields.get(role).ok_or_else(|| {
-        let missing = || format!("has no :{}; {EXAMPLE}", role.name());
-        EventError::Invalid(fields.refuse_synonym(role).err().unwrap_or_else(missing))
-    })
 }
 
 fn unused_json(content: &str) -> String {
@@ -138,21 +115,16 @@ fn unused_json(content: &str) -> String {
     parsed.flatten().unwrap_or_else(|| content.into()).to_string()
 }
 
-fn parse_process(text: &str) -> Result<ProcessId<'_>, EventError> {
+fn parse_process(text: &str) -> Result<ProcessId<'_>, String> {
     let number = value::text(text);
     if let Ok(number) = number.parse() {
         return Ok(ProcessId::Number(number));
     }
     if number.parse::<i128>().is_ok() {
-        let problem = format!("has the process {number}; process numbers start at 0");
-        return Err(EventError::Invalid(problem));
+        return Err(format!("has the process {number}; process numbers start at 0"));
     }
-    match parse_name(text) {
-        Some(name) => Ok(ProcessId::Name(name)),
-        None => Err(EventError::Invalid(
-            "has a process that is neither a number nor a name such as :nemesis".to_owned(),
-        )),
-    }
+    let problem = || "has a process that is neither a number nor a name such as :nemesis".to_owned();
+    parse_name(text).map(ProcessId::Name).ok_or_else(problem)
 }
 
 /// A keyword, symbol or string, without its colon or quotes.

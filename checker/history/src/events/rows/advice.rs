@@ -20,6 +20,13 @@ fn path(field: &Field<'_>) -> String {
     printable(&field.column.path)
 }
 
+fn other_name(field: &Field<'_>, name: &str) -> Problem {
+    let (path, option) = (path(field), option(field, name));
+    Problem::semantic(format!(
+        "there is no field `{name}`, but a field `{path}`; pass {option} if it means the same"
+    ))
+}
+
 /// The message for a row that lacks a field which it needs.
 pub fn missing(row: &Row<'_>, role: Role) -> Problem {
     let name = role.name();
@@ -32,11 +39,7 @@ pub fn missing(row: &Row<'_>, role: Role) -> Problem {
         .or_else(|| row.others().find(has_name))
         .or_else(|| row.fields.iter().find(holds_function));
     if let Some(field) = candidate {
-        return Problem::semantic(format!(
-            "there is no field `{name}`, but a field `{}`; pass {} if it means the same",
-            path(field),
-            option(field, name)
-        ));
+        return other_name(field, name);
     }
     if row.json(Role::Input) == Some("{}") {
         let problem = "the input is empty; Go's encoding/json writes only the exported fields of a struct, so \
@@ -60,11 +63,7 @@ pub fn missing(row: &Row<'_>, role: Role) -> Problem {
 /// The message for a row without a type in a file that seems to have events.
 pub fn missing_type(row: &Row<'_>, mapping: &Mapping) -> Problem {
     if let Some(field) = type_candidate(row, mapping).or_else(|| row.candidate(Role::Type)) {
-        return Problem::semantic(format!(
-            "there is no field `type`, but a field `{}`; pass {} if it means the same",
-            path(field),
-            option(field, "type")
-        ));
+        return other_name(field, "type");
     }
     let is_time = |field: &&Field<'_>| {
         matches!(field.role, None | Some(Role::Time | Role::End))
@@ -85,9 +84,13 @@ pub fn missing_type(row: &Row<'_>, mapping: &Mapping) -> Problem {
     ))
 }
 
-/// Refuses a row in which two fields have one of these roles, and differ.
-pub fn refuse_conflicts(row: &Row<'_>, roles: &[Role]) -> Result<(), Problem> {
-    for role in roles {
+/// Refuses a row in which two fields have the same role of an operation or one of the `further` roles, and differ.
+pub fn refuse_conflicts(row: &Row<'_>, further: &[Role]) -> Result<(), Problem> {
+    use Role::{Function, Input, Key, Output, Process, Value};
+    for role in [Process, Function, Key, Input, Output, Value]
+        .iter()
+        .chain(further)
+    {
         let Some(chosen) = row.get(*role) else { continue };
         // Several mapped fields are alternatives for the function, in the order of the options.
         if *role == Role::Function && chosen.rank == RANK_MAPPED {

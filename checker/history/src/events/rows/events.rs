@@ -3,41 +3,27 @@
 use super::times::Notation;
 use super::{advice, outcome};
 use crate::error::Problem;
-use crate::events::{Decoded, Decoder, notes};
+use crate::events::{Decoder, notes};
 use crate::fields::Fields;
 use crate::fields::columns::Columns;
 use crate::fields::row::Row;
 use crate::fields::vocabulary::Role;
 use crate::{EventType, functions};
 use rustc_hash::FxHashMap;
+use std::borrow::Cow;
 
-const UNIQUE_ROLES: [Role; 6] = [
-    Role::Process,
-    Role::Function,
-    Role::Key,
-    Role::Input,
-    Role::Output,
-    Role::Value,
-];
-
+#[derive(Default)]
 pub struct Events {
-    notation: Notation,
     /// The function that each process has invoked, for completions that do not repeat it.
     invoked: FxHashMap<String, String>,
 }
 
 impl Events {
-    pub fn new(notation: Notation) -> Events {
-        Events {
-            notation,
-            invoked: FxHashMap::default(),
-        }
-    }
-
     pub fn row(
         &mut self,
         row: &mut Row<'_>,
         columns: &Columns<'_>,
+        notation: Notation,
         decoder: &mut Decoder,
     ) -> Result<(), Problem> {
         let mapping = columns.mapping;
@@ -45,20 +31,14 @@ impl Events {
             return Err(advice::missing(row, Role::Process));
         };
         let source = notes::source(&process);
-        if source.is_some()
-            || row
-                .text(Role::Type)
-                .is_some_and(|name| mapping.is_watch_event(&name))
-        {
-            return self.decode(
-                row,
-                row.json(Role::Value),
-                decoder,
-                |decoder, fields| match source {
-                    Some(source) => decoder.note(source, fields),
-                    None => decoder.watch_event(&process, fields),
-                },
-            );
+        let is_watch_event = |name: Cow<'_, str>| mapping.is_watch_event(&name);
+        if source.is_some() || row.text(Role::Type).is_some_and(is_watch_event) {
+            let time = time(row, notation, decoder)?;
+            let fields = fields(row, row.json(Role::Value), time.as_deref());
+            return match source {
+                Some(source) => decoder.note(source, &fields).map(drop),
+                None => decoder.watch_event(&process, &fields).map(drop),
+            };
         }
         if !row.has(Role::Type) {
             return Err(advice::missing_type(row, mapping));
@@ -74,7 +54,7 @@ impl Events {
         let function = mapping.function(&name);
         columns.specialize(row, function);
         let kind = outcome::stated_type(row, mapping)?.ok_or_else(|| advice::missing_type(row, mapping))?;
-        advice::refuse_conflicts(row, &UNIQUE_ROLES)?;
+        advice::refuse_conflicts(row, &[])?;
         advice::refuse_unused(row, function, is_invocation, kind)?;
         let value = row.get(if is_invocation { Role::Input } else { Role::Output });
         let value = value.or(row.get(Role::Value)).map(|field| {
@@ -85,33 +65,32 @@ impl Events {
             if is_empty { "null" } else { &field.json }
         });
         let number = decoder.process(&process)?;
-        self.decode(row, value, decoder, |decoder, fields| {
-            decoder.operation(number, kind, &name, fields)
-        })?;
+        let time = time(row, notation, decoder)?;
+        decoder.operation(number, kind, &name, &fields(row, value, time.as_deref()))?;
         outcome::report_unused(row, &name, kind, value.unwrap_or("null"), false, decoder);
         if is_invocation {
             self.invoked.insert(process, name);
         }
         Ok(())
     }
+}
 
-    /// Passes the fields of a row's event to `add`.
-    fn decode(
-        &self,
-        row: &Row<'_>,
-        value: Option<&str>,
-        decoder: &mut Decoder,
-        add: impl FnOnce(&mut Decoder, &Fields<'_>) -> Decoded,
-    ) -> Result<(), Problem> {
-        let time = row.non_null(Role::Time);
-        let text = time
-            .map(|time| self.notation.time(time, decoder.builder.clock))
-            .transpose()?;
-        let mut fields = outcome::last_fields(row);
-        fields.set(Role::Function, row.json(Role::Function));
-        fields.set(Role::Value, value);
-        fields.set(Role::Time, text.as_deref());
-        fields.time_unit = time.and_then(|time| time.column.unit);
-        add(decoder, &fields).map(drop)
-    }
+fn time<'r>(
+    row: &'r Row<'_>,
+    notation: Notation,
+    decoder: &Decoder,
+) -> Result<Option<Cow<'r, str>>, Problem> {
+    let time = row.non_null(Role::Time);
+    time.map(|it| notation.time(it, decoder.builder.clock))
+        .transpose()
+}
+
+/// The fields of a row's event.
+fn fields<'r>(row: &'r Row<'_>, value: Option<&'r str>, time: Option<&'r str>) -> Fields<'r> {
+    let mut fields = outcome::last_fields(row);
+    fields.set(Role::Function, row.json(Role::Function));
+    fields.set(Role::Value, value);
+    fields.set(Role::Time, time);
+    fields.time_unit = row.non_null(Role::Time).and_then(|time| time.column.unit);
+    fields
 }

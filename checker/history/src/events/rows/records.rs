@@ -23,23 +23,11 @@ use crate::{EventType, History, NEVER, Outcome, Value};
 use clients::Clients;
 use export::Export;
 
-const UNIQUE_ROLES: [Role; 8] = [
-    Role::Process,
-    Role::Function,
-    Role::Key,
-    Role::Input,
-    Role::Output,
-    Role::Value,
-    Role::Start,
-    Role::End,
-];
-
+#[derive(Default)]
 pub struct Records {
     times: Times,
     clients: Clients,
     export: Export,
-    /// The line of each record.
-    lines: Vec<usize>,
     /// The process of the events until `clients` assigns the real ones. It changes after each `info`.
     process: u64,
     ends: Presence,
@@ -81,32 +69,18 @@ struct Call<'r> {
 }
 
 impl Records {
-    pub fn new(notation: Notation) -> Records {
-        Records {
-            times: Times::new(notation),
-            clients: Clients::default(),
-            export: Export::default(),
-            lines: Vec::new(),
-            process: 0,
-            ends: Presence::default(),
-            inputs: Presence::default(),
-            outputs: Presence::default(),
-            has_nested_outputs: false,
-            inferred_unknown: 0,
-        }
-    }
-
     pub fn row(
         &mut self,
         row: &mut Row<'_>,
         columns: &Columns<'_>,
+        notation: Notation,
         decoder: &mut Decoder,
     ) -> Result<(), Problem> {
         let mapping = columns.mapping;
         let name = outcome::function(row, mapping).ok_or_else(|| advice::missing(row, Role::Function))?;
         let function = mapping.function(&name);
         columns.specialize(row, function);
-        advice::refuse_conflicts(row, &UNIQUE_ROLES)?;
+        advice::refuse_conflicts(row, &[Role::Start, Role::End])?;
         let stated = outcome::stated_type(row, mapping)?;
         let unusable = match times::start(row) {
             _ if function == WATCH => Err("a record cannot describe the events of a subscription"),
@@ -145,7 +119,7 @@ impl Records {
         };
         self.add(row, &call, decoder)?;
         outcome::report_unused(row, &name, kind, result, true, decoder);
-        self.times.read(start, end, mapping, &mut decoder.builder)
+        self.times.read(start, end, notation, &mut decoder.builder)
     }
 
     /// The argument and the result of a record, as JSON.
@@ -199,32 +173,36 @@ impl Records {
         decoder.operation(self.process, EventType::Invoke, call.function, &invocation)?;
         decoder.operation(self.process, call.kind, call.function, &completion)?;
         self.process += u64::from(call.kind == EventType::Info);
-        self.lines.push(decoder.builder.line);
         self.clients.add(row);
         Ok(())
     }
 
-    /// Sorts the events, and assigns the processes. Returns the line of each event.
-    pub fn finish(self, parsed: &mut Parsed, mapping: &Mapping) -> Result<Vec<usize>, ReadError> {
-        let history = &mut parsed.history;
+    /// Sorts the events, and assigns the processes. Returns the line of each event, given the `lines` before sorting.
+    pub fn finish(
+        self,
+        parsed: &mut Parsed,
+        lines: &[usize],
+        mapping: &Mapping,
+    ) -> Result<Vec<usize>, ReadError> {
         self.ends.check()?;
         self.inputs.check()?;
         self.outputs.check()?;
         if self.has_nested_outputs {
-            remove_zero_results(history, mapping);
+            remove_zero_results(&mut parsed.history, mapping);
         }
         let positions = self.export.positions();
-        let assigned = self.clients.assign(history, !positions.is_empty());
-        parsed.unused.has_overlapping_records = assigned.has_overlaps;
-        self.times.finish(history, &assigned.next_calls_ns);
+        let next_calls_ns = self.clients.assign(parsed, !positions.is_empty());
+        let history = &mut parsed.history;
+        self.times.finish(history, &next_calls_ns);
         let new_indices = crate::order::sort_intervals(history, |index, operation| {
             positions
                 .get(index)
                 .copied()
                 .unwrap_or((operation.start_ns, operation.end_ns))
         });
+        let record_lines = lines.iter().copied().step_by(2);
         let mut lines = vec![0; history.events];
-        for (index, line) in new_indices.iter().zip(self.lines) {
+        for (index, line) in new_indices.iter().zip(record_lines) {
             let operation = &history.operations[*index as usize];
             lines[operation.invoke as usize] = line;
             if operation.complete != NEVER {

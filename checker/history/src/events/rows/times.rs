@@ -6,7 +6,7 @@ use crate::error::{Problem, printable};
 use crate::fields::row::{Field, Row};
 use crate::fields::vocabulary::Role;
 use crate::time::{Clock, Unit};
-use crate::{History, Mapping, Operation};
+use crate::{History, Operation};
 use std::borrow::Cow;
 
 /// Spreadsheets show numbers from this power of ten in scientific notation.
@@ -103,34 +103,23 @@ pub fn end<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
 }
 
 /// Reads the times of records.
+#[derive(Default)]
 pub struct Times {
-    notation: Notation,
-    /// The operations whose return time is the sum of a call time and a duration.
-    sums: Vec<usize>,
-    /// The value of the last digit of the most precise call time and duration, in nanoseconds.
-    start_resolution_ns: u64,
-    duration_resolution_ns: u64,
+    /// The operations whose return time is the sum of a call time and a duration, each with the values of the
+    /// last digits of these two numbers in nanoseconds.
+    sums: Vec<(usize, [u64; 2])>,
 }
 
 impl Times {
-    pub fn new(notation: Notation) -> Times {
-        Times {
-            notation,
-            sums: Vec::new(),
-            start_resolution_ns: SECOND_NS,
-            duration_resolution_ns: SECOND_NS,
-        }
-    }
-
     /// Sets the times of the last operation.
     pub fn read(
         &mut self,
         start: &Field<'_>,
         end: Option<&Field<'_>>,
-        mapping: &Mapping,
+        notation: Notation,
         builder: &mut Builder,
     ) -> Result<(), Problem> {
-        let text = self.notation.time(start, builder.clock)?;
+        let text = notation.time(start, builder.clock)?;
         if text.starts_with('-') {
             let problem = format!(
                 "the call time {} is negative; count from an earlier moment",
@@ -139,12 +128,12 @@ impl Times {
             return Err(Problem::semantic(problem));
         }
         if let Some(duration) = end.filter(|field| field.role == Some(Role::Duration)) {
-            return self.read_sum(start, &text, duration, mapping, builder);
+            return self.read_sum(start, &text, duration, notation, builder);
         }
         last(builder).start_ns = read_time(start, &text, start.column.unit, builder)?;
         last(builder).end_ns = u64::MAX;
         let Some(end) = end else { return Ok(()) };
-        let end_text = self.notation.time(end, builder.clock)?;
+        let end_text = notation.time(end, builder.clock)?;
         // This may reveal the unit, and then converts the call time.
         let end_ns = read_time(end, &end_text, end.column.unit, builder)?;
         if end_ns < last(builder).start_ns {
@@ -166,15 +155,16 @@ impl Times {
         start: &Field<'_>,
         text: &str,
         duration: &Field<'_>,
-        mapping: &Mapping,
+        notation: Notation,
         builder: &mut Builder,
     ) -> Result<(), Problem> {
         let whole = text.parse::<f64>().ok().map(|number| number as u64);
         let is_undecided = builder.clock.is_undecided();
         let by_magnitude = whole.filter(|_| is_undecided).and_then(Unit::of_magnitude);
         let unit = start.column.unit.or(by_magnitude);
-        let duration_text = self.notation.time(duration, builder.clock)?;
+        let duration_text = notation.time(duration, builder.clock)?;
         let number = duration_text.trim_end_matches(char::is_alphabetic);
+        let mapping = &builder.mapping;
         let duration_unit = match &duration_text[number.len()..] {
             "" => mapping.duration_unit().or(duration.column.unit).ok_or_else(|| {
                 Problem::semantic(format!(
@@ -199,11 +189,13 @@ impl Times {
         let start_ns = read_time(start, text, unit, builder)?;
         let duration_ns = (amount * duration_unit.nanoseconds() as f64).ceil() as u64;
         (last(builder).start_ns, last(builder).end_ns) = (start_ns, start_ns.saturating_add(duration_ns));
-        self.sums.push(builder.history.operations.len() - 1);
         let start_unit_ns = builder.clock.unit().map_or(SECOND_NS, Unit::nanoseconds);
-        self.start_resolution_ns = self.start_resolution_ns.min(resolution_ns(text, start_unit_ns));
-        let duration_resolution_ns = resolution_ns(number, duration_unit.nanoseconds());
-        self.duration_resolution_ns = self.duration_resolution_ns.min(duration_resolution_ns);
+        let resolutions_ns = [
+            resolution_ns(text, start_unit_ns),
+            resolution_ns(number, duration_unit.nanoseconds()),
+        ];
+        self.sums
+            .push((builder.history.operations.len() - 1, resolutions_ns));
         Ok(())
     }
 
@@ -211,8 +203,9 @@ impl Times {
     /// operation could seem to return before the call of an operation that it overlapped. `next_calls_ns` has
     /// the time of the next call of each operation's process, which the operation cannot have outlasted.
     pub fn finish(&self, history: &mut History, next_calls_ns: &[u64]) {
-        let rounding_ns = self.start_resolution_ns + self.duration_resolution_ns - 1;
-        for index in &self.sums {
+        let finest_ns = |part: usize| self.sums.iter().fold(SECOND_NS, |ns, sum| ns.min(sum.1[part]));
+        let rounding_ns = finest_ns(0) + finest_ns(1) - 1;
+        for (index, _) in &self.sums {
             let operation = &mut history.operations[*index];
             operation.end_ns = operation
                 .end_ns

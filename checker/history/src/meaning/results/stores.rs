@@ -51,22 +51,15 @@ pub(super) fn with_version(
     let is_read = functions::is_read(history.function_name(&operation));
     let revision = history.revisions.get(&number);
     let values = &mut history.values;
+    let pair = (is_read && revision.is_none())
+        .then(|| values.elements(operation.output))
+        .flatten();
+    let read = |value, version: &str| format!(r#"{{"value":{},"version":{version}}}"#, values.json(value));
     let json = match (is_read, revision) {
-        (true, None) if operation.output.is_null() => return Ok(operation),
-        (true, Some(version)) => {
-            format!(
-                r#"{{"value":{},"version":{version}}}"#,
-                values.json(operation.output)
-            )
-        }
-        (true, None) => match values.elements(operation.output).as_deref() {
-            Some([value, version]) => {
-                format!(
-                    r#"{{"value":{},"version":{}}}"#,
-                    values.json(*value),
-                    values.json(*version)
-                )
-            }
+        (_, None) if operation.output.is_null() => return Ok(operation),
+        (true, Some(version)) => read(operation.output, &version.to_string()),
+        (true, None) => match pair.as_deref() {
+            Some([value, version]) => read(*value, &values.json(*version)),
             _ => return Err(no_version(values, operation.output, "[value, version]")),
         },
         (false, Some(version)) => {
@@ -81,7 +74,6 @@ pub(super) fn with_version(
             }
             format!(r#"{{"version":{version}}}"#)
         }
-        (false, None) if operation.output.is_null() => return Ok(operation),
         (false, None) => match values.json(operation.output).trim_matches('"').parse::<u64>() {
             Ok(version) => format!(r#"{{"version":{version}}}"#),
             Err(_) => return Err(no_version(values, operation.output, "a version")),

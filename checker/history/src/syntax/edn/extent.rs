@@ -1,6 +1,7 @@
 //! Finds the end of an EDN form by its brackets, strings, comments and character literals.
 
-use crate::error::Problem;
+use crate::error::{Problem, ReadError};
+use crate::syntax::json::string_length;
 
 /// Maximum nesting depth. Events need three or four levels.
 const DEPTH_MAX: usize = 64;
@@ -35,9 +36,10 @@ impl SyntaxError {
         Problem::in_column(line, column, format!("is not EDN: {}", self.message))
     }
 
-    /// Number of lines in `text` before the line with the error.
-    pub fn lines_before(&self, text: &[u8]) -> usize {
-        memchr::memchr_iter(b'\n', &text[..self.offset]).count()
+    /// The error to report for a `text` that begins on `line`.
+    pub fn at(&self, text: &[u8], line: usize) -> ReadError {
+        let lines_before = memchr::memchr_iter(b'\n', &text[..self.offset]).count();
+        self.problem(text).at(line + lines_before)
     }
 }
 
@@ -89,8 +91,8 @@ impl Extent {
                     depth = depth.checked_sub(1).ok_or(unopened)?;
                     at += 1;
                 }
-                b'"' => match string_length(&bytes[at + 1..]) {
-                    Some(length) => at += length + 1,
+                b'"' => match string_length(&bytes[at..]) {
+                    Some(length) => at += length,
                     None => return Ok(None),
                 },
                 b'#' if matches!(bytes.get(at + 1), Some(b'<' | b'#' | b'\'')) => {
@@ -142,21 +144,6 @@ impl Extent {
             }
         }
         Ok(None)
-    }
-}
-
-/// The length of a string after its opening quote, including the closing one.
-fn string_length(bytes: &[u8]) -> Option<usize> {
-    let mut at = 0;
-    loop {
-        at += memchr::memchr2(b'"', b'\\', &bytes[at..])?;
-        if bytes[at] == b'"' {
-            return Some(at + 1);
-        }
-        at += 2;
-        if at > bytes.len() {
-            return None;
-        }
     }
 }
 

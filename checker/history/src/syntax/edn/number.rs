@@ -1,5 +1,6 @@
 //! Converts EDN numbers to JSON without rounding. Numbers that do not fit into 64 bits become strings.
 
+use crate::value::normal;
 use serde_json::{Number, Value as Json};
 
 /// Converts a word to a JSON number; `None` if it is not a valid number.
@@ -33,9 +34,9 @@ pub fn parse(word: &str) -> Option<Json> {
         return is_ratio.then(|| Json::String(format!("{sign}{unsigned}")));
     }
     if let Some(decimal) = unsigned.strip_suffix('M') {
-        return Decimal::parse(decimal).map(|_| Json::String(format!("{sign}{unsigned}")));
+        return is_floating(decimal).then(|| Json::String(format!("{sign}{unsigned}")));
     }
-    Some(floating(sign, unsigned, &Decimal::parse(unsigned)?))
+    is_floating(unsigned).then(|| floating(format!("{sign}{unsigned}")))
 }
 
 fn integer(sign: &str, digits: &str) -> Json {
@@ -47,17 +48,11 @@ fn integer(sign: &str, digits: &str) -> Json {
     }
 }
 
-/// A JSON number if `decimal` survives a round trip through `f64`, or else the text as a string.
-fn floating(sign: &str, unsigned: &str, decimal: &Decimal) -> Json {
-    let nearest: Option<f64> = unsigned.parse().ok();
-    let exact = nearest.filter(|number| {
-        number.is_finite() && Decimal::parse(&format!("{number:e}")).as_ref() == Some(decimal)
-    });
-    let signed = exact.map(|number| if sign.is_empty() { number } else { -number });
-    match signed.and_then(Number::from_f64) {
-        Some(number) => Json::Number(number),
-        None => Json::String(format!("{sign}{unsigned}")),
-    }
+/// A JSON number if the value survives a round trip through `f64`, or else the text as a string.
+fn floating(text: String) -> Json {
+    let is_exact = |number: &f64| normal::number(&format!("{number:e}")) == normal::number(&text);
+    let exact = text.parse().ok().filter(is_exact).and_then(Number::from_f64);
+    exact.map_or(Json::String(text), Json::Number)
 }
 
 fn is_decimal(digits: &str) -> bool {
@@ -82,40 +77,12 @@ fn split_radix(digits: &str) -> Option<(u32, &str)> {
     (is_valid && !digits.is_empty()).then_some((radix, digits))
 }
 
-/// The value of a decimal: digits without zeros at either end, and the power of ten of the last
-/// digit.
-#[derive(Debug, PartialEq, Eq)]
-struct Decimal {
-    digits: String,
-    exponent: i64,
-}
-
-impl Decimal {
-    /// Parses a number without a sign.
-    fn parse(text: &str) -> Option<Decimal> {
-        let (mantissa, exponent) = match text.split_once(['e', 'E']) {
-            Some((mantissa, exponent)) => {
-                let digits = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
-                (mantissa, is_decimal(digits).then(|| exponent.parse().ok())??)
-            }
-            None => (text, 0i64),
-        };
-        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let is_valid =
-            is_decimal(whole) && has_no_leading_zero(whole) && (fraction.is_empty() || is_decimal(fraction));
-        if !is_valid {
-            return None;
-        }
-        let all = format!("{whole}{fraction}");
-        let digits = all.trim_end_matches('0');
-        let zeros = (all.len() - digits.len()) as i64;
-        let digits = digits.trim_start_matches('0').to_owned();
-        let exponent = match digits.is_empty() {
-            true => 0,
-            false => exponent.checked_sub(fraction.len() as i64)?.checked_add(zeros)?,
-        };
-        Some(Decimal { digits, exponent })
-    }
+/// Whether a number without a sign is a decimal, which may have a fraction and an exponent.
+fn is_floating(text: &str) -> bool {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let is_whole = is_decimal(whole) && has_no_leading_zero(whole);
+    is_whole && (fraction.is_empty() || is_decimal(fraction)) && exponent.parse::<i64>().is_ok()
 }
 
 #[cfg(test)]

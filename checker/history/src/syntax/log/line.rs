@@ -95,55 +95,27 @@ fn words(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     words.filter(|(_, word)| !word.is_empty())
 }
 
-/// The fields of an event. Trailing fields may be missing.
-pub struct Fields<'a> {
-    pub process: &'a str,
-    pub kind: Option<&'a str>,
-    pub f: Option<&'a str>,
-    pub value: Option<&'a str>,
-    pub error: Option<&'a str>,
-}
-
-impl<'a> Fields<'a> {
-    /// Splits an event at its tabs, or at the spaces that replace the tabs in a pasted copy.
-    pub fn parse(text: &'a str) -> Fields<'a> {
-        let text = text.trim_start();
-        let has_tabs = text
-            .split([' ', '\t'])
-            .next()
-            .is_some_and(|word| text[word.len()..].starts_with('\t'));
-        if has_tabs {
-            let mut fields = text.splitn(5, '\t');
-            return Fields {
-                process: fields.next().unwrap_or_default(),
-                kind: fields.next(),
-                f: fields.next(),
-                value: fields.next(),
-                error: fields.next(),
-            };
-        }
-        let mut rest = text;
-        let mut word = || {
-            let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
-            rest = after.trim_start();
-            (!word.is_empty()).then_some(word)
-        };
-        let (process, kind, f) = (word().unwrap_or_default(), word(), word());
-        // A value may contain spaces, so find the end of its EDN form.
-        let length = match Extent::find(rest.as_bytes(), true) {
-            Ok(Some(extent)) if !extent.is_discarded => extent.length,
-            _ => rest.len(),
-        };
-        let (value, error) = rest.split_at(length);
-        let non_empty = |text: &'a str| Some(text.trim()).filter(|text| !text.is_empty());
-        Fields {
-            process,
-            kind,
-            f,
-            value: non_empty(value),
-            error: non_empty(error),
-        }
+/// Splits an event into process, type, function, value and error: at its tabs, or at the spaces that replace
+/// the tabs in a pasted copy. Trailing fields may be missing.
+pub fn fields(text: &str) -> [Option<&str>; 5] {
+    let mut rest = text.trim_start();
+    if rest.matches([' ', '\t']).next() == Some("\t") {
+        let mut fields = rest.splitn(5, '\t');
+        return std::array::from_fn(|_| fields.next());
     }
+    let mut word = || {
+        let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+        rest = after.trim_start();
+        word
+    };
+    let (process, kind, f) = (word(), word(), word());
+    // A value may contain spaces, so find the end of its EDN form.
+    let length = match Extent::find(rest.as_bytes(), true) {
+        Ok(Some(extent)) if !extent.is_discarded => extent.length,
+        _ => rest.len(),
+    };
+    let (value, error) = rest.split_at(length);
+    [process, kind, f, value.trim(), error.trim()].map(|field| (!field.is_empty()).then_some(field))
 }
 
 /// Converts the times of day in a log to times since the first event. All fields are in milliseconds since

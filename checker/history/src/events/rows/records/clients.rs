@@ -3,12 +3,13 @@
 //! A process runs one operation at a time, and ends with an unknown outcome. The clients of records need not
 //! follow these rules, so a client gets a further process whenever its processes are busy or have ended.
 
+use crate::builder::Parsed;
 use crate::fields::mapping::map_option;
 use crate::fields::row::Row;
 use crate::fields::vocabulary::Role;
 use crate::text::counted;
 use crate::value::normal;
-use crate::{History, Operation, Outcome};
+use crate::{Operation, Outcome};
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 use std::cmp::Reverse;
@@ -19,13 +20,6 @@ const NUMBER_MAX: u32 = 1 << 30;
 
 /// The time from which a process is free, its number, and the index of its last operation.
 type Free = (u64, u32, Option<usize>);
-
-pub struct Assigned {
-    /// For each record, the call time of the next record of its client; `u64::MAX` if that is unknown.
-    pub next_calls_ns: Vec<u64>,
-    /// Whether the operations of some client overlap.
-    pub has_overlaps: bool,
-}
 
 #[derive(Default)]
 pub struct Clients {
@@ -60,7 +54,10 @@ impl Clients {
 
     /// Sets the process of each operation. The operations are still in the order of the records. With
     /// `are_processes`, the clients are known to be processes already.
-    pub fn assign(self, history: &mut History, are_processes: bool) -> Assigned {
+    ///
+    /// Returns for each record the call time of the next record of its client; `u64::MAX` if that is unknown.
+    pub fn assign(self, parsed: &mut Parsed, are_processes: bool) -> Vec<u64> {
+        let history = &mut parsed.history;
         let operations = &mut history.operations;
         let mut order: Vec<usize> = (0..operations.len()).collect();
         order.sort_by_key(|index| {
@@ -129,10 +126,8 @@ impl Clients {
                 proposal.unwrap_or_default()
             ));
         }
-        Assigned {
-            next_calls_ns,
-            has_overlaps: overlapping > 0,
-        }
+        parsed.unused.has_overlapping_records = overlapping > 0;
+        next_calls_ns
     }
 
     /// For each client, whether it calls an operation while another one awaits its response.
