@@ -165,9 +165,7 @@ impl Decoder {
         }
         let key = intern(fields.get(Role::Key), fields, values)?;
         let [node, error] = [Role::Node, Role::Error].map(|role| fields.non_null(role).map(json::text));
-        if node.is_none() && self.builder.node_synonym.is_none() {
-            self.builder.node_synonym = fields.synonym(Role::Node).map(printable);
-        }
+        self.builder.find_node_synonym(fields);
         let event = EventRef {
             time: self.time(fields)?,
             process,

@@ -21,7 +21,7 @@ pub enum Order {
 
 /// How to treat two events with the same timestamp.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum SameTime {
+pub enum SameTime {
     /// The events happened in the order of their lines.
     InOrder,
     /// The order is unknown, so an operation that ends at that time overlaps an operation that another process
@@ -100,12 +100,6 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Sorts the events by the closed interval of each operation, so that operations of different processes
-/// which touch are concurrent. Returns the new index of each operation.
-pub fn sort_intervals(history: &mut History, interval: impl Fn(usize, &Operation) -> (u64, u64)) -> Vec<u32> {
-    sort_by(history, SameTime::Overlap, interval)
-}
-
 /// Sorts the operations of one client. Of two operations with the same call time, the operation that returned at
 /// that time comes first. An operation with an unknown outcome comes before both, which claims no order.
 pub fn call_order(outcome: Outcome, (start_ns, end_ns): (u64, u64)) -> (u64, u8) {
@@ -140,7 +134,8 @@ fn make_concurrent(moment: &mut [TimedEvent], operations: &[Operation]) {
     });
 }
 
-fn sort_by(
+/// Sorts the events by the interval of each operation. Returns the new index of each operation.
+pub fn sort_by(
     history: &mut History,
     same_time: SameTime,
     interval: impl Fn(usize, &Operation) -> (u64, u64),

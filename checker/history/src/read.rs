@@ -34,6 +34,7 @@ pub use follow::{Follow, follow_file};
 pub use options::ReadOptions;
 
 use crate::builder::Parsed;
+use crate::events::jepsen::Operations;
 use crate::fields::columns::Columns;
 use crate::syntax::chunks::{self, Chunks};
 use crate::syntax::csv::Table;
@@ -162,14 +163,14 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
 impl Shape {
     /// The reader for a file that begins with `head`, and has about `size` bytes.
     fn reader<'i>(self, head: &[u8], size: usize, import: &'i Import) -> Box<dyn Reader + 'i> {
-        let (independent, mapping) = (import.options.independent, &import.mapping);
+        let operations = || Operations::new(size, import.options.independent, &import.mapping);
         match self {
-            Shape::JsonLines => Box::new(json_lines::JsonLines::new(size, mapping)),
+            Shape::JsonLines => Box::new(json_lines::JsonLines::new(size, &import.mapping)),
             Shape::JsonEvents => Box::new(JsonObjects::new(import, true)),
             Shape::JsonRows => Box::new(JsonObjects::new(import, false)),
             Shape::Table(table) => Box::new(table::TableReader(table, import)),
-            Shape::Edn => Box::new(edn::Edn::new(size, independent, mapping)),
-            Shape::Log => Box::new(log::Log::new(size, independent, head, mapping)),
+            Shape::Edn => Box::new(edn::Edn::new(operations())),
+            Shape::Log => Box::new(log::Log::new(operations(), head)),
         }
     }
 }

@@ -247,7 +247,10 @@ impl Clock {
             Timestamp::Number(..) if named.is_some() => named.map(Scale::of_unit),
             Timestamp::Number(number, true) if self.is_undecided() => {
                 let whole = whole_part(number).ok_or_else(|| invalid(text))?;
-                Some(Scale::of_decimal(whole).ok_or_else(|| unknown_unit(text))?)
+                Some(
+                    Scale::of_decimal(whole)
+                        .ok_or_else(|| ask_unit(text, "may be in seconds or in another unit"))?,
+                )
             }
             Timestamp::Number(..) => None,
         };
@@ -276,10 +279,6 @@ fn invalid(text: &str) -> Problem {
          in the order of events",
         printable(text)
     ))
-}
-
-fn unknown_unit(text: &str) -> Problem {
-    ask_unit(text, "may be in seconds or in another unit")
 }
 
 fn other_unit(text: &str) -> Problem {

@@ -14,9 +14,13 @@ mod nemesis;
 pub use keys::Independent;
 
 use super::skipped::Skipped;
+use super::subscriptions::revision;
 use crate::builder::{Builder, EventRef, Parsed};
 use crate::error::{Problem, ReadError};
+use crate::fields::Fields;
 use crate::fields::unused::{self, Line};
+use crate::fields::vocabulary::Role;
+use crate::syntax::edn;
 use crate::time::{Clock, Unit};
 use crate::{EventType, Mapping};
 use clients::Clients;
@@ -55,9 +59,6 @@ pub struct Event<'a> {
     pub key: Option<Json>,
     pub value: Json,
     pub error: Option<Cow<'a, str>>,
-    pub node: Option<Cow<'a, str>>,
-    /// A field that may name the node, if `node` is missing.
-    pub node_synonym: Option<String>,
     pub time: Option<Time<'a>>,
     /// Whether the operation is marked as a final read.
     pub is_final: bool,
@@ -65,9 +66,8 @@ pub struct Event<'a> {
     pub independent: Option<bool>,
     /// Whether the message of a dequeue was marked as redelivered.
     pub redelivered: bool,
-    pub revision: Option<u64>,
-    /// The names of the other fields, and their contents as JSON.
-    pub others: Vec<(Cow<'a, str>, String)>,
+    /// All fields of an event in EDN. The event of a log has none.
+    pub fields: Fields<'a>,
 }
 
 #[derive(Default)]
@@ -119,6 +119,7 @@ impl Operations {
                 self.keys.split(event.kind, f, event.value, line)?
             }
         };
+        let node = event.fields.non_null(Role::Node).map(edn::value::text);
         let values = &mut self.builder.history.values;
         let event_ref = EventRef {
             time: time_ns,
@@ -127,20 +128,18 @@ impl Operations {
             f: event.f.as_bytes(),
             key: values.intern(&key),
             value: values.intern(&value),
-            node: event.node.as_deref().map(str::as_bytes),
+            node: node.as_deref().map(str::as_bytes),
             error: event.error.as_deref(),
             redelivered: event.redelivered,
-            revision: event.revision,
+            revision: revision(&event.fields),
         };
-        if self.builder.node_synonym.is_none() {
-            self.builder.node_synonym = event.node_synonym;
-        }
+        self.builder.find_node_synonym(&event.fields);
         if event.kind == EventType::Ok {
             self.builder.check_key(process, event_ref.key)?;
         }
         self.builder.line = line;
         self.builder.event(&event_ref)?;
-        if !event.others.is_empty() {
+        if event.fields.others().len() > 0 {
             let line = Line {
                 function: &event.f,
                 kind: event.kind,
@@ -149,10 +148,11 @@ impl Operations {
                 has_client: true,
                 value: &value.to_string(),
             };
-            let others = event
-                .others
+            let others = event.fields.others();
+            let others: Vec<_> = others.map(|(name, edn)| (name, map::unused_json(edn))).collect();
+            let others = others
                 .iter()
-                .map(|(name, json)| (name.clone(), json.as_str()));
+                .map(|(name, json)| (Cow::clone(name), json.as_str()));
             let others = unused::flatten(others, &self.builder.mapping);
             self.builder.other_fields(&line, &others);
         }

@@ -5,6 +5,7 @@ use super::outcomes::is_success_word;
 use super::row::{Column, Field, RANK_BY_NAME, RANK_FOR_FUNCTION, RANK_MAPPED, Row};
 use super::vocabulary::{self, Role};
 use crate::syntax::json::{Members, elements, members, parse};
+use indexmap::IndexMap;
 use rustc_hash::FxHashMap;
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -16,7 +17,7 @@ pub struct Columns<'m> {
     pub mapping: &'m Mapping,
     by_path: FxHashMap<String, Rc<Column>>,
     /// The paths of the fields that have a role in one function only.
-    for_functions: Vec<(&'m str, Role, Vec<&'m str>)>,
+    for_functions: IndexMap<(&'m str, Role), Vec<&'m str>>,
 }
 
 /// The position of a field in its row.
@@ -31,17 +32,10 @@ struct Position {
 
 impl<'m> Columns<'m> {
     pub fn new(mapping: &'m Mapping) -> Columns<'m> {
-        let mut for_functions: Vec<(&str, Role, Vec<&str>)> = Vec::new();
+        let mut for_functions: IndexMap<_, Vec<&str>> = IndexMap::new();
         for (path, ours) in mapping.pairs() {
-            let Some(target) = function_and_role(ours) else {
-                continue;
-            };
-            match for_functions
-                .iter_mut()
-                .find(|(f, role, _)| (*f, *role) == target)
-            {
-                Some((.., paths)) => paths.push(path),
-                None => for_functions.push((target.0, target.1, vec![path])),
+            if let Some(target) = function_and_role(ours) {
+                for_functions.entry(target).or_default().push(path);
             }
         }
         Columns {
@@ -134,8 +128,8 @@ impl<'m> Columns<'m> {
     /// form an array, in the order of the options.
     pub fn specialize(&self, row: &mut Row<'_>, function: &str) {
         let mut added = Vec::new();
-        let targets = || self.for_functions.iter().filter(|(f, ..)| *f == function);
-        for (_, role, paths) in targets() {
+        let targets = || self.for_functions.iter().filter(|((f, _), _)| *f == function);
+        for ((_, role), paths) in targets() {
             let mut found = paths.iter().filter_map(|path| row.at(path)).cloned();
             if paths.len() == 1 || !matches!(role, Role::Input | Role::Output | Role::Value) {
                 added.extend(found.map(|field| (field, *role)));
@@ -148,7 +142,7 @@ impl<'m> Columns<'m> {
                 added.push((field, *role));
             }
         }
-        for (_, role, paths) in targets() {
+        for ((_, role), paths) in targets() {
             // All fields that describe the outcome count together.
             let replaces = !matches!(role, Role::Type | Role::Error | Role::Unknown);
             row.fields.retain(|field| {

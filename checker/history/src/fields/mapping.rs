@@ -119,11 +119,13 @@ impl Mapping {
         Unit::from_name(self.get("duration")?)
     }
 
-    /// Whether the mapping renames a standard field or event type.
+    /// Whether the mapping renames a standard field or event type, or renames some function to `watch`.
     pub(crate) fn renames_standard_names(&self) -> bool {
         self.0.iter().any(|(theirs, ours)| {
             let is_type = |name: &str| EventType::from_name(name).is_some();
-            self.field(theirs) != theirs && is_field(theirs) || is_type(theirs) && is_type(ours)
+            self.field(theirs) != theirs && is_field(theirs)
+                || is_type(theirs) && is_type(ours)
+                || ours == WATCH
         })
     }
 
@@ -150,11 +152,6 @@ impl Mapping {
     pub(crate) fn is_watch_event(&self, name: &str) -> bool {
         let name = self.get(name).unwrap_or(name);
         name.trim().eq_ignore_ascii_case(WATCH_EVENT)
-    }
-
-    /// Whether the mapping renames some function to `watch`.
-    pub(crate) fn renames_to_watch(&self) -> bool {
-        self.0.iter().any(|(_, ours)| ours == WATCH)
     }
 
     /// The meaning of the `result` or the `argument` of a function.

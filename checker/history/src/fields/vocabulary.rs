@@ -4,7 +4,7 @@ use crate::time::Unit;
 use Certainty::{Alias, Likely, Possible, Standard};
 
 /// The roles up to [`Role::Redelivered`] are the fields of a standard event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
     Process,
     /// The type of an event, or the outcome of an operation.

@@ -3,8 +3,7 @@
 use super::Reader;
 use crate::builder::Parsed;
 use crate::error::{Problem, ReadError};
-use crate::events::jepsen::{Independent, Operations, map};
-use crate::fields::mapping::Mapping;
+use crate::events::jepsen::{Operations, map};
 use crate::syntax::edn::extent::{self, Extent};
 
 #[derive(Default)]
@@ -21,10 +20,9 @@ pub struct Edn {
 }
 
 impl Edn {
-    /// A reader for a file of about `size` bytes.
-    pub fn new(size: usize, independent: Independent, mapping: &Mapping) -> Edn {
+    pub fn new(operations: Operations) -> Edn {
         Edn {
-            operations: Operations::new(size, independent, mapping),
+            operations,
             ..Edn::default()
         }
     }

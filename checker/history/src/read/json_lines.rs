@@ -25,7 +25,7 @@ impl JsonLines {
         JsonLines {
             decoder: Decoder::new(Builder::new(size, mapping)),
             scanner: Scanner::new(),
-            can_scan: !mapping.renames_standard_names() && !mapping.renames_to_watch(),
+            can_scan: !mapping.renames_standard_names(),
             from_start: true,
         }
     }

@@ -4,8 +4,8 @@ use super::Reader;
 use crate::EventType;
 use crate::builder::Parsed;
 use crate::error::{Problem, ReadError};
-use crate::events::jepsen::{Event, Independent, Operations, ProcessId, Time};
-use crate::fields::mapping::Mapping;
+use crate::events::jepsen::{Event, Operations, ProcessId, Time};
+use crate::fields::Fields;
 use crate::syntax::edn;
 use crate::syntax::log::line;
 use crate::syntax::log::{has_loggers, split_at_logger};
@@ -24,10 +24,10 @@ pub struct Log {
 }
 
 impl Log {
-    /// A reader for a file that begins with `head` and has about `size` bytes.
-    pub fn new(size: usize, independent: Independent, head: &[u8], mapping: &Mapping) -> Log {
+    /// A reader for a file that begins with `head`.
+    pub fn new(operations: Operations, head: &[u8]) -> Log {
         Log {
-            operations: Operations::new(size, independent, mapping),
+            operations,
             has_loggers: has_loggers(head),
             ..Log::default()
         }
@@ -140,13 +140,10 @@ fn parse_event(text: &[u8], time_ns: Option<u64>) -> Result<Event<'_>, Problem> 
         key: None,
         value,
         error,
-        node: None,
-        node_synonym: None,
         time: time_ns.map(Time::Nanoseconds),
         is_final: false,
         independent: None,
         redelivered: false,
-        revision: None,
-        others: Vec::new(),
+        fields: Fields::default(),
     })
 }

@@ -35,7 +35,8 @@ pub struct Cells<'a> {
 /// A row that may have the column names.
 struct Candidate {
     table: Table,
-    known_names: usize,
+    /// `None` if the row has too few.
+    known_names: Option<usize>,
     cells: usize,
     /// Whether all rows after this row have as many cells, and there is such a row.
     is_regular: bool,
@@ -64,7 +65,7 @@ impl Table {
             let has_json = memmem::find(head, b"{\"").is_some();
             is_unrecognised && best.is_regular && best.cells >= COLUMNS_MIN && !has_json
         };
-        (best.known_names >= KNOWN_NAMES_MIN || is_unnamed_table()).then_some(best.table)
+        (best.known_names.is_some() || is_unnamed_table()).then_some(best.table)
     }
 
     /// The most plausible table in a file that is known to be one.
@@ -164,11 +165,7 @@ fn best_candidate(head: &[u8], mut is_known: impl FnMut(&str) -> bool) -> Option
                     separator,
                     header_row,
                 },
-                known_names: if known_names < KNOWN_NAMES_MIN {
-                    0
-                } else {
-                    known_names
-                },
+                known_names: (known_names >= KNOWN_NAMES_MIN).then_some(known_names),
                 cells: record.iter().filter(|cell| !cell.is_empty()).count(),
                 is_regular: !later.is_empty() && later.iter().all(|other| other.len() == record.len()),
             });

@@ -2,8 +2,7 @@
 //! test adds.
 
 use super::{Event, ProcessId, Time};
-use crate::error::{Problem, ReadError, printable};
-use crate::events::subscriptions::revision;
+use crate::error::{Problem, ReadError};
 use crate::fields::Fields;
 use crate::fields::vocabulary::Role;
 use crate::syntax::edn::extent::SyntaxError;
@@ -69,7 +68,6 @@ pub fn parse<'a>(form: &'a str, line: usize, mapping: &Mapping) -> Result<Event<
         let refusal = fields.refuse_second_result(&f, mapping, |content| value::parse(content).ok());
         refusal.map_err(invalid)?;
     }
-    let node = fields.non_null(Role::Node).map(value::text);
     Ok(Event {
         process,
         kind,
@@ -77,11 +75,6 @@ pub fn parse<'a>(form: &'a str, line: usize, mapping: &Mapping) -> Result<Event<
         key,
         value: value.unwrap_or(Json::Null),
         error: fields.non_null(Role::Error).map(value::text),
-        node_synonym: fields
-            .synonym(Role::Node)
-            .filter(|_| node.is_none())
-            .map(printable),
-        node,
         time: fields
             .non_null(Role::Time)
             .map(|time| parse_time(time, fields.time_unit)),
@@ -90,11 +83,7 @@ pub fn parse<'a>(form: &'a str, line: usize, mapping: &Mapping) -> Result<Event<
         redelivered: fields
             .is_redelivered()
             .map_err(|problem| invalid(problem.to_owned()))?,
-        revision: revision(&fields),
-        others: fields
-            .others()
-            .map(|(name, content)| (name.clone(), unused_json(content)))
-            .collect(),
+        fields,
     })
 }
 
@@ -108,7 +97,8 @@ fn fields<'a>(form: &'a str, mut entries: Entries<'a>, mapping: &Mapping) -> Res
     Ok(fields)
 }
 
-fn unused_json(content: &str) -> String {
+/// The content of an unused field as JSON.
+pub fn unused_json(content: &str) -> String {
     /// A longer content, such as a stack trace, is not worth parsing.
     const PARSED_BYTES_MAX: usize = 300;
     let parsed = (content.len() <= PARSED_BYTES_MAX).then(|| value::parse(content).ok());

@@ -163,14 +163,11 @@ mod tests {
             key: None,
             value,
             error: None,
-            node: None,
-            node_synonym: None,
-            others: Vec::new(),
             time: None,
             is_final: false,
             independent: None,
             redelivered: false,
-            revision: None,
+            fields: Default::default(),
         };
         nemesis
             .event(&event, Some(time))

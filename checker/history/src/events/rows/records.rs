@@ -17,6 +17,7 @@ use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::row::Row;
 use crate::fields::vocabulary::Role;
 use crate::functions::{self, Argument, Returns};
+use crate::order::{self, SameTime};
 use crate::subscription::WATCH;
 use crate::text::counted;
 use crate::{EventType, History, NEVER, Outcome, Value};
@@ -194,7 +195,7 @@ impl Records {
         let next_calls_ns = self.clients.assign(parsed, !positions.is_empty());
         let history = &mut parsed.history;
         self.times.finish(history, &next_calls_ns);
-        let new_indices = crate::order::sort_intervals(history, |index, operation| {
+        let new_indices = order::sort_by(history, SameTime::Overlap, |index, operation| {
             positions
                 .get(index)
                 .copied()
