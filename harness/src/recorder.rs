@@ -16,7 +16,9 @@ mod subscriptions;
 use crate::process::mutex::lock;
 use extra_responses::ExtraResponses;
 use history::timeline::FaultSpan;
-use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Setup, Writer};
+use history::{
+    Event, EventType, Fault, FaultName, FaultStep, Header, History, Note, Phase, Promises, Setup, Writer,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -301,6 +303,14 @@ impl nemesis::Journal for Recorder {
 
     fn primary(&self) -> Option<String> {
         lock(&self.state).primary.clone()
+    }
+
+    fn name_fault(&self, name: &FaultName) {
+        let mut state = lock(&self.state);
+        let time_ns = self.now_ns();
+        self.write(&mut state, |writer| {
+            writer.extension_note(time_ns, FaultName::NOTE, name)
+        });
     }
 
     fn note(&self, mut note: Note) {

@@ -413,9 +413,9 @@ mod tests {
             ]
         );
         let all: Vec<_> = parse("all").unwrap().iter().map(Package::kind).collect();
-        assert_eq!(all, history::fault::KINDS);
         let names: Vec<_> = KINDS.iter().map(|kind| kind.name).collect();
-        assert_eq!(names, history::fault::KINDS);
+        assert_eq!(all, names);
+        assert!(names.starts_with(&history::fault::KINDS));
     }
 
     #[test]

@@ -43,8 +43,8 @@ pub use generator::MEMBERS_MIN;
 
 use crate::{Error, Interval, Package, Target, role};
 use disk::CrashPoint;
-use history::fault::PacketMatch;
-use history::{Fault, Flap};
+use history::fault::{ClockEffect, PacketMatch};
+use history::{Fault, FaultName, Flap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -207,6 +207,31 @@ impl PlannedFault {
             in_recovery: Vec::new(),
             fault,
         }
+    }
+
+    /// The kind and the action of a fault that `fault` alone does not describe. Each such fault has a field in
+    /// this struct, and an arm here.
+    fn extension(&self) -> Option<(&'static str, String)> {
+        match &self.fault {
+            Fault::Clock {
+                effect: effect @ ClockEffect::Rate { .. },
+                ..
+            } if self.monotonic => Some(("clock", format!("{effect} (monotonic too)"))),
+            _ => None,
+        }
+    }
+
+    /// The kind of the fault, as in `--nemesis`.
+    pub fn kind(&self) -> &'static str {
+        self.extension().map_or(self.fault.kind(), |(kind, _)| kind)
+    }
+
+    /// The name for the history; `None` if `fault` describes the fault.
+    pub(crate) fn name(&self) -> Option<FaultName> {
+        let (kind, action) = self.extension()?;
+        let mut name = FaultName::default();
+        (name.id, name.kind, name.action) = (self.id, kind.to_owned(), action);
+        Some(name)
     }
 
     /// The events that the fault waits for.

@@ -10,6 +10,7 @@ mod after_failover;
 mod attempts;
 pub mod exposure;
 mod intervals;
+mod names;
 mod overlap;
 mod progress;
 pub mod quorum;
@@ -18,6 +19,7 @@ mod recovery;
 use history::timeline::{FaultSpan, faults, phases};
 use history::{Fault, History, Outcome, Phase};
 use intervals::{any_contains, contains, lasted_ns, merged, shared_ns};
+pub use names::FaultNames;
 pub use progress::{Failover, Progress, Stall};
 use quorum::Outages;
 pub use recovery::Recovery;
@@ -122,19 +124,22 @@ pub struct Coverage {
     pub main_ns: (u64, u64),
     /// All faults.
     pub faults: Vec<FaultSpan>,
+    /// The kinds and descriptions of `faults`.
+    pub names: FaultNames,
 }
 
 impl Coverage {
     /// Measures a history.
     pub fn new(history: &History) -> Coverage {
         let end_ns = history.end_ns();
-        let faults = faults(history);
+        let (faults, names) = (faults(history), FaultNames::new(history));
         let main_ns = main_phase(history);
         let Outages { lost, on_and_off } = quorum::outages(history, &faults, end_ns);
         // An intermittent quorum is not enough to expect success.
         let not_steady = merged(lost.iter().chain(&on_and_off).copied().collect());
         let mut coverage = Coverage {
-            kinds: kinds(history, &faults, &not_steady, end_ns),
+            kinds: kinds(history, &faults, &names, &not_steady, end_ns),
+            names,
             functions: history.functions.iter().cloned().collect(),
             main_ns: (main_ns.0, main_ns.1.min(end_ns)),
             knows_nodes: !history.nodes.is_empty(),
@@ -155,7 +160,7 @@ impl Coverage {
         if let Some(failover) = &coverage.progress.failover {
             let beyond = after_failover::spans(&faults, &not_steady, coverage.main_ns, failover.may_take_ns);
             for kind in &mut coverage.kinds {
-                let active = active(&faults, &kind.kind, end_ns);
+                let active = active(&faults, &coverage.names, &kind.kind, end_ns);
                 kind.active_beyond_failover_ns = Some(shared_ns(&active, &beyond));
             }
         }
@@ -163,7 +168,7 @@ impl Coverage {
         let was_injected = |kind: &str| {
             faults
                 .iter()
-                .any(|span| span.fault.kind() == kind && span.installed_ns.is_some())
+                .any(|span| coverage.names.kind(span) == kind && span.installed_ns.is_some())
         };
         coverage.not_exercised = history::fault::KINDS
             .into_iter()
@@ -193,7 +198,7 @@ impl Coverage {
         let active: Vec<Vec<(u64, u64)>> = self
             .kinds
             .iter()
-            .map(|kind| active(faults, &kind.kind, end_ns))
+            .map(|kind| active(faults, &self.names, &kind.kind, end_ns))
             .collect();
         let functions = history.functions.len();
         let mut main_ok = vec![false; functions];
@@ -283,8 +288,8 @@ fn main_phase(history: &History) -> (u64, u64) {
 }
 
 /// Intervals with at least one active fault of a kind.
-fn active(faults: &[FaultSpan], kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
-    let of_kind = faults.iter().filter(|span| span.fault.kind() == kind);
+fn active(faults: &[FaultSpan], names: &FaultNames, kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
+    let of_kind = faults.iter().filter(|span| names.kind(span) == kind);
     merged(of_kind.filter_map(|span| span.active_ns(end_ns)).collect())
 }
 
@@ -299,6 +304,7 @@ fn calm_ns(faults: &[FaultSpan], within: (u64, u64), end_ns: u64) -> u64 {
 fn kinds(
     history: &History,
     faults: &[FaultSpan],
+    names: &FaultNames,
     no_quorum: &[(u64, u64)],
     end_ns: u64,
 ) -> Vec<KindCoverage> {
@@ -306,15 +312,15 @@ fn kinds(
         .header
         .iter()
         .flat_map(|header| header.nemesis.iter().map(String::as_str));
-    let mut names: Vec<&str> = requested.collect();
+    let mut kinds: Vec<&str> = requested.collect();
     for span in faults {
-        if !names.contains(&span.fault.kind()) {
-            names.push(span.fault.kind());
+        if !kinds.contains(&names.kind(span)) {
+            kinds.push(names.kind(span));
         }
     }
     let coverage = |kind: &str| {
-        let active = active(faults, kind, end_ns);
-        let of_kind = || faults.iter().filter(|span| span.fault.kind() == kind);
+        let active = active(faults, names, kind, end_ns);
+        let of_kind = || faults.iter().filter(|span| names.kind(span) == kind);
         KindCoverage {
             kind: kind.to_owned(),
             installed: of_kind().filter(|span| span.installed_ns.is_some()).count(),
@@ -324,5 +330,5 @@ fn kinds(
             ..KindCoverage::default()
         }
     };
-    names.into_iter().map(coverage).collect()
+    kinds.into_iter().map(coverage).collect()
 }

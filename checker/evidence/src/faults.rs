@@ -26,7 +26,8 @@ pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
         kinds.any(|it| it.kind == kind && it.confirmed > 0)
     };
     let is_kind_unobservable = |kind: &str| {
-        let is_installed = |span: &&FaultSpan| span.fault.kind() == kind && span.installed_ns.is_some();
+        let is_installed =
+            |span: &&FaultSpan| coverage.names.kind(span) == kind && span.installed_ns.is_some();
         let mut faults = coverage.faults.iter().filter(is_installed);
         faults.clone().next().is_some() && faults.all(FaultSpan::is_unobservable)
     };
@@ -60,7 +61,12 @@ fn explain_unobservable<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
 
 /// Explains why no fault of this kind had an observable effect.
 fn explain_no_effect(kind: &str, coverage: &Coverage) -> String {
-    let spans = || coverage.faults.iter().filter(|span| span.fault.kind() == kind);
+    let spans = || {
+        coverage
+            .faults
+            .iter()
+            .filter(|span| coverage.names.kind(span) == kind)
+    };
     let installed = spans().filter(|span| span.installed_ns.is_some()).count();
     let reason = match (installed, spans().find_map(|span| span.trouble.as_deref())) {
         (0, Some(reason)) => format!("because it was skipped ({})", one_line(reason, 200)),
@@ -106,7 +112,7 @@ pub fn confirmed(coverage: &Coverage) -> Rule {
     if let Some(span) = faults.find(could_not_heal) {
         let value = format!(
             "{} could not be healed: {}",
-            history::text::fault(&span.fault),
+            coverage.names.describe(span, history::text::fault),
             one_line(span.trouble.as_deref().unwrap_or_default(), 300)
         );
         return Rule::new(NAME, false, value);
@@ -114,7 +120,7 @@ pub fn confirmed(coverage: &Coverage) -> Rule {
     let value = format!("{confirmed} of {installed} faults had an observable effect");
     match unexplained_miss(coverage, installed - confirmed, installed) {
         Some(span) => {
-            let fault = history::text::fault(&span.fault);
+            let fault = coverage.names.describe(span, history::text::fault);
             Rule::new(NAME, false, format!("{value}; {fault} had none"))
         }
         None => Rule::new(NAME, true, value),

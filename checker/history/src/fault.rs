@@ -156,8 +156,8 @@ fn is_zero(milliseconds: &u64) -> bool {
     *milliseconds == 0
 }
 
-/// Every kind of fault, in the order of the documentation. Append new kinds at the end: the schedules of
-/// existing seeds depend on the positions.
+/// Every kind of [`Fault`], in the order of the documentation. The schedules of existing seeds depend on the
+/// positions. Further kinds have a [`FaultName`](crate::FaultName).
 pub const KINDS: [&str; 11] = [
     "partition",
     "kill",

@@ -150,7 +150,7 @@ pub enum Note {
 }
 
 /// A note of a kind that [`Note`] lacks. [`Note`] and [`Fault`] get no further variants, so every new kind of
-/// note or fault is recorded this way.
+/// note is recorded this way, and so is the [`FaultName`] of every new fault.
 ///
 /// [`Writer::extension_note`](crate::Writer::extension_note) writes such a note, and
 /// [`History::extension_notes`](crate::History::extension_notes) returns it. Readers of earlier versions skip
@@ -174,4 +174,24 @@ impl ExtensionNote {
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
         serde_json::from_str(&self.json)
     }
+}
+
+/// The name of a fault that [`Fault`] cannot express: the content of an [`ExtensionNote`].
+///
+/// The [`FaultNote`]s of such a fault have the built-in fault with the same effect on the availability of nodes
+/// and links. A reader that ignores the name therefore still knows when the system had a quorum.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct FaultName {
+    /// Number of the fault in the schedule.
+    pub id: u32,
+    /// The kind of the fault, as in `--nemesis`. It may be a built-in kind.
+    pub kind: String,
+    /// The fault in words, without its nodes or links: "CPU limited to 10 %".
+    pub action: String,
+}
+
+impl FaultName {
+    /// The [`ExtensionNote::kind`] of a name.
+    pub const NOTE: &str = "fault-name";
 }

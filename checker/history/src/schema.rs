@@ -8,7 +8,7 @@
 
 use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::write::{HeaderLine, NoteLine, OperationLine};
-use crate::{FaultNote, Phase, StopReason, WatchLine};
+use crate::{FaultName, FaultNote, Phase, StopReason, WatchLine};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 /// The JSON Schema of one line.
@@ -37,6 +37,9 @@ enum Line<'a> {
     /// A step of a fault. `f` is the kind of the fault.
     #[schemars(transform = |line: &mut Schema| require(line, "process", "nemesis"))]
     Fault(NoteLine<'a, FaultNote>),
+    /// The name of a fault that its steps cannot express.
+    #[schemars(transform = note("harness", FaultName::NOTE))]
+    FaultName(NoteLine<'a, FaultName>),
     /// A node exited although no fault and no shutdown had stopped it.
     #[schemars(transform = note("cluster", "exit"))]
     Exit(NoteLine<'a, Exit>),

@@ -36,6 +36,7 @@ fn a_lease_is_broken_only_by_faults_of_the_clock_that_it_trusts() {
         let options = ["--set", clock, faults, "--time-limit", limit];
         let load = ["--rate=100", "--key-count=1", "--fail-fast", "--evidence=off"];
         let (code, results) = place.run_test(&[&["test", &descriptor], &options[..], &load].concat());
+        assert_eq!(results.to_string().contains("(monotonic too)"), faults == slow);
         match is_broken {
             true => assert_eq!(code, Some(1), "{options:?}: {results}"),
             false => assert_valid_history(&results, &["read", "write"]),

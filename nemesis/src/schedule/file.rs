@@ -107,8 +107,12 @@ impl Schedule {
 
     /// The fault kinds in this schedule, in documentation order.
     pub fn kinds(&self) -> Vec<&'static str> {
-        let has = |kind: &&'static str| self.faults.iter().any(|planned| planned.fault.kind() == *kind);
-        history::fault::KINDS.into_iter().filter(has).collect()
+        let has = |kind: &&'static str| self.faults.iter().any(|planned| planned.kind() == *kind);
+        crate::package::KINDS
+            .iter()
+            .map(|kind| kind.name)
+            .filter(has)
+            .collect()
     }
 }
 

@@ -149,7 +149,11 @@ impl Results {
             phases: phase_rows(history),
             ops: operations(history, coverage, main_s),
             errors: ErrorRow::most_frequent(history),
-            faults: coverage.faults.iter().map(fault_row).collect(),
+            faults: coverage
+                .faults
+                .iter()
+                .map(|span| fault_row(span, &coverage.names))
+                .collect(),
             crashes: CrashRow::all(crashes),
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
@@ -179,17 +183,24 @@ fn stop_reason(history: &History, main_ns: (u64, u64)) -> Option<StopReason> {
     })
 }
 
-fn fault_row(span: &history::timeline::FaultSpan) -> FaultRow {
+fn fault_row(span: &history::timeline::FaultSpan, names: &evidence::coverage::FaultNames) -> FaultRow {
     let (shape, sides) = match &span.fault {
         history::Fault::Partition { shape, sides, .. } => (Some(shape.clone()), Some(sides.clone())),
         _ => (None, None),
     };
     let end_ns = span.active_ns(u64::MAX).map(|(_, end_ns)| end_ns);
+    let built_in = || {
+        (
+            text::fault::beginning(&span.fault),
+            text::fault::ending(&span.fault),
+        )
+    };
+    let (beginning, ending) = names.turns(span).unwrap_or_else(built_in);
     FaultRow {
         id: span.id,
-        kind: span.fault.kind().to_owned(),
-        beginning: text::fault::beginning(&span.fault),
-        ending: text::fault::ending(&span.fault),
+        kind: names.kind(span).to_owned(),
+        beginning,
+        ending,
         power: matches!(span.fault, history::Fault::Kill { power: true, .. }),
         shape,
         sides,

@@ -18,6 +18,7 @@ mod large;
 mod logs;
 mod losses;
 mod messages;
+mod named_faults;
 mod script;
 mod sentences;
 mod several;

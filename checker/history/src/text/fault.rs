@@ -220,7 +220,7 @@ fn partition_note(fault: &Fault) -> Option<String> {
 }
 
 /// Nodes or links of a fault: `n1 n2`, `between n1 n2 and n3 n4 n5`, `n1 → n2 n3`.
-fn target(fault: &Fault) -> String {
+pub fn target(fault: &Fault) -> String {
     match fault {
         Fault::Partition {
             shape,

@@ -84,6 +84,14 @@ fn only_the_form_monotonic_rate_changes_the_monotonic_clock() {
         faults.iter().map(|planned| planned.monotonic).collect()
     };
     assert!(!flags("clock").contains(&true) && !flags("clock:monotonic-rate").contains(&false));
+    assert!(
+        generate("clock", 5, 2, 60, 7)
+            .iter()
+            .all(|planned| planned.name().is_none())
+    );
+    let planned = &generate("clock:monotonic-rate", 5, 2, 60, 7)[0];
+    let name = planned.name().unwrap();
+    assert_eq!((name.id, name.kind.as_str()), (planned.id, "clock"));
     let jump = r#"{"schema": "harness.schedule/v1", "faults": [{"end_ms": 9, "monotonic": true,
         "fault": {"kind": "clock", "nodes": ["n1"], "effect": {"does": "offset", "ms": 5}}}]}"#;
     let refused = crate::Schedule::from_json(jump, &["n1".to_owned()], std::time::Duration::from_secs(1));

@@ -30,7 +30,7 @@ pub struct LaneSpan {
     /// `disturbed`.
     pub class: &'static str,
     /// The fault kind, as in `--nemesis`.
-    pub kind: &'static str,
+    pub kind: String,
     /// Whether the fault toggled on and off while it was active.
     pub flaps: bool,
     /// The confirmed start, in nanoseconds.
@@ -66,7 +66,11 @@ fn lane(history: &History, coverage: &Coverage, node: &str) -> Vec<LaneSpan> {
             if let Some(active) = active
                 && span.fault.nodes().contains(&node)
             {
-                lane.push(fault_span(&span.fault, active, node, &history.nodes));
+                let mut drawn = fault_span(&span.fault, active, node, &history.nodes);
+                if let Some((title, _)) = coverage.names.turns(span) {
+                    (drawn.kind, drawn.title) = (coverage.names.kind(span).to_owned(), title);
+                }
+                lane.push(drawn);
             }
         }
         if layer == Layer::Stopped {
@@ -87,7 +91,7 @@ fn crashes(history: &History, node: &str, end_ns: u64) -> Vec<LaneSpan> {
             .find(|operation| operation.outcome == Outcome::Ok && history.node_name(operation) == Some(node));
         spans.push(LaneSpan {
             class: "down",
-            kind: "exit",
+            kind: "exit".to_owned(),
             flaps: false,
             start_ns,
             end_ns: answered.map_or(end_ns, |operation| operation.start_ns),
@@ -175,7 +179,7 @@ impl Layer {
 fn fault_span(fault: &Fault, (start_ns, end_ns): (u64, u64), node: &str, nodes: &[String]) -> LaneSpan {
     let mut span = LaneSpan {
         class: "disturbed",
-        kind: fault.kind(),
+        kind: fault.kind().to_owned(),
         flaps: fault.flap().is_some(),
         start_ns,
         end_ns,

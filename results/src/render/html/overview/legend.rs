@@ -6,6 +6,7 @@ use super::{LEFT, RIGHT};
 use crate::render::html::svg::{Svg, text_width};
 use crate::text::listed;
 use history::fault::KINDS;
+use std::collections::BTreeSet;
 
 /// Width of a swatch and the gap after it.
 const SAMPLE: f64 = 18.0;
@@ -81,10 +82,14 @@ fn entries(lanes: &[Vec<LaneSpan>], extras: &Extras) -> Vec<Entry> {
     if let Some((class, _)) = flapping {
         add(&[class, "flaps"], "on and off");
     }
-    let disturbed: Vec<&str> = KINDS
+    let stripes = lanes.iter().flatten().filter(|span| span.class == "disturbed");
+    let position = |kind: &str| KINDS.iter().take_while(|known| **known != kind).count();
+    let kinds: BTreeSet<_> = stripes
+        .map(|span| (position(&span.kind), span.kind.as_str()))
+        .collect();
+    let disturbed: Vec<&str> = kinds
         .into_iter()
-        .filter(|kind| has(&|span| span.class == "disturbed" && span.kind == *kind))
-        .map(|kind| if kind == "packet" { "packets" } else { kind })
+        .map(|(_, kind)| if kind == "packet" { "packets" } else { kind })
         .collect();
     if !disturbed.is_empty() {
         add(&["disturbed"], &listed(&disturbed, "or"));
@@ -113,7 +118,7 @@ mod tests {
     fn span(class: &'static str, kind: &'static str, flaps: bool) -> LaneSpan {
         LaneSpan {
             class,
-            kind,
+            kind: kind.to_owned(),
             flaps,
             start_ns: 0,
             end_ns: 1,

@@ -8,6 +8,7 @@ use crate::highlight::span::StyledSpan;
 use crate::run::Run;
 use crate::text::{count, listed, stretch};
 use checker::Violation;
+use evidence::coverage::FaultNames;
 use history::timeline::FaultSpan;
 
 /// Maximum number of counterexample operations listed. If there are more, only the first and the last are
@@ -48,6 +49,7 @@ pub fn faults_panel(
     let (from, until) = time_range(data.history, violation);
     let (changes, others) = shown_changes(results, row);
     let has_faults = !changes.is_empty();
+    let names = &data.coverage.names;
     let mut rows = Vec::new();
     let mut events = operation_events(row);
     for change in &changes {
@@ -64,10 +66,10 @@ pub fn faults_panel(
                     false => change.after(),
                 },
                 swatch,
-                event: vec![StyledSpan::plain(crate::text::fault(&span.fault))],
+                event: vec![StyledSpan::plain(names.describe(span, crate::text::fault))],
             });
         } else {
-            events.extend(event(span, change, swatch));
+            events.extend(event(span, names, change, swatch));
         }
     }
     events.sort_by_key(|event| event.at_ns);
@@ -111,9 +113,11 @@ fn title(row: &ViolationRow) -> String {
 }
 
 /// The start or end of a fault, as seen by its nodes.
-fn event(span: &FaultSpan, change: &ChangeRow, swatch: &'static str) -> Option<Event> {
+fn event(span: &FaultSpan, names: &FaultNames, change: &ChangeRow, swatch: &'static str) -> Option<Event> {
     let (start_ns, end_ns) = span.active_ns(u64::MAX)?;
-    let (start, end) = crate::text::fault::turns(&span.fault);
+    let (start, end) = names
+        .turns(span)
+        .unwrap_or_else(|| crate::text::fault::turns(&span.fault));
     let (at_ns, text) = match change.event.as_str() {
         "begin" => (start_ns, start),
         _ => (end_ns, end),

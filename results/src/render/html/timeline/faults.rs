@@ -9,8 +9,8 @@ use super::{Drawing, LANE_GAP};
 use crate::render::html::svg::text_width;
 use crate::text::operation::node_state;
 use crate::text::{names, stretch, visible};
-use evidence::coverage::Coverage;
 use evidence::coverage::quorum::reached;
+use evidence::coverage::{Coverage, FaultNames};
 use history::Fault;
 use history::timeline::FaultSpan;
 
@@ -21,6 +21,7 @@ const PARTITION_LABEL_MIN: f64 = 40.0;
 struct VisibleFault<'a> {
     span: &'a FaultSpan,
     fault: &'a Fault,
+    names: &'a FaultNames,
     left: f64,
     right: f64,
     duration: String,
@@ -56,6 +57,17 @@ impl VisibleFault<'_> {
             true => description.to_owned(),
             false => format!("{description} · no effect observed"),
         }
+    }
+
+    fn description(&self) -> String {
+        self.names.describe(self.span, crate::text::fault)
+    }
+
+    /// The state of a node that the fault has stopped.
+    fn node_state(&self) -> &str {
+        self.names
+            .action(self.span)
+            .unwrap_or_else(|| node_state(self.fault))
     }
 
     fn sign(&self) -> &'static str {
@@ -138,17 +150,23 @@ impl Drawing<'_> {
         let (from, to) = self.axis.range();
         let in_range = |span: &'c FaultSpan| {
             let (start, end) = span.active_ns(u64::MAX)?;
-            (end >= from && start <= to).then(|| self.visible_fault(span, (start, end)))
+            (end >= from && start <= to).then(|| self.visible_fault(span, &coverage.names, (start, end)))
         };
         coverage.faults.iter().filter_map(in_range).collect()
     }
 
-    fn visible_fault<'c>(&self, span: &'c FaultSpan, (start, end): (u64, u64)) -> VisibleFault<'c> {
+    fn visible_fault<'c>(
+        &self,
+        span: &'c FaultSpan,
+        names: &'c FaultNames,
+        (start, end): (u64, u64),
+    ) -> VisibleFault<'c> {
         let (from, to) = self.axis.range();
         let x = |time: u64| self.axis.x(time.clamp(from, to));
         VisibleFault {
             span,
             fault: &span.fault,
+            names,
             left: x(start),
             right: x(end).max(x(start) + 1.5),
             duration: duration(&span.fault, start, end),
@@ -158,7 +176,11 @@ impl Drawing<'_> {
     /// The fault as seen on one of the nodes that it stopped. That node may have come back before the others.
     fn on_node<'c>(&self, node: &str, fault: &VisibleFault<'c>) -> VisibleFault<'c> {
         let stopped = fault.span.stopped_ns(self.history, node, u64::MAX);
-        self.visible_fault(fault.span, stopped.expect("visible faults were active"))
+        self.visible_fault(
+            fault.span,
+            fault.names,
+            stopped.expect("visible faults were active"),
+        )
     }
 
     fn block(&self, node: &str, fault: &VisibleFault<'_>) -> Option<Area> {
@@ -174,11 +196,7 @@ impl Drawing<'_> {
         };
         let class = fault.class(if fault.is_pause() { "paused" } else { "down" });
         let node = visible(node, 20);
-        let title = fault.title(&format!(
-            "{node} {} · {}",
-            node_state(fault.fault),
-            fault.duration
-        ));
+        let title = fault.title(&format!("{node} {} · {}", fault.node_state(), fault.duration));
         self.svg
             .rect(&class, [block.x, block.y, block.width, block.height], &title);
         self.space.mark_busy(block);
@@ -195,7 +213,7 @@ impl Drawing<'_> {
         let name = visible(node, 14);
         let (sign, duration) = (fault.sign(), &fault.duration);
         let labels = [
-            format!("{name} {} · {duration}", node_state(fault.fault)),
+            format!("{name} {} · {duration}", fault.node_state()),
             format!("{sign} {duration}"),
             format!("{sign} {name}"),
             sign.to_owned(),
@@ -227,7 +245,7 @@ impl Drawing<'_> {
 
     /// A stripe at the bottom of each affected lane, with the description on hover.
     fn disturbance(&mut self, fault: &VisibleFault<'_>) {
-        let title = fault.title(&crate::text::fault(fault.fault));
+        let title = fault.title(&fault.description());
         let class = fault.class("disturbed");
         for node in fault.fault.nodes() {
             let Some(lane) = self.lane(node) else { continue };
@@ -239,7 +257,8 @@ impl Drawing<'_> {
 
     /// Labels a stripe on each lane that has space for it.
     fn disturbance_label(&mut self, fault: &VisibleFault<'_>) {
-        let label = crate::text::fault::action(fault.fault) + fault.question_mark();
+        let action = fault.names.action(fault.span).map(str::to_owned);
+        let label = action.unwrap_or_else(|| crate::text::fault::action(fault.fault)) + fault.question_mark();
         for node in fault.fault.nodes() {
             let Some(lane) = self.lane(node) else { continue };
             let (width, y) = (text_width(&label, 11.0), self.lanes[lane].bottom - 19.0);
@@ -262,7 +281,7 @@ impl Drawing<'_> {
     /// every side is a single node, there are no groups to distinguish.
     fn partition(&mut self, sides: &[Vec<String>], fault: &VisibleFault<'_>) {
         let width = fault.right - fault.left;
-        let title = fault.title(&crate::text::fault(fault.fault));
+        let title = fault.title(&fault.description());
         let has_groups = sides.len() < 3 || sides.iter().any(|side| side.len() > 1);
         for (number, side) in sides.iter().enumerate() {
             for node in side {
