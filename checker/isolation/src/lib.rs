@@ -61,7 +61,7 @@ pub use anomaly::{Anomaly, Edge, EdgeKind, Part, Sentence};
 pub use cycles::find_cycle;
 pub use level::{Level, strongest, weakest};
 pub use losses::Loss;
-pub use report::{Report, Verdict, check, check_until};
+pub use report::{Report, Verdict, check, check_level, check_until};
 pub use transactions::{data_type, response_problem};
 
 /// Returns whether the time limit was reached. Once true, it stays true.

@@ -83,6 +83,30 @@ pub fn check_until(
     level: Level,
     is_late: &dyn Fn() -> bool,
 ) -> Result<Report, ReadError> {
+    decide(history, data, level, is_late, true)
+}
+
+/// Like [`check_until`], for a caller that needs only the verdict on `level` and the anomalies that break it.
+/// Other levels may stay undecided, and the report has no losses.
+///
+/// # Errors
+/// As [`check`].
+pub fn check_level(
+    history: &History,
+    data: DataType,
+    level: Level,
+    is_late: &dyn Fn() -> bool,
+) -> Result<Report, ReadError> {
+    decide(history, data, level, is_late, false)
+}
+
+fn decide(
+    history: &History,
+    data: DataType,
+    level: Level,
+    is_late: IsLate<'_>,
+    is_complete: bool,
+) -> Result<Report, ReadError> {
     let transactions = Transactions::new(history, data)?;
     let direct = Direct::new(&transactions);
     let accesses = Accesses::new(&transactions, &direct);
@@ -100,9 +124,12 @@ pub fn check_until(
         explained: FxHashSet::default(),
     };
     check.examine_reads();
-    check.decide_all();
-    check.decide_visibility(&accesses);
-    Ok(check.report(accesses.has_dependencies()))
+    if is_complete || !check.is_decided_by_candidate() {
+        check.decide_all();
+        check.decide_visibility(&accesses);
+    }
+    let losses = is_complete.then(|| losses(&transactions));
+    Ok(check.report(accesses.has_dependencies(), losses.unwrap_or_default()))
 }
 
 struct Check<'a, 'h> {
@@ -140,6 +167,18 @@ impl Check<'_, '_> {
             }
             self.anomalies.append(&mut anomalies);
         }
+    }
+
+    /// Tests whether the first candidate order decides the requested level, and records that result. The
+    /// candidate stays unchanged, so [`Check::decide_all`] finds the same anomalies with and without this test.
+    fn is_decided_by_candidate(&mut self) -> bool {
+        let level = self.level;
+        if level.is_about_visibility() || (self.is_late)() || !self.solver.cyclic(level).is_empty() {
+            return false;
+        }
+        self.order = self.solver.proof(self.transactions, level);
+        self.held.extend(self.order.is_some().then_some(level));
+        self.order.is_some() || self.broken_by_reads.contains(&level)
     }
 
     /// Decides the strictest level first: it usually holds, and then implies all others.
@@ -285,7 +324,7 @@ impl Check<'_, '_> {
         }
     }
 
-    fn report(self, has_dependencies: bool) -> Report {
+    fn report(self, has_dependencies: bool, losses: Vec<Loss>) -> Report {
         let level = self.level;
         let is_broken = |level: &Level| self.is_implied(*level) || self.broken_by_reads.contains(level);
         let broken: Vec<Level> = Level::ALL.into_iter().filter(is_broken).collect();
@@ -309,7 +348,7 @@ impl Check<'_, '_> {
             anomalies,
             order: order.unwrap_or_default(),
             has_dependencies,
-            losses: losses(self.transactions),
+            losses,
         }
     }
 }

@@ -88,11 +88,12 @@ fn check(
     let budget = Budget::new(&settings.limits);
     let (from_null, originals) = checker.with_stand_ins(initial::starting_from_null(history)?);
     let level = checker.fixed_level.unwrap_or(settings.isolation);
-    let report = isolation::check_until(&from_null, checker.data, level, &|| budget.is_late());
+    let decide = match checker.fixed_level {
+        Some(_) => isolation::check_level,
+        None => isolation::check_until,
+    };
+    let report = decide(&from_null, checker.data, level, &|| budget.is_late());
     let mut report = report.map_err(CheckError::Transactions)?;
-    if checker.fixed_level.is_some() {
-        report.losses.clear();
-    }
     initial::restore_values(history, &originals, &mut report);
     let stores = history.keys.len();
     let (invalid, unknown) = match report.verdict {

@@ -4,7 +4,7 @@
 
 use crate::notation::{Step, Transaction, history};
 use crate::oracle::Oracle;
-use isolation::{DataType, Level, Verdict, check};
+use isolation::{DataType, Level, Report, Verdict, check, check_level};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
@@ -176,6 +176,12 @@ fn verdicts_match_brute_force_at_every_level() {
         let oracle = Oracle::new(&transactions, data);
         let asked = Level::ALL[rng.random_range(0..Level::ALL.len())];
         let report = check(&history, data, asked).unwrap();
+        let alone = check_level(&history, data, asked, &|| false).unwrap();
+        let outcome = |report: &Report| {
+            let anomalies = report.anomalies.iter().filter(|anomaly| anomaly.breaks(asked));
+            format!("{:?} {:?}", report.verdict, anomalies.collect::<Vec<_>>())
+        };
+        assert_eq!(outcome(&alone), outcome(&report), "seed {seed}, history {number}");
         for level in Level::ALL {
             let holds = oracle.holds(level);
             *verdicts.entry(holds).or_default() += 1;
