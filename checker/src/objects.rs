@@ -1,7 +1,8 @@
 //! Checks sequential objects: searches for a legal order of each key, and explains the violations.
 //!
 //! A model implements [`object::Object`], and gets its [`Checker`](crate::model::Checker) from `object!`. The
-//! modules `elements`, `names`, `overlap`, `recorded`, `rollback`, `stop` and `tally` are helpers for models.
+//! modules `elements`, `indices`, `names`, `overlap`, `recorded`, `rollback`, `stop` and `tally` are helpers
+//! for models.
 //!
 //! Read next: [`job`] for the steps of a check, `keys` for linearizability, `weaker` for the other
 //! consistency models.
@@ -13,6 +14,7 @@ mod damage;
 mod earliest;
 pub mod elements;
 mod findings;
+pub mod indices;
 mod initial;
 pub mod job;
 mod keys;

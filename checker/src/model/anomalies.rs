@@ -25,6 +25,17 @@ pub(crate) struct Anomaly {
     pub operations: Vec<u32>,
 }
 
+impl Kind {
+    pub(crate) fn anomaly(self, sentence: String, rule: &'static str, operations: &[u32]) -> Anomaly {
+        Anomaly {
+            kind: self,
+            sentence,
+            rule,
+            operations: operations.to_vec(),
+        }
+    }
+}
+
 /// The result of a search for anomalies.
 #[derive(Default)]
 pub(crate) struct Found {

@@ -81,6 +81,7 @@ impl Definition {
 }
 
 /// How a model is inferred from a history if the user does not specify one.
+#[derive(Clone, Copy)]
 pub(crate) enum Inference {
     /// The model shares its operations with another model.
     Never,

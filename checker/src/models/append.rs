@@ -17,10 +17,11 @@ mod explain;
 mod lists;
 
 use crate::objects::elements::{Elements, array_text};
+use crate::objects::indices::{indices, scan_line};
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::tally::{Observation, Tally};
 use crate::proof::explain::Explanation;
-use crate::search::slots::{Entry, Line, Role, scan};
+use crate::search::slots::{Line, Role};
 use crate::verdict::elements::ElementSummary;
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
@@ -39,12 +40,6 @@ pub struct Append<'h> {
     /// The element number of each append argument, and the list number of each read response.
     appended: FxHashMap<Value, u32>,
     shown: FxHashMap<Value, u32>,
-    /// Pairs of a key and a list that some read returned, including all prefixes; and pairs of a key and an
-    /// element of those lists.
-    seen: FxHashSet<(u32, u32)>,
-    seen_elements: FxHashSet<(u32, u32)>,
-    /// Pairs of a key and an element that has a failed append.
-    failed: FxHashSet<(u32, u32)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,10 +56,10 @@ pub enum Response {
     Done,
 }
 
-type AppendCall<'h> = CallOf<Append<'h>>;
+type AppendCall = crate::Call<Op, Response>;
 
 /// The list that a read returned.
-fn list_of(call: &AppendCall<'_>) -> Option<u32> {
+fn list_of(call: &AppendCall) -> Option<u32> {
     match call.output {
         Some(Response::List(list)) => Some(list),
         _ => None,
@@ -72,7 +67,7 @@ fn list_of(call: &AppendCall<'_>) -> Option<u32> {
 }
 
 /// The element that a call appends.
-fn element_of(call: &AppendCall<'_>) -> Option<u32> {
+fn element_of(call: &AppendCall) -> Option<u32> {
     match call.input {
         Op::Append(element) => Some(element),
         _ => None,
@@ -137,34 +132,20 @@ impl SequentialSpec for Append<'_> {
                 suspects: vec![other, longest],
             };
         }
-        let (mut entries, mut indices) = (Vec::new(), Vec::new());
-        for (call, index) in calls.iter().zip(0u32..) {
-            let role = match (call.input, call.output) {
-                (Op::Append(element), _) => Role::Step(element),
-                (Op::Read, Some(Response::List(list))) => Role::See(self.lists.length(list)),
-                _ => continue,
-            };
-            indices.push(index);
-            entries.push(Entry {
-                role,
-                invoke: call.invoke,
-                complete: call.complete,
-            });
-        }
+        let roles = calls.iter().map(|call| match element_of(call) {
+            Some(element) => Some(Role::Step(element)),
+            None => list_of(call).map(|list| Role::See(self.lists.length(list))),
+        });
         let longest_list = self.lists.elements(longest_list);
-        match scan(&entries, Line::Listed(&longest_list)) {
-            Ok(order) => SearchResult::Legal {
-                order: order.into_iter().map(|entry| indices[entry as usize]).collect(),
-            },
+        match scan_line(calls, roles, Line::Listed(&longest_list)) {
+            Ok(order) => SearchResult::Legal { order },
             Err(broken) => {
-                let index = |entry: u32| indices[entry as usize];
-                let mut suspects = vec![index(broken.call), longest];
-                suspects.extend(broken.by.map(index));
+                let mut suspects = vec![broken.call, longest];
+                suspects.extend(broken.by);
                 let distinct: FxHashSet<&u32> = longest_list.iter().collect();
                 if distinct.len() < longest_list.len() {
                     // An element repeats, so it matters which append filled which slot.
-                    let begun = |index: &u32| calls[*index as usize].invoke <= broken.event;
-                    suspects.extend((0..calls.len() as u32).filter(begun));
+                    suspects.extend(indices(calls, |call| call.invoke <= broken.event));
                 }
                 SearchResult::Illegal { suspects }
             }
@@ -214,21 +195,27 @@ impl SequentialSpec for Append<'_> {
 
 impl<'h> Append<'h> {
     pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
-        let mut append = Append {
-            history,
-            append: history.function("append").unwrap_or(u8::MAX),
-            elements: Elements::default(),
-            lists: Lists::new(),
-            appended: FxHashMap::default(),
-            shown: FxHashMap::default(),
-            seen: FxHashSet::default(),
-            seen_elements: FxHashSet::default(),
-            failed: FxHashSet::default(),
-        };
+        let (values, append) = (&history.values, history.function("append").unwrap_or(u8::MAX));
+        let (mut elements, mut lists) = (Elements::default(), Lists::new());
+        let (mut appended, mut shown) = (FxHashMap::default(), FxHashMap::default());
         for operation in &history.operations {
-            append.record(operation);
+            if operation.f == append {
+                appended.insert(operation.input, elements.intern(values, operation.input));
+            } else if operation.outcome == Outcome::Ok
+                && !shown.contains_key(&operation.output)
+                && let Some(text) = array_text(values, operation.output)
+            {
+                shown.insert(operation.output, lists.insert(operation.key, text, &mut elements));
+            }
         }
-        Ok(append)
+        Ok(Append {
+            history,
+            append,
+            elements,
+            lists,
+            appended,
+            shown,
+        })
     }
 }
 
@@ -262,41 +249,6 @@ impl<'h> Object<'h> for Append<'h> {
         }
         let name = |element| self.elements.show(element);
         Some(tally.finish(name, |list| self.lists.elements(list)))
-    }
-}
-
-impl<'h> Append<'h> {
-    /// Records the argument of an append or the result of a read. Ignores responses that are not lists.
-    fn record(&mut self, operation: &'h Operation) {
-        let history = self.history;
-        let values = &history.values;
-        if operation.f == self.append {
-            let element = self.elements.intern(values, operation.input);
-            self.appended.insert(operation.input, element);
-            if operation.outcome == Outcome::Fail {
-                self.failed.insert((operation.key, element));
-            }
-        } else if operation.outcome == Outcome::Ok {
-            let list = match self.shown.get(&operation.output) {
-                Some(known) => *known,
-                None => {
-                    let Some(text) = array_text(values, operation.output) else {
-                        return;
-                    };
-                    let list = self.lists.insert(operation.key, text, &mut self.elements);
-                    self.shown.insert(operation.output, list);
-                    list
-                }
-            };
-            for prefix in self.lists.prefixes(list) {
-                if !self.seen.insert((operation.key, prefix)) {
-                    break;
-                }
-                if let Some((element, _)) = self.lists.split_last(prefix) {
-                    self.seen_elements.insert((operation.key, element));
-                }
-            }
-        }
     }
 }
 

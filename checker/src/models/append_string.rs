@@ -15,6 +15,7 @@ pub(crate) mod definition;
 mod explain;
 
 use crate::model::responses;
+use crate::objects::indices::positions;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop;
 use crate::proof::format::{plain, plain_beside};
@@ -31,6 +32,8 @@ pub struct AppendString<'h> {
     texts: FxHashMap<Value, Arc<str>>,
     /// All texts that gets returned, sorted.
     seen: Vec<Arc<str>>,
+    /// Whether each function returns a text, by function number.
+    returns_text: Vec<bool>,
     /// Whether puts return the previous text.
     puts_get: bool,
     /// Whether appends return the previous text.
@@ -107,11 +110,10 @@ impl SequentialSpec for AppendString<'_> {
     }
 
     fn state_bytes(&self, state: &Text) -> usize {
-        let text = match state {
-            Text::Known(text) => text.len() + 16,
-            Text::Unseen => 0,
-        };
-        size_of::<Text>() + text
+        match state {
+            Text::Known(text) => size_of::<Text>() + text.len() + 16,
+            Text::Unseen => size_of::<Text>(),
+        }
     }
 
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
@@ -122,12 +124,11 @@ impl SequentialSpec for AppendString<'_> {
     /// starts with it.
     fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
         let texts: FxHashSet<&str> = core.iter().filter_map(|call| text_got(call)).collect();
-        let matters = |call: &CallOf<Self>| match &call.input {
+        positions(free, |call| match &call.input {
             Op::Get => false,
             Op::Put(start) => texts.iter().any(|text| text.starts_with(&**start)),
             Op::Append(more) => texts.iter().any(|text| text.contains(&**more)),
-        };
-        (0..free.len()).filter(|index| matters(free[*index])).collect()
+        })
     }
 
     fn show_input(&self, input: &Op) -> String {
@@ -192,9 +193,9 @@ impl<'h> AppendString<'h> {
                 }
             }
         }
-        let is_get = |operation: &&Operation| {
-            operation.outcome == Outcome::Ok && history.function_name(operation).starts_with("get")
-        };
+        let returns_text = |f: &String| functions::returns(f) != Returns::Nothing;
+        let returns_text: Vec<bool> = history.functions.iter().map(returns_text).collect();
+        let is_get = |it: &&Operation| it.outcome == Outcome::Ok && returns_text[usize::from(it.f)];
         let gets = history.operations.iter().filter(is_get);
         let mut seen: Vec<Arc<str>> = gets
             .filter_map(|operation| texts.get(&operation.output).cloned())
@@ -205,6 +206,7 @@ impl<'h> AppendString<'h> {
             history,
             texts,
             seen,
+            returns_text,
             puts_get: history.function("get-and-put").is_some(),
             appends_get: history.function("get-and-append").is_some(),
         })
@@ -215,13 +217,13 @@ impl<'h> Object<'h> for AppendString<'h> {
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let text = |value| self.texts.get(&value).cloned();
         let argument = || text(operation.input).ok_or("the argument of put and append must be a string");
-        let f = self.history.function_name(operation);
-        let input = match f {
+        let input = match self.history.function_name(operation) {
             "put" | "get-and-put" => Op::Put(argument()?),
             "append" | "get-and-append" => Op::Append(argument()?),
             _ => Op::Get,
         };
-        Ok(match (operation.outcome, f.starts_with("get")) {
+        let returns_text = self.returns_text[usize::from(operation.f)];
+        Ok(match (operation.outcome, returns_text) {
             (Outcome::Fail, _) => None,
             (Outcome::Info, _) => Some((input, None)),
             (Outcome::Ok, true) => {
@@ -242,8 +244,7 @@ impl<'h> Object<'h> for AppendString<'h> {
         if calls.iter().any(is_update_with_text) {
             return search::decide(self, calls, budget);
         }
-        let found = decomposition::decompose(calls).and_then(|register| register.judge(budget));
-        match stop::result(found) {
+        match stop::result(decomposition::decide(calls, budget)) {
             Ok(Some(result)) => ("zones", result),
             // The search reaches the same limit, and reports its progress.
             Ok(None) | Err(_) => search::decide(self, calls, budget),

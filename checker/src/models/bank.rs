@@ -12,8 +12,10 @@ mod transfers;
 
 use crate::CheckError;
 use crate::model::anomalies::{Anomaly, marked, through};
+use crate::objects::indices::counts;
 use definition::kinds;
-use history::{History, Operation, Outcome, Promises};
+use history::{History, Operation, Outcome, Promises, functions};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 const SAME_TOTAL: &str = "A transfer only moves money, so all reads return the same total.";
@@ -62,10 +64,11 @@ impl<'h> Bank<'h> {
         let mut banks: Vec<Bank<'h>> = history.keys.iter().map(|_| empty()).collect();
         for (number, operation) in (0u32..).zip(&history.operations) {
             let bank = &mut banks[operation.key as usize];
-            let is_read = history.function_name(operation) == "read";
+            let is_read = functions::is_read(history.function_name(operation));
             match (is_read, operation.outcome) {
                 (true, Outcome::Ok) => {
-                    let balances = balances(history, operation)?;
+                    let malformed = || CheckError::malformed(operation.complete, NO_BALANCES);
+                    let balances = balances(history, operation).ok_or_else(malformed)?;
                     let total = balances.values().flatten().copied().map(i128::from).sum();
                     bank.reads.push(Read {
                         number,
@@ -101,13 +104,8 @@ impl<'h> Bank<'h> {
     /// A read with the expected total: a quiescent read, or else the first read with the most frequent total.
     fn reference(&self) -> Option<&Read<'h>> {
         self.first_balances().or_else(|| {
-            let mut counts: BTreeMap<i128, usize> = BTreeMap::new();
-            for read in &self.reads {
-                *counts.entry(read.total).or_default() += 1;
-            }
-            let highest = counts.values().max().copied();
-            let is_usual = |read: &&Read<'h>| counts.get(&read.total).copied() == highest;
-            self.reads.iter().find(is_usual)
+            let counts = counts(self.reads.iter().map(|read| read.total));
+            self.reads.iter().min_by_key(|read| Reverse(counts[&read.total]))
         })
     }
 
@@ -117,17 +115,14 @@ impl<'h> Bank<'h> {
         };
         let expected = reference.total;
         let wrong = self.reads.iter().filter(|read| read.total != expected);
-        let anomaly = |read: &Read<'h>| Anomaly {
-            kind: kinds::WRONG_TOTAL,
-            sentence: format!(
-                "The balances of a read{} add up to {}, but the total is {}{}.",
-                through(self.history, read.number),
-                marked(&read.total.to_string()),
-                marked(&expected.to_string()),
-                difference(read.total - expected)
-            ),
-            rule: SAME_TOTAL,
-            operations: vec![reference.number, read.number],
+        let anomaly = |read: &Read<'h>| {
+            let (through, difference) = (through(self.history, read.number), read.total.abs_diff(expected));
+            let direction = if read.total < expected { "few" } else { "many" };
+            let [sum, total] = [read.total, expected].map(amount);
+            let sentence = format!(
+                "The balances of a read{through} add up to {sum}, but the total is {total}: {difference} too {direction}."
+            );
+            kinds::WRONG_TOTAL.anomaly(sentence, SAME_TOTAL, &[reference.number, read.number])
         };
         wrong.map(anomaly).collect()
     }
@@ -147,12 +142,7 @@ impl<'h> Bank<'h> {
             } else {
                 continue;
             };
-            anomalies.push(Anomaly {
-                kind: kinds::NO_BALANCE,
-                sentence,
-                rule: ALL_ACCOUNTS,
-                operations: vec![read.number],
-            });
+            anomalies.push(kinds::NO_BALANCE.anomaly(sentence, ALL_ACCOUNTS, &[read.number]));
         }
         anomalies
     }
@@ -162,17 +152,10 @@ impl<'h> Bank<'h> {
             let mut balances = read.balances.iter();
             let (account, balance) =
                 balances.find_map(|(account, balance)| Some((account, balance.filter(|it| *it < 0)?)))?;
-            Some(Anomaly {
-                kind: kinds::OVERDRAFT,
-                sentence: format!(
-                    "Account {} has a balance of {} in a read{}.",
-                    marked(account),
-                    marked(&balance.to_string()),
-                    through(self.history, read.number)
-                ),
-                rule: NO_DEBTS,
-                operations: vec![read.number],
-            })
+            let (account, balance) = (marked(account), amount(balance.into()));
+            let through = through(self.history, read.number);
+            let sentence = format!("Account {account} has a balance of {balance} in a read{through}.");
+            Some(kinds::OVERDRAFT.anomaly(sentence, NO_DEBTS, &[read.number]))
         };
         self.reads.iter().filter_map(debt).collect()
     }
@@ -180,19 +163,17 @@ impl<'h> Bank<'h> {
 
 /// Returns an error message if a read did not return a map of balances.
 pub fn response_problem(history: &History, operation: &Operation) -> Option<&'static str> {
-    let is_read = history.function_name(operation) == "read";
-    (is_read && balances(history, operation).is_err()).then_some(NO_BALANCES)
+    let is_read = functions::is_read(history.function_name(operation));
+    (is_read && balances(history, operation).is_none()).then_some(NO_BALANCES)
 }
 
-/// `: 5 too few`, `: 5 too many`.
-fn difference(surplus: i128) -> String {
-    let direction = if surplus < 0 { "few" } else { "many" };
-    format!(": {} too {direction}", surplus.unsigned_abs())
+/// Formats an amount of money as a marked value.
+fn amount(amount: i128) -> String {
+    marked(&amount.to_string())
 }
 
-fn balances(history: &History, operation: &Operation) -> Result<Balances, CheckError> {
-    serde_json::from_str(&history.values.json(operation.output))
-        .map_err(|_| CheckError::malformed(operation.complete, NO_BALANCES))
+fn balances(history: &History, operation: &Operation) -> Option<Balances> {
+    serde_json::from_str(&history.values.json(operation.output)).ok()
 }
 
 #[cfg(test)]

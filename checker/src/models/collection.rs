@@ -28,7 +28,7 @@ pub(crate) mod sequence;
 mod summary;
 mod total_queue;
 
-use crate::models::collection::summary::{CollectionKind, summarize};
+use crate::objects::indices::{counts, first_of_each_kind, positions};
 use crate::objects::names;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop::{self, Stop};
@@ -38,11 +38,12 @@ use crate::search::{self, SearchResult};
 use crate::verdict::elements::ElementSummary;
 use crate::{Budget, CheckError, Kind, SequentialSpec, Settings};
 use elements::Elements;
-use history::{History, Operation, Outcome, Value};
-use rustc_hash::{FxHashMap, FxHashSet};
+use history::{History, Operation, Outcome, Redelivery, Value};
+use rustc_hash::FxHashSet;
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::marker::PhantomData;
+use summary::summarize;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Op {
@@ -68,8 +69,8 @@ pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
     const NAMES: [&'static [&'static str]; 2];
     /// Past participles of adding and removing, for sentences.
     const PAST: [&'static str; 2];
-    /// The object's name at the start of a sentence.
-    const TITLE: &'static str;
+    /// The noun for the object in a sentence.
+    const NOUN: &'static str;
     /// Name of the algorithm for histories with unique elements.
     const MONITOR: &'static str;
     /// Name of the algorithm for all other histories.
@@ -124,9 +125,7 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
 
     fn step(&self, state: &D::State, input: &Op, output: Option<&Response>) -> Option<D::State> {
         // Most steps of a search fail. Checking the response first avoids cloning the state.
-        if let (Op::Remove, Some(response)) = (input, output)
-            && *response != D::next(state).map_or(Response::Empty, Response::Element)
-        {
+        if output.is_some_and(|response| Some(*response) != self.answer(state, input)) {
             return None;
         }
         self.advance(state.clone(), input, output)
@@ -165,37 +164,19 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
     /// Drops the calls on elements that do not occur in the core.
     fn project(&self, core: &[&CollectionCall], others: &[&CollectionCall]) -> Vec<usize> {
         let core_elements: FxHashSet<Value> = core.iter().filter_map(|call| element(call)).collect();
-        let is_kept =
-            |call: &CollectionCall| element(call).is_none_or(|value| core_elements.contains(&value));
-        (0..others.len())
-            .filter(|index| is_kept(others[*index]))
-            .collect()
+        positions(others, |call| {
+            element(call).is_none_or(|value| core_elements.contains(&value))
+        })
     }
 
     /// A free addition is relevant only if the core removes its element, and a free removal only if the core
     /// adds an element. An element that only free calls add and remove has no influence on the core.
     fn relevant(&self, core: &[&CollectionCall], free: &[&CollectionCall]) -> Vec<usize> {
-        let mut removes: FxHashMap<Value, usize> = FxHashMap::default();
-        let mut adds = 0;
-        for call in core {
-            match (call.input, call.output) {
-                (Op::Add(_), _) => adds += 1,
-                (Op::Remove, Some(Response::Element(value))) => *removes.entry(value).or_default() += 1,
-                (Op::Remove, _) => {}
-            }
-        }
-        let mut is_useful = |call: &CollectionCall| {
-            let left = match call.input {
-                Op::Add(value) => removes.get_mut(&value),
-                Op::Remove => Some(&mut adds),
-            };
-            let Some(left) = left.filter(|left| **left > 0) else {
-                return false;
-            };
-            *left -= 1;
-            true
-        };
-        (0..free.len()).filter(|index| is_useful(free[*index])).collect()
+        let counterparts = counts(core.iter().filter_map(|call| match call.input {
+            Op::Add(_) => Some(Op::Remove),
+            Op::Remove => element(call).map(Op::Add),
+        }));
+        first_of_each_kind(free, |call| Some((call.input, *counterparts.get(&call.input)?)))
     }
 
     fn show_input(&self, input: &Op) -> String {
@@ -207,20 +188,9 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
 
     /// Lists the elements in removal order.
     fn show_state(&self, state: &D::State) -> Option<String> {
-        const SHOWN_MAX: usize = 8;
         let mut rest = state.clone();
-        let mut names: Vec<String> = Vec::new();
-        while let Some(element) = D::remove(&mut rest) {
-            if names.len() == SHOWN_MAX {
-                names.push("…".to_owned());
-                break;
-            }
-            names.push(self.show(element));
-        }
-        Some(match names.is_empty() {
-            true => "empty".to_owned(),
-            false => names.join(", "),
-        })
+        let elements = std::iter::from_fn(|| D::remove(&mut rest));
+        Some(names::abridged(elements.map(|it| self.show(it)), "empty"))
     }
 
     fn show_output(&self, output: &Response) -> String {
@@ -257,6 +227,10 @@ impl<'h, D: Discipline> Collection<'h, D> {
             adds: history.functions.iter().map(is_add).collect(),
             discipline: PhantomData,
         })
+    }
+
+    fn show(&self, element: Value) -> String {
+        format::value(&self.history.values, element)
     }
 }
 
@@ -296,22 +270,12 @@ impl<'h, D: Discipline> Object<'h> for Collection<'h, D> {
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {
-        let kind = CollectionKind {
-            adds: &self.adds,
-            is_fifo: D::IS_LAST_FIRST == Some(false),
-            redelivers: false,
-        };
-        Some(summarize(self.history, kind))
+        let is_fifo = D::IS_LAST_FIRST == Some(false);
+        Some(summarize(self.history, &self.adds, is_fifo, Redelivery::Never))
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        names::with_noun(history, key, D::TITLE, D::TITLE.trim_start_matches("The "))
-    }
-}
-
-impl<D: Discipline> Collection<'_, D> {
-    fn show(&self, element: Value) -> String {
-        format::value(&self.history.values, element)
+        names::with_noun(history, key, &format!("The {}", D::NOUN), D::NOUN)
     }
 }
 

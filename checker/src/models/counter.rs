@@ -17,10 +17,11 @@ mod evidence;
 mod explain;
 mod summary;
 
+use crate::objects::indices::scan_line;
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
 use crate::proof::explain::Explanation;
 use crate::proof::shrink::{Core, distinct};
-use crate::search::slots::{Entry, Line, Role, scan};
+use crate::search::slots::{Line, Role};
 use crate::verdict::elements::ElementSummary;
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings, Violation, proof, search};
 use history::{History, Operation, Outcome, Value};
@@ -30,6 +31,9 @@ use std::time::Instant;
 /// The largest core that is always minimised by search. A larger core that follows from sums alone is already
 /// minimal.
 const SHRINK_MAX: usize = 24;
+
+const NO_AMOUNT: &str = "the argument of an addition must be an integer";
+const NO_VALUE: &str = "the response of a counter must be an integer, or null for 0; record a response without a value as `info`";
 
 #[derive(Debug)]
 pub struct Counter<'h> {
@@ -60,7 +64,7 @@ pub enum Response {
     Done,
 }
 
-type CounterCall<'h> = CallOf<Counter<'h>>;
+type CounterCall = crate::Call<Op, Response>;
 
 impl SequentialSpec for Counter<'_> {
     type Input = Op;
@@ -95,11 +99,8 @@ impl SequentialSpec for Counter<'_> {
     }
 
     fn around(&self, core: &[&CallOf<Self>], free: Vec<CallOf<Self>>) -> Vec<CallOf<Self>> {
-        let returned = core.iter().filter_map(|call| match call.output {
-            Some(Response::Value(value)) => Some(value.unsigned_abs()),
-            _ => None,
-        });
-        let farthest = returned.max().unwrap_or(0);
+        let returned = core.iter().filter_map(|call| returned(call));
+        let farthest = returned.map(i128::unsigned_abs).max().unwrap_or(0);
         let adds = || core.iter().copied().chain(&free).filter_map(amount);
         if adds().any(|amount| amount < 0) && adds().any(|amount| amount > 0) {
             return free;
@@ -156,14 +157,11 @@ impl<'h> Counter<'h> {
                 _ => Function::Read,
             })
             .collect();
-        let adds = history.operations.iter().filter(|operation| {
-            operation.outcome == Outcome::Ok && functions[operation.f as usize] == Function::Add
-        });
-        let mut echo =
-            adds.map(|operation| operation.output.is_null() || operation.output == operation.input);
+        let is_add = |it: &&Operation| it.outcome == Outcome::Ok && functions[it.f as usize] == Function::Add;
+        let mut adds = history.operations.iter().filter(is_add);
         Ok(Counter {
             history,
-            echoes: echo.all(|is_echo| is_echo),
+            echoes: adds.all(|add| add.output.is_null() || add.output == add.input),
             functions,
         })
     }
@@ -174,12 +172,7 @@ impl<'h> Object<'h> for Counter<'h> {
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
-        let amount = || match operation.input.is_null() {
-            true => Ok(1),
-            false => self
-                .number(operation.input)
-                .ok_or("the argument of an addition must be an integer"),
-        };
+        let amount = || argument(self.history, operation).ok_or(NO_AMOUNT);
         let input = match f {
             Function::Read => Op::Read,
             Function::Add | Function::Inc => Op::Add(amount()?),
@@ -190,25 +183,14 @@ impl<'h> Object<'h> for Counter<'h> {
             Outcome::Info => None,
             Outcome::Ok if f != Function::Read && operation.output.is_null() => Some(Response::Done),
             Outcome::Ok if f == Function::Add && self.echoes => Some(Response::Done),
-            Outcome::Ok => {
-                let value = self.returned(operation.output);
-                Some(Response::Value(value.ok_or(
-                    "the response of a counter must be an integer, or null for 0; record a response without a value as `info`",
-                )?))
-            }
+            Outcome::Ok => Some(Response::Value(result(self.history, operation).ok_or(NO_VALUE)?)),
         };
         Ok(Some((input, response)))
     }
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
         if let Some(amount) = common_amount(calls) {
-            let result = match order_of_same_amount(calls, amount) {
-                Ok(order) => SearchResult::Legal { order },
-                Err((call, by)) => SearchResult::Illegal {
-                    suspects: evidence::same_amount(calls, amount, call, by),
-                },
-            };
-            return (Self::ALGORITHM, result);
+            return (Self::ALGORITHM, scan_same_amount(calls, amount));
         }
         match evidence::bounds(calls) {
             Some(suspects) => ("counter, bounds", SearchResult::Illegal { suspects }),
@@ -226,7 +208,7 @@ impl<'h> Object<'h> for Counter<'h> {
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let (subject, erased) = (self.subject(part), part.erased);
+        let (subject, spec, calls) = (self.subject(part), part.erased.spec(), part.erased.calls());
         let began = Instant::now();
         if suspects.len() > SHRINK_MAX && evidence::is_proof(&part.calls, suspects) {
             let core = Core {
@@ -237,46 +219,32 @@ impl<'h> Object<'h> for Counter<'h> {
                 minimal: true,
                 ended_early: None,
             };
-            return proof::explain::explain_core(
-                erased.spec(),
-                &subject,
-                erased.calls(),
-                core,
-                began,
-                budget,
-            );
+            return proof::explain::explain_core(spec, &subject, calls, core, began, budget);
         }
-        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
+        proof::explain::explain(spec, &subject, calls, suspects, budget)
     }
 }
 
-impl Counter<'_> {
-    /// Parses the value that an operation returned. Null counts as 0, because a counter without additions
-    /// need not exist.
-    fn returned(&self, value: Value) -> Option<i128> {
-        match value.is_null() {
-            true => Some(0),
-            false => self.number(value),
-        }
-    }
+/// The argument of an update, which is 1 if it is omitted.
+pub(crate) fn argument(history: &History, update: &Operation) -> Option<i128> {
+    integer(history, update.input, 1)
+}
 
-    /// Parses an integer of up to 64 bits. Sums of four billion of them fit into 128 bits.
-    fn number(&self, value: Value) -> Option<i128> {
-        match value.as_integer() {
-            Some(integer) => Some(i128::from(integer)),
-            None => self
-                .history
-                .values
-                .json(value)
-                .parse::<i64>()
-                .ok()
-                .map(i128::from),
-        }
-    }
+/// The value that an operation returned. Null counts as 0, because a counter without additions need not
+/// exist.
+pub(crate) fn result(history: &History, operation: &Operation) -> Option<i128> {
+    integer(history, operation.output, 0)
+}
+
+/// Parses an integer of up to 64 bits. Sums of four billion of them fit into 128 bits.
+fn integer(history: &History, value: Value, null: i64) -> Option<i128> {
+    let small = value.as_integer().or(value.is_null().then_some(null));
+    let integer = small.or_else(|| history.values.json(value).parse().ok());
+    integer.map(i128::from)
 }
 
 /// The amount that a call adds; `None` for a read.
-fn amount(call: &CounterCall<'_>) -> Option<i128> {
+fn amount(call: &CounterCall) -> Option<i128> {
     match call.input {
         Op::Read => None,
         Op::Add(amount) => Some(amount),
@@ -284,53 +252,39 @@ fn amount(call: &CounterCall<'_>) -> Option<i128> {
 }
 
 /// The amount that every update adds, if it is the same for all and not 0.
-fn common_amount(calls: &[CounterCall<'_>]) -> Option<i128> {
+fn common_amount(calls: &[CounterCall]) -> Option<i128> {
     let mut amounts = calls.iter().filter_map(amount);
     let first = amounts.next().unwrap_or(1);
     (first != 0 && amounts.all(|other| other == first)).then_some(first)
 }
 
-/// A legal order of calls that all add the same amount.
-///
-/// # Errors
-/// Returns the call that cannot be placed, and the call that moved the counter past its value, if any.
-fn order_of_same_amount(calls: &[CounterCall<'_>], amount: i128) -> Result<Vec<u32>, (u32, Option<u32>)> {
-    let (mut entries, mut indices) = (Vec::new(), Vec::new());
+/// Decides calls that all add the same amount.
+fn scan_same_amount(calls: &[CounterCall], amount: i128) -> SearchResult {
+    let mut roles = Vec::with_capacity(calls.len());
     for (call, index) in calls.iter().zip(0u32..) {
-        let role = match (call.input, call.output) {
-            (Op::Read, None) => continue,
-            (Op::Add(_), None | Some(Response::Done)) => Role::Step(0),
-            (input, Some(Response::Value(value))) => {
-                let steps = value / amount;
-                let least = i128::from(input != Op::Read);
-                if value % amount != 0 || steps < least {
-                    return Err((index, None));
-                }
-                let steps = u32::try_from(steps).unwrap_or(u32::MAX);
-                match input {
-                    Op::Read => Role::See(steps),
-                    Op::Add(_) => Role::StepTo(steps),
-                }
-            }
-            (Op::Read, Some(Response::Done)) => continue,
+        let is_add = call.input != Op::Read;
+        let Some(value) = returned(call) else {
+            roles.push(is_add.then_some(Role::Step(0)));
+            continue;
         };
-        indices.push(index);
-        entries.push(Entry {
-            role,
-            invoke: call.invoke,
-            complete: call.complete,
-        });
+        let steps = value / amount;
+        if value % amount != 0 || steps < i128::from(is_add) {
+            return SearchResult::Illegal {
+                suspects: vec![index],
+            };
+        }
+        let role = if is_add { Role::StepTo } else { Role::See };
+        roles.push(Some(role(u32::try_from(steps).unwrap_or(u32::MAX))));
     }
-    match scan(&entries, Line::Same) {
-        Ok(order) => Ok(order.into_iter().map(|entry| indices[entry as usize]).collect()),
-        Err(broken) => Err((
-            indices[broken.call as usize],
-            broken.by.map(|by| indices[by as usize]),
-        )),
+    match scan_line(calls, roles, Line::Same) {
+        Ok(order) => SearchResult::Legal { order },
+        Err(broken) => SearchResult::Illegal {
+            suspects: evidence::same_amount(calls, amount, broken.call, broken.by),
+        },
     }
 }
 
-fn returned(call: &CounterCall<'_>) -> Option<i128> {
+fn returned(call: &CounterCall) -> Option<i128> {
     match call.output {
         Some(Response::Value(value)) => Some(value),
         _ => None,

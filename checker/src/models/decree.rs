@@ -25,6 +25,7 @@ pub(crate) mod definition;
 mod explain;
 pub mod online;
 
+use crate::objects::indices::indices;
 use crate::objects::names;
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
 use crate::proof::format::value;
@@ -119,6 +120,10 @@ impl<'h> Decree<'h> {
             propose: history.function("propose").unwrap_or(u8::MAX),
         })
     }
+
+    fn is_propose(&self, operation: &Operation) -> bool {
+        operation.f == self.propose
+    }
 }
 
 impl<'h> Object<'h> for Decree<'h> {
@@ -139,12 +144,6 @@ impl<'h> Object<'h> for Decree<'h> {
 
     fn explain(&self, part: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> Result<Violation, String> {
         explain::explain(self, part)
-    }
-}
-
-impl Decree<'_> {
-    fn is_propose(&self, operation: &Operation) -> bool {
-        operation.f == self.propose
     }
 }
 
@@ -174,16 +173,10 @@ fn find_winner(calls: &[CallOf<Decree>]) -> Option<Option<u32>> {
 
 /// A legal order, as indices of `calls`.
 fn legal_order(calls: &[CallOf<Decree>], winner: Option<u32>) -> Vec<u32> {
-    let returned = || {
-        calls
-            .iter()
-            .zip(0u32..)
-            .filter_map(|(call, index)| Some((index, call.output?)))
-    };
-    let before = returned().filter(|(_, value)| value.is_null());
-    let after = returned().filter(|(index, value)| !value.is_null() && Some(*index) != winner);
-    let order = before.map(|(index, _)| index).chain(winner);
-    order.chain(after.map(|(index, _)| index)).collect()
+    let before = indices(calls, |call| call.output == Some(Value::NULL));
+    let after = indices(calls, |call| call.output.is_some_and(|value| !value.is_null()));
+    let after = after.into_iter().filter(|index| Some(*index) != winner);
+    before.into_iter().chain(winner).chain(after).collect()
 }
 
 #[cfg(test)]

@@ -20,30 +20,21 @@ pub fn anomalies(history: &History) -> Vec<Anomaly> {
     for (number, operation) in (0u32..).zip(&history.operations) {
         let json = |value| history.values.json(value);
         let through = through(history, number);
-        let anomaly = |kind, sentence| Anomaly {
-            kind,
-            sentence,
-            rule: RULE,
-            operations: vec![number],
-        };
+
         match operation.outcome {
             Outcome::Ok if operation.input != operation.output => {
                 let [input, output] = marked_pair(&json(operation.input), &json(operation.output));
-                changed.push(anomaly(
-                    kinds::CHANGED,
-                    format!("The echo of {input}{through} was {output}."),
-                ));
+                let sentence = format!("The echo of {input}{through} was {output}.");
+                changed.push(kinds::CHANGED.anomaly(sentence, RULE, &[number]));
             }
-            Outcome::Ok => {}
+
             Outcome::Fail | Outcome::Info if is_without_faults && operation.end_ns != u64::MAX => {
                 let why = history.errors.get(&number);
                 let why = why.map_or_else(String::new, |why| format!(": {}", plain(why)));
-                unanswered.push(anomaly(
-                    kinds::MISSING,
-                    format!("{}{through} had no echo{why}.", marked(&json(operation.input))),
-                ));
+                let sentence = format!("{}{through} had no echo{why}.", marked(&json(operation.input)));
+                unanswered.push(kinds::MISSING.anomaly(sentence, RULE, &[number]));
             }
-            Outcome::Fail | Outcome::Info => {}
+            _ => {}
         }
     }
     changed.append(&mut unanswered);

@@ -22,14 +22,15 @@ mod latency;
 
 pub use latency::stable_latencies;
 
-use super::counter::{Counter, definition::COUNTER};
+use super::counter::{Counter, argument, definition::COUNTER, result};
 use super::set::{Set, definition::SET};
 use crate::model::{Checker, Orders, Task, core_events};
 use crate::objects::{check::boxed, job::Job};
+use crate::search::groups::Groups;
 use crate::{AnyAnalysis, CheckError, MalformedResponse, Scope, Violation, Watch};
 use history::timeline::phases;
-use history::{Event, History, Operation, Outcome, Phase, Value};
-use rustc_hash::{FxHashMap, FxHashSet};
+use history::{Event, History, Operation, Outcome, Phase, Value, functions};
+use rustc_hash::FxHashSet;
 use std::borrow::Cow;
 use std::ops::Range;
 
@@ -51,9 +52,7 @@ impl Eventual {
 
 impl Checker for Eventual {
     fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
-        let Task {
-            history, settings, ..
-        } = task;
+        let (history, settings) = (task.history, task.settings);
         let mut analysis = match self {
             Eventual::Set => check_set(task, watch)?,
             Eventual::Counter => {
@@ -113,23 +112,23 @@ fn check_set(task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
 
 /// Returns the history that the linearizable object has to explain.
 fn reduced(object: &Eventual, history: &History) -> History {
-    let first_impossible = match object {
-        Eventual::Set => first_impossible_set,
-        Eventual::Counter => first_impossible_sum,
-    };
     let mut reduced = with_set_functions(history).into_owned();
-    let finals: FxHashSet<u32> = final_reads(history).into_iter().collect();
-    for numbers in by_key(history).into_values() {
-        let (reads, updates): (Vec<u32>, Vec<u32>) = numbers
-            .into_iter()
-            .partition(|number| is_read(history, &history.operations[*number as usize]));
-        let final_reads: Vec<u32> = reads
+    let (finals, by_key) = (final_reads(history), Groups::by_key(history));
+    for key in 0..history.keys.len() as u32 {
+        let is_read = |number: &u32| is_read(history, &history.operations[*number as usize]);
+        let (reads, updates): (Vec<u32>, Vec<u32>) = by_key.get(key).iter().copied().partition(is_read);
+        let mut finals = reads
             .iter()
             .copied()
-            .filter(|read| finals.contains(read))
-            .collect();
+            .filter(|read| finals.binary_search(read).is_ok());
         // One impossible read suffices, and other reads cannot make it possible.
-        let impossible = first_impossible(&mut reduced, &final_reads, &updates);
+        let impossible = match object {
+            Eventual::Set => first_impossible_set(&mut reduced, finals, &updates),
+            Eventual::Counter => {
+                let bounds = SumBounds::new(history, &updates);
+                finals.find(|read| !bounds.allow(history, *read))
+            }
+        };
         for read in reads.into_iter().filter(|read| Some(*read) != impossible) {
             remove(&mut reduced, read);
         }
@@ -162,7 +161,7 @@ pub(crate) fn with_set_functions(history: &History) -> Cow<'_, History> {
     Cow::Owned(renamed)
 }
 
-/// Returns the numbers of the completed final reads.
+/// Returns the numbers of the completed final reads, ascending.
 pub fn final_reads(history: &History) -> Vec<u32> {
     let phases = phases(history);
     let mut final_phases = phases.iter().filter(|(phase, ..)| *phase == Phase::Final);
@@ -180,15 +179,7 @@ pub fn final_reads(history: &History) -> Vec<u32> {
 }
 
 fn is_read(history: &History, operation: &Operation) -> bool {
-    history.function_name(operation) == "read"
-}
-
-fn by_key(history: &History) -> FxHashMap<u32, Vec<u32>> {
-    let mut by_key: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
-    for (number, operation) in (0u32..).zip(&history.operations) {
-        by_key.entry(operation.key).or_default().push(number);
-    }
-    by_key
+    functions::is_read(history.function_name(operation))
 }
 
 /// Marks an operation as failed, so that it has no effect.
@@ -197,26 +188,31 @@ fn remove(history: &mut History, number: u32) {
     (operation.outcome, operation.output) = (Outcome::Fail, Value::NULL);
 }
 
-fn first_impossible_set(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
+fn first_impossible_set(
+    history: &mut History,
+    mut reads: impl Iterator<Item = u32>,
+    updates: &[u32],
+) -> Option<u32> {
     let added = |outcomes: &[Outcome]| -> FxHashSet<Value> {
         let updates = updates.iter().map(|update| &history.operations[*update as usize]);
         let updates = updates.filter(|update| outcomes.contains(&update.outcome));
         updates.map(|update| update.input).collect()
     };
     let (certain, possible) = (added(&[Outcome::Ok]), added(&[Outcome::Ok, Outcome::Info]));
-    reads.iter().copied().find(|read| {
+    reads.find(|read| {
         let output = history.operations[*read as usize].output;
-        history.values.elements(output).is_none_or(|output| {
-            let elements: FxHashSet<Value> = output.iter().copied().collect();
-            let has_duplicates = elements.len() < output.len();
-            has_duplicates || !certain.is_subset(&elements) || !elements.is_subset(&possible)
-        })
+        // Null is the empty set.
+        let Some(output) = history
+            .values
+            .elements(output)
+            .or(output.is_null().then(Vec::new))
+        else {
+            return true;
+        };
+        let elements: FxHashSet<Value> = output.iter().copied().collect();
+        let has_duplicates = elements.len() < output.len();
+        has_duplicates || !certain.is_subset(&elements) || !elements.is_subset(&possible)
     })
-}
-
-fn first_impossible_sum(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
-    let bounds = SumBounds::new(history, updates);
-    reads.iter().copied().find(|read| !bounds.allow(history, *read))
 }
 
 /// Bounds of the final value of a counter.
@@ -237,7 +233,12 @@ impl SumBounds {
             if is_read(history, operation) {
                 continue;
             }
-            let amount = amount(history, operation);
+            let sign = if history.function_name(operation) == "dec" {
+                -1
+            } else {
+                1
+            };
+            let amount = sign * argument(history, operation).unwrap_or(0);
             match operation.outcome {
                 Outcome::Ok => {
                     (bounds.acknowledged, bounds.sum) = (bounds.acknowledged + 1, bounds.sum + amount)
@@ -256,24 +257,8 @@ impl SumBounds {
     }
 
     fn allow(&self, history: &History, read: u32) -> bool {
-        let output = history.operations[read as usize].output;
-        // A counter without additions need not exist, so null counts as 0.
-        let shown = if output.is_null() {
-            Some(0)
-        } else {
-            output.as_integer()
-        };
-        shown.is_some_and(|shown| (self.least..=self.most).contains(&i128::from(shown)))
-    }
-}
-
-/// The amount that an update adds; negative for `dec`. Without an argument it is 1.
-fn amount(history: &History, update: &Operation) -> i128 {
-    // Larger integers were rejected as inputs before.
-    let amount = update.input.as_integer().map_or(1, i128::from);
-    match history.function_name(update) {
-        "dec" => -amount,
-        _ => amount,
+        let shown = result(history, &history.operations[read as usize]);
+        shown.is_some_and(|shown| (self.least..=self.most).contains(&shown))
     }
 }
 

@@ -30,9 +30,10 @@ pub use read::{read_out, response_problem};
 use crate::CheckError;
 use crate::model::anomalies::{Anomaly, marked, marked_pair, through};
 use crate::proof::format::plain;
+use crate::verdict::sentence::lower_first;
 use definition::kinds;
 use history::{History, Outcome};
-use read::Logs;
+use read::{Log, Logs, Message};
 
 /// Returns all anomalies, the worst kinds first.
 pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
@@ -44,8 +45,14 @@ pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
         anomalies.extend(never_polled(history, &logs));
     }
     anomalies.extend(divergent(history, &logs));
-    anomalies.extend(duplicated(&logs));
-    anomalies.extend(unexpected(history, &logs));
+
+    let messages = || {
+        logs.logs
+            .iter()
+            .flat_map(|log| logs.messages_of(log).map(move |it| (log, it)))
+    };
+    anomalies.extend(messages().filter_map(|(log, message)| duplicated(log, message)));
+    anomalies.extend(messages().filter_map(|(log, message)| unexpected(history, log, message)));
     anomalies.extend(precommitted(history, &logs));
     anomalies.extend(polls::anomalies(history, &logs));
     anomalies.extend(sent_backwards(history, &logs));
@@ -65,29 +72,22 @@ fn never_polled(history: &History, logs: &Logs) -> Vec<Anomaly> {
             let Some(sender) = message.acknowledged else {
                 continue;
             };
+            let (through, offset) = (through(history, sender), log.offset(message.first));
             let sent = format!(
-                "Message {} of log {}{} was acknowledged at offset {}",
-                marked(&message.text),
-                plain(&log.name),
-                through(history, sender),
-                log.offset(message.first),
+                "{}{through} was acknowledged at offset {offset}",
+                named(log, message)
             );
-            match last_polled.filter(|(position, _)| message.last <= Some(*position)) {
-                Some((position, reader)) => lost.push(Anomaly {
-                    kind: kinds::LOST_WRITE,
-                    sentence: format!(
-                        "{sent} and never polled, though offset {} was.",
-                        log.offset(Some(position))
-                    ),
-                    rule: "Every acknowledged message before a polled one is polled by some client.",
-                    operations: vec![sender, reader],
-                }),
-                None => unseen.push(Anomaly {
-                    kind: kinds::UNSEEN,
-                    sentence: format!("{sent}, and no poll ever returned it."),
-                    rule: "Every acknowledged message is eventually polled by some client.",
-                    operations: vec![sender],
-                }),
+            if let Some((position, reader)) =
+                last_polled.filter(|(position, _)| message.last <= Some(*position))
+            {
+                let polled = log.offset(Some(position));
+                let sentence = format!("{sent} and never polled, though offset {polled} was.");
+                let rule = "Every acknowledged message before a polled one is polled by some client.";
+                lost.push(kinds::LOST_WRITE.anomaly(sentence, rule, &[sender, reader]));
+            } else {
+                let sentence = format!("{sent}, and no poll ever returned it.");
+                let rule = "Every acknowledged message is eventually polled by some client.";
+                unseen.push(kinds::UNSEEN.anomaly(sentence, rule, &[sender]));
             }
         }
     }
@@ -105,77 +105,48 @@ fn divergent(history: &History, logs: &Logs) -> Vec<Anomaly> {
             };
             let [first, second] = [one, other].map(|message| &logs.messages[*message as usize].text);
             let [first, second] = marked_pair(first, second);
-            divergent.push(Anomaly {
-                kind: kinds::INCONSISTENT_OFFSETS,
-                sentence: format!(
-                    "Offset {offset} of log {} is message {first}{} and message {second}{}.",
-                    plain(&log.name),
-                    through(history, *by_one),
-                    through(history, *by_other),
-                ),
-                rule: "An offset of a log has one message, the same for all clients.",
-                operations: vec![*by_one, *by_other],
-            });
+            let (name, [a, b]) = (
+                plain(&log.name),
+                [*by_one, *by_other].map(|it| through(history, it)),
+            );
+            let sentence =
+                format!("Offset {offset} of log {name} is message {first}{a} and message {second}{b}.");
+            let rule = "An offset of a log has one message, the same for all clients.";
+            divergent.push(kinds::INCONSISTENT_OFFSETS.anomaly(sentence, rule, &[*by_one, *by_other]));
         }
     }
     divergent
 }
 
-/// Messages at several offsets.
-fn duplicated(logs: &Logs) -> Vec<Anomaly> {
-    let mut duplicated = Vec::new();
-    for log in &logs.logs {
-        for message in logs.messages_of(log) {
-            let [Some(first), Some(second)] = message.offsets else {
-                continue;
-            };
-            duplicated.push(Anomaly {
-                kind: kinds::DUPLICATE,
-                sentence: format!(
-                    "Message {} of log {} was sent once and is at offset {} and at offset {}.",
-                    marked(&message.text),
-                    plain(&log.name),
-                    first.0,
-                    second.0,
-                ),
-                rule: "A message that was sent once is in its log once.",
-                operations: vec![first.1, second.1],
-            });
-        }
-    }
-    duplicated
+/// A message at several offsets.
+fn duplicated(log: &Log, message: &Message) -> Option<Anomaly> {
+    let ((first, one), (second, other)) = message.offsets[0].zip(message.offsets[1])?;
+    let named = named(log, message);
+    let sentence = format!("{named} was sent once and is at offset {first} and at offset {second}.");
+    let rule = "A message that was sent once is in its log once.";
+    Some(kinds::DUPLICATE.anomaly(sentence, rule, &[one, other]))
 }
 
-/// Messages that were polled although they were never sent, or the send failed.
-fn unexpected(history: &History, logs: &Logs) -> Vec<Anomaly> {
-    let mut unexpected = Vec::new();
-    for log in &logs.logs {
-        for message in logs.messages_of(log) {
-            let Some(reader) = message.reader else { continue };
-            let (text, name) = (marked(&message.text), plain(&log.name));
-            let through = through(history, reader);
-            match message.sender {
-                None => unexpected.push(Anomaly {
-                    kind: kinds::UNSENT,
-                    sentence: format!("Message {text} of log {name} was polled{through}, but never sent."),
-                    rule: "A log contains only messages that were sent to it.",
-                    operations: vec![reader],
-                }),
-                Some(sender) if history.operations[sender as usize].outcome == Outcome::Fail => {
-                    unexpected.push(Anomaly {
-                        kind: kinds::ABORTED_READ,
-                        sentence: format!(
-                            "Message {text} of log {name} was polled{through}, but its send had failed."
-                        ),
-                        rule: "A failed send leaves no message.",
-                        operations: vec![sender, reader],
-                    });
-                }
-                Some(_) => {}
-            }
-        }
-    }
-    unexpected
+/// A message that was polled although it was never sent, or the send failed.
+fn unexpected(history: &History, log: &Log, message: &Message) -> Option<Anomaly> {
+    let reader = message.reader?;
+    let sentence = |problem: &str| {
+        let (named, through) = (named(log, message), through(history, reader));
+        format!("{named} was polled{through}, but {problem}.")
+    };
+    let Some(sender) = message.sender else {
+        let rule = "A log contains only messages that were sent to it.";
+        return Some(kinds::UNSENT.anomaly(sentence("never sent"), rule, &[reader]));
+    };
+    (history.operations[sender as usize].outcome == Outcome::Fail).then(|| {
+        let rule = "A failed send leaves no message.";
+        kinds::ABORTED_READ.anomaly(sentence("its send had failed"), rule, &[sender, reader])
+    })
+}
+
+/// `Message 7 of log x`.
+fn named(log: &Log, message: &Message) -> String {
+    format!("Message {} of log {}", marked(&message.text), plain(&log.name))
 }
 
 /// Finds messages that were polled by the transaction that sent them.
@@ -183,21 +154,14 @@ fn precommitted(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let mut precommitted = Vec::new();
     for poll in &logs.polls {
         for (log, messages) in &poll.messages {
-            let own = messages
-                .iter()
-                .map(|message| &logs.messages[*message as usize])
-                .find(|message| message.sender == Some(poll.operation));
-            precommitted.extend(own.map(|message| Anomaly {
-                kind: kinds::PRECOMMITTED_READ,
-                sentence: format!(
-                    "A transaction{} polled message {} of log {}, which it had sent itself.",
-                    through(history, poll.operation),
-                    marked(&message.text),
-                    plain(&logs.logs[*log as usize].name),
-                ),
-                rule: "A message can be polled once its transaction has committed.",
-                operations: vec![poll.operation],
-            }));
+            let mut polled = messages.iter().map(|it| &logs.messages[*it as usize]);
+            if let Some(own) = polled.find(|message| message.sender == Some(poll.operation)) {
+                let through = through(history, poll.operation);
+                let own = lower_first(&named(&logs.logs[*log as usize], own));
+                let sentence = format!("A transaction{through} polled {own}, which it had sent itself.");
+                let rule = "A message can be polled once its transaction has committed.";
+                precommitted.push(kinds::PRECOMMITTED_READ.anomaly(sentence, rule, &[poll.operation]));
+            }
         }
     }
     precommitted
@@ -213,20 +177,19 @@ fn sent_backwards(history: &History, logs: &Logs) -> Vec<Anomaly> {
             && second_position <= first_position
         {
             let log = &logs.logs[earlier.log as usize];
-            backwards.push(Anomaly {
-                kind: kinds::NONMONOTONIC_SEND,
-                sentence: format!(
-                    "Client {} sent {} and then {} to log {}, but they are at offsets {} and {}.",
-                    history.client(&history.operations[earlier.operation as usize]),
-                    marked(&first.text),
-                    marked(&second.text),
-                    plain(&log.name),
-                    log.offset(first.first),
-                    log.offset(second.first),
-                ),
-                rule: "The messages of one client to one log keep their order.",
-                operations: vec![earlier.operation, later.operation],
-            });
+            let client = history.client(&history.operations[earlier.operation as usize]);
+            let [(a, at_a), (b, at_b)] = [first, second].map(|it| (marked(&it.text), log.offset(it.first)));
+            let sent = format!(
+                "Client {client} sent {a} and then {b} to log {}",
+                plain(&log.name)
+            );
+            let sentence = format!("{sent}, but they are at offsets {at_a} and {at_b}.");
+            let rule = "The messages of one client to one log keep their order.";
+            backwards.push(kinds::NONMONOTONIC_SEND.anomaly(
+                sentence,
+                rule,
+                &[earlier.operation, later.operation],
+            ));
         }
     }
     backwards

@@ -139,9 +139,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
             false => is_owner,
         };
         if !is_possible {
-            return output
-                .is_none_or(|response| *response == Response::Failed)
-                .then_some(next);
+            return matches!(output, None | Some(Response::Failed)).then_some(next);
         }
         if input.acquire {
             let is_again = REENTRANT && is_owner;
@@ -270,30 +268,24 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> Object<'h> for Lock<'h, REEN
         let input = Op {
             acquire,
             owner: Owner::new(operation),
-            lost_from: match acquire {
-                true => self.losses.lost_from(operation),
-                false => NEVER,
-            },
+            lost_from: self.losses.lost_from(operation),
             latest: match self.losses.is_empty() {
                 true => NEVER,
                 false => operation.complete,
             },
         };
-        Ok(match operation.outcome {
+        let token = operation.output.as_integer();
+        let output = match operation.outcome {
             Outcome::Ok if FENCED && !REENTRANT && acquire && !self.has_tokens => return Err(NO_TOKEN),
-            Outcome::Ok if FENCED && acquire => {
-                let token = operation.output.as_integer();
-                let response = match token {
-                    None if REENTRANT => Response::Done,
-                    token => Response::Token(token),
-                };
-                Some((input, Some(response)))
+            Outcome::Ok if FENCED && acquire && (token.is_some() || !REENTRANT) => {
+                Some(Response::Token(token))
             }
-            Outcome::Ok => Some((input, Some(Response::Done))),
-            Outcome::Info => Some((input, None)),
-            Outcome::Fail if self.strict_fail => Some((input, Some(Response::Failed))),
-            Outcome::Fail => None,
-        })
+            Outcome::Ok => Some(Response::Done),
+            Outcome::Info => None,
+            Outcome::Fail if self.strict_fail => Some(Response::Failed),
+            Outcome::Fail => return Ok(None),
+        };
+        Ok(Some((input, output)))
     }
 
     fn decide(&self, calls: &[LockCall], budget: &Budget) -> (&'static str, SearchResult) {

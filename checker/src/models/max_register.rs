@@ -14,6 +14,7 @@
 
 pub(crate) mod definition;
 
+use crate::objects::indices::{indices, positions};
 use crate::objects::names::upper_first;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::recorded::wait;
@@ -26,6 +27,8 @@ use rustc_hash::FxHashSet;
 use std::cmp::Reverse;
 
 const RULE: &str = "A max register returns the largest number written so far.";
+const NO_ARGUMENT: &str = "the argument of a write must be an integer of at most 61 bits";
+const NO_RESULT: &str = "a read must return an integer of at most 61 bits, or null";
 
 #[derive(Debug)]
 pub struct MaxRegister<'h> {
@@ -88,8 +91,9 @@ impl SequentialSpec for MaxRegister<'_> {
     fn relevant(&self, core: &[&MaxRegisterCall], free: &[&MaxRegisterCall]) -> Vec<usize> {
         let reads = core.iter().filter(|call| call.input == Op::Read);
         let mut returned: FxHashSet<i64> = reads.filter_map(|call| number(call)).collect();
-        let is_needed = |index: &usize| number(free[*index]).is_some_and(|number| returned.remove(&number));
-        (0..free.len()).filter(is_needed).collect()
+        positions(free, |call| {
+            number(call).is_some_and(|number| returned.remove(&number))
+        })
     }
 
     fn show_input(&self, input: &Op) -> String {
@@ -119,28 +123,25 @@ impl SequentialSpec for MaxRegister<'_> {
             return Explanation::general(name, core.len());
         };
         let (subject, returned, other) = (upper_first(name), show(read), show(greatest));
-        let (kind, sentence) = match (core.len(), greatest.input) {
+        let (kind, shown) = match (core.len(), greatest.input) {
             (1, _) => (
                 kinds::READ_FROM_NOWHERE,
-                format!("{subject} returned {returned}, which had never been written."),
+                format!("{returned}, which had never been written"),
             ),
-            (2, Op::Read) => (
-                kinds::GOING_BACK,
-                format!(
-                    "{subject} returned {other} and,{} later, {returned}.",
-                    wait(self.history, greatest, read)
-                ),
-            ),
+            (2, Op::Read) => {
+                let wait = wait(self.history, greatest, read);
+                (kinds::GOING_BACK, format!("{other} and,{wait} later, {returned}"))
+            }
             (2, Op::Write(_)) => (
                 kinds::STALE_READ,
-                format!("{subject} returned {returned} after {other} had been written."),
+                format!("{returned} after {other} had been written"),
             ),
             _ => (
                 kinds::STALE_READ,
-                format!("{subject} returned {returned}, which was written only after {other}."),
+                format!("{returned}, which was written only after {other}"),
             ),
         };
-        kind.explanation(sentence, RULE)
+        kind.explanation(format!("{subject} returned {shown}."), RULE)
     }
 
     fn why(&self, core: &[&MaxRegisterCall], first: usize, second: usize) -> Option<String> {
@@ -168,23 +169,16 @@ impl<'h> Object<'h> for MaxRegister<'h> {
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let input = match self.write == Some(operation.f) {
-            true => Op::Write(
-                operation
-                    .input
-                    .as_integer()
-                    .ok_or("the argument of a write must be an integer of at most 61 bits")?,
-            ),
+            true => Op::Write(operation.input.as_integer().ok_or(NO_ARGUMENT)?),
             false => Op::Read,
         };
         let output = match (operation.outcome, input) {
             (Outcome::Fail, _) => return Ok(None),
             (Outcome::Info, _) => None,
             (Outcome::Ok, Op::Write(_)) => Some(Response::Done),
-            (Outcome::Ok, Op::Read) => match (operation.output.as_integer(), operation.output.is_null()) {
-                (None, false) => {
-                    return Err("a read must return an integer of at most 61 bits, or null");
-                }
-                (largest, _) => Some(Response::Largest(largest)),
+            (Outcome::Ok, Op::Read) => match operation.output.as_integer() {
+                None if !operation.output.is_null() => return Err(NO_RESULT),
+                largest => Some(Response::Largest(largest)),
             },
         };
         Ok(Some((input, output)))
@@ -214,8 +208,7 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     let call = |index: u32| &calls[index as usize];
     let is_read = |index: &u32| call(*index).input == Op::Read;
     // A read without a response says nothing.
-    let counts = |index: &u32| call(*index).is_required() || !is_read(index);
-    let mut indices: Vec<u32> = (0..calls.len() as u32).filter(counts).collect();
+    let mut indices = indices(calls, |call| call.is_required() || call.input != Op::Read);
     // The sort is stable: calls with the same number stay in the order of their invocations.
     indices.sort_by_key(|index| Reverse(number(call(*index))));
     let mut placed = Vec::with_capacity(indices.len());

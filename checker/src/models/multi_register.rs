@@ -17,12 +17,13 @@ mod explain;
 mod graph;
 mod transactions;
 
-use super::register::{self, op_table};
+use super::register::{self, op_table::OpTable};
+use crate::objects::indices::first_of_each_kind;
+use crate::objects::names::abridged;
 use crate::objects::object::{Object, ParsedCall};
 use crate::proof::format::value;
-use crate::search::calls::select;
 use crate::search::{self, beam};
-use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
+use crate::{Budget, Call, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value, Values};
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::SmallVec;
@@ -105,7 +106,7 @@ impl SequentialSpec for MultiRegister<'_> {
     }
 
     fn is_read(&self, input: &Op, _: Option<&Response>) -> bool {
-        input.iter().all(|step| matches!(step, Step::Read(_)))
+        writes(input).next().is_none()
     }
 
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
@@ -119,68 +120,36 @@ impl SequentialSpec for MultiRegister<'_> {
     }
 
     fn state_bytes(&self, state: &Self::State) -> usize {
-        let heap = if state.spilled() {
-            state.capacity() * size_of::<Option<Value>>()
-        } else {
-            0
-        };
-        size_of::<Self::State>() + heap
+        let heap = if state.spilled() { state.capacity() } else { 0 };
+        size_of::<Self::State>() + heap * size_of::<Option<Value>>()
     }
 
     /// A free transaction is relevant only if the core reads one of its writes. Identical transactions are
     /// needed at most once per call of the core.
     fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
-        let mut read: FxHashSet<(u32, Value)> = FxHashSet::default();
-        for call in core {
-            read.extend(reads(call));
-        }
-        let mut counts: FxHashMap<&Op, usize> = FxHashMap::default();
-        let mut is_relevant = |call: &'_ &CallOf<Self>, op| {
-            let is_read = |step: &Step| matches!(*step, Step::Write(register, value) if read.contains(&(register, value)));
-            let count = counts.entry(op).or_default();
-            *count += 1;
-            *count <= core.len() && call.input.iter().any(is_read)
-        };
-        let indices = free.iter().enumerate();
-        indices
-            .filter_map(|(index, call)| is_relevant(call, &call.input).then_some(index))
-            .collect()
+        let read: FxHashSet<(u32, Value)> = core.iter().flat_map(|call| reads(call)).collect();
+        first_of_each_kind(free, |call| {
+            let is_read = writes(&call.input).any(|write| read.contains(&write));
+            is_read.then_some((&call.input, core.len()))
+        })
     }
 
     fn show_input(&self, input: &Op) -> String {
         let show = |step: &Step| match *step {
-            Step::Read(register) => {
-                format!("read {}", self.transactions.register_name(register, &self.values))
+            Step::Read(register) => format!("read {}", self.register_name(register)),
+            Step::Write(register, new) => {
+                format!("{} := {}", self.register_name(register), value(&self.values, new))
             }
-            Step::Write(register, new) => format!(
-                "{} := {}",
-                self.transactions.register_name(register, &self.values),
-                value(&self.values, new)
-            ),
         };
         input.iter().map(show).collect::<Vec<_>>().join(", ")
     }
 
     fn show_state(&self, state: &Self::State) -> Option<String> {
-        const SHOWN_MAX: usize = 8;
-        let known = state
-            .iter()
-            .zip(0u32..)
-            .filter_map(|(value, register)| Some((register, (*value)?)));
-        let mut names: Vec<String> = known
-            .take(SHOWN_MAX + 1)
-            .map(|(register, held)| {
-                let name = self.transactions.register_name(register, &self.values);
-                format!("{name} = {}", value(&self.values, held))
-            })
-            .collect();
-        if names.len() > SHOWN_MAX {
-            names[SHOWN_MAX] = "…".to_owned();
-        }
-        Some(match names.is_empty() {
-            true => "unknown".to_owned(),
-            false => names.join(", "),
-        })
+        let known = state.iter().zip(0u32..).filter_map(|(held, register)| {
+            let held = value(&self.values, (*held)?);
+            Some(format!("{} = {held}", self.register_name(register)))
+        });
+        Some(abridged(known, "unknown"))
     }
 
     fn tell(&self, name: &str, core: &[&CallOf<Self>]) -> Explanation {
@@ -199,28 +168,28 @@ impl SequentialSpec for MultiRegister<'_> {
 }
 
 /// The registers and values that a call read, except for reads of its own writes.
-fn reads(call: &CallOf<MultiRegister>) -> SmallVec<[(u32, Value); 4]> {
-    read_values(&call.input, call.output.as_ref())
-}
-
-fn read_values(input: &Op, output: Option<&Response>) -> SmallVec<[(u32, Value); 4]> {
+fn reads(call: &Call<Op, Response>) -> SmallVec<[(u32, Value); 4]> {
     let mut written: SmallVec<[u32; 4]> = SmallVec::new();
     let mut read = SmallVec::new();
-    let mut returned = output.into_iter().flatten();
-    for step in input.iter() {
+    let mut returned = call.output.iter().flatten();
+    for step in call.input.iter() {
         match *step {
             Step::Write(register, _) => written.push(register),
             Step::Read(register) => {
-                let value = returned.next().copied();
-                read.extend(
-                    value
-                        .filter(|_| !written.contains(&register))
-                        .map(|value| (register, value)),
-                );
+                let value = returned.next().filter(|_| !written.contains(&register));
+                read.extend(value.map(|value| (register, *value)));
             }
         }
     }
     read
+}
+
+/// The registers and values that a transaction writes, in order.
+fn writes(steps: &[Step]) -> impl Iterator<Item = (u32, Value)> {
+    steps.iter().filter_map(|step| match *step {
+        Step::Write(register, value) => Some((register, value)),
+        Step::Read(_) => None,
+    })
 }
 
 impl<'h> MultiRegister<'h> {
@@ -238,9 +207,7 @@ impl<'h> MultiRegister<'h> {
 
 impl<'h> Object<'h> for MultiRegister<'h> {
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
-        let Some(op) = self.transactions.op(operation.input) else {
-            return Err(NO_TRANSACTION);
-        };
+        let op = self.transactions.op(operation.input).ok_or(NO_TRANSACTION)?;
         Ok(match operation.outcome {
             Outcome::Fail => None,
             Outcome::Info => Some((op, None)),
@@ -265,15 +232,12 @@ impl<'h> Object<'h> for MultiRegister<'h> {
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
         let known = self.with_known_initials(calls);
-        for register in known.registers_alone(calls).into_iter().flatten() {
-            let table = op_table::OpTable {
-                entries: register.entries,
-                values: register.numbers.len() as u32,
-            };
-            if let Some((_, SearchResult::Illegal { suspects })) =
-                register::judge(&table, budget, &|_, _| None)
+        for (calls, initial) in known.registers_alone(calls).iter().zip(&known.initial) {
+            if let Some(table) = initial.and_then(|initial| OpTable::new(calls, initial))
+                && let Some((_, SearchResult::Illegal { suspects })) =
+                    register::judge(&table, budget, &|_, _| None)
             {
-                let suspects = select(&register.calls, &suspects);
+                let suspects = suspects.iter().map(|it| calls[*it as usize].number).collect();
                 return ("registers one by one", SearchResult::Illegal { suspects });
             }
         }
@@ -288,6 +252,11 @@ impl<'h> Object<'h> for MultiRegister<'h> {
 }
 
 impl MultiRegister<'_> {
+    fn register_name(&self, register: u32) -> String {
+        let name = value(&self.values, self.transactions.register(register));
+        name.trim_matches('"').to_owned()
+    }
+
     /// Searches a long history for a legal order; `None` if the beam search finds none.
     fn search_beam(&self, calls: &[CallOf<Self>], budget: &Budget) -> Option<SearchResult> {
         if calls.iter().filter(|call| call.is_required()).count() < BEAM_CALLS_MIN {
@@ -311,21 +280,17 @@ impl MultiRegister<'_> {
     fn initial_values(&self, calls: &[CallOf<Self>]) -> Vec<Option<Value>> {
         let mut written: FxHashMap<(u32, Value), u32> = FxHashMap::default();
         for call in calls {
-            for step in call.input.iter() {
-                if let Step::Write(register, value) = *step {
-                    let first = written.entry((register, value)).or_insert(call.invoke);
-                    *first = (*first).min(call.invoke);
-                }
+            for write in writes(&call.input) {
+                let first = written.entry(write).or_insert(call.invoke);
+                *first = (*first).min(call.invoke);
             }
         }
         // If several such values contradict each other, the value that was read first wins.
         let mut found: Vec<Option<(u32, Value)>> = vec![None; self.initial.len()];
         for call in calls {
             for (register, value) in reads(call) {
-                if written
-                    .get(&(register, value))
-                    .is_none_or(|first| *first > call.complete)
-                {
+                let first_write = written.get(&(register, value));
+                if first_write.is_none_or(|first| *first > call.complete) {
                     let slot = &mut found[register as usize];
                     let read = (call.complete, value);
                     *slot = Some(slot.map_or(read, |other| other.min(read)));
@@ -337,74 +302,38 @@ impl MultiRegister<'_> {
         given.zip(found).map(|(given, found)| given.or(found)).collect()
     }
 
-    /// The calls projected onto each register; `None` for a register with an unknown initial value.
-    fn registers_alone(&self, calls: &[CallOf<Self>]) -> Vec<Option<RegisterCalls>> {
-        let initials = self.initial.iter();
-        let mut registers: Vec<Option<RegisterCalls>> = initials
-            .map(|initial| Some(RegisterCalls::new((*initial)?)))
-            .collect();
-        for (call, index) in calls.iter().zip(0u32..) {
-            // For each register of the call, the value that it read and the last value that it wrote.
-            let mut changes: SmallVec<[Change; 4]> = SmallVec::new();
-            for (register, value) in reads(call) {
-                if !changes.iter().any(|(other, ..)| *other == register) {
-                    changes.push((register, Some(value), None));
-                }
-            }
-            for step in call.input.iter() {
-                if let Step::Write(register, value) = *step {
-                    match changes.iter_mut().find(|(other, ..)| *other == register) {
-                        Some((.., written)) => *written = Some(value),
-                        None => changes.push((register, None, Some(value))),
+    /// The calls projected onto each register, numbered by their indices in `calls`.
+    fn registers_alone(&self, calls: &[CallOf<Self>]) -> Vec<Vec<Call<register::Op, register::Response>>> {
+        use register::Op::{Cas, Read, Write};
+        use register::Response::{Done, Value as Returned};
+        let mut registers: Vec<Vec<Call<_, _>>> = vec![Vec::new(); self.initial.len()];
+        for (call, number) in calls.iter().zip(0u32..) {
+            let reads = reads(call)
+                .into_iter()
+                .map(|(register, value)| (register, Read, Returned(value)));
+            let writes = writes(&call.input).map(|(register, value)| (register, Write(value), Done));
+            // The first value that the call read from a register, and the last value that it wrote, make one
+            // call on that register.
+            for (register, input, output) in reads.chain(writes) {
+                let projected = &mut registers[register as usize];
+                let earlier = projected.pop_if(|last| last.number == number);
+                let (input, output) = match (earlier.map(|it| (it.input, it.output)), input) {
+                    (Some((Read, Some(Returned(old))) | (Cas(old, _), _)), Write(new)) => {
+                        (Cas(old, new), Some(Done))
                     }
-                }
-            }
-            for (register, read, written) in changes {
-                if let Some(calls) = &mut registers[register as usize] {
-                    calls.add(call, index, read, written);
-                }
+                    (Some(first), Read) => first,
+                    _ => (input, Some(output)),
+                };
+                projected.push(Call {
+                    input,
+                    output,
+                    invoke: call.invoke,
+                    complete: call.complete,
+                    number,
+                });
             }
         }
         registers
-    }
-}
-
-/// A register, the value that a call read from it, and the last value that the call wrote to it.
-type Change = (u32, Option<Value>, Option<Value>);
-
-struct RegisterCalls {
-    /// The indices of the register's calls among all calls.
-    calls: Vec<u32>,
-    entries: Vec<op_table::Entry>,
-    numbers: FxHashMap<Value, u32>,
-}
-
-impl RegisterCalls {
-    fn new(initial: Value) -> RegisterCalls {
-        RegisterCalls {
-            calls: Vec::new(),
-            entries: Vec::new(),
-            numbers: FxHashMap::from_iter([(initial, op_table::INITIAL)]),
-        }
-    }
-
-    fn add(&mut self, call: &CallOf<MultiRegister>, index: u32, read: Option<Value>, written: Option<Value>) {
-        let mut number = |value: Value| {
-            let next = self.numbers.len() as u32;
-            *self.numbers.entry(value).or_insert(next)
-        };
-        let action = match (read.map(&mut number), written.map(&mut number)) {
-            (None, None) => return,
-            (Some(old), Some(new)) if old != new => op_table::Action::Cas(old, new),
-            (Some(old), _) => op_table::Action::Read(old),
-            (None, Some(new)) => op_table::Action::Write(new),
-        };
-        self.calls.push(index);
-        self.entries.push(op_table::Entry {
-            action,
-            invoke: call.invoke,
-            complete: call.complete,
-        });
     }
 }
 

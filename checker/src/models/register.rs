@@ -34,9 +34,11 @@ use crate::proof::shrink;
 use crate::search::{self, Inconclusive};
 use crate::{Budget, CallOf, CheckError, Limit, SearchResult, SequentialSpec, Settings, Violation};
 use beam::Recent;
+pub(crate) use explain::{REPLACED_STAYS, WRITTEN_FIRST, with_initial};
 use functions::Function;
 use history::{History, Operation, Outcome, Value, Values};
 use op_table::OpTable;
+pub(crate) use relevant::leading_to;
 use rustc_hash::FxHashMap;
 use std::borrow::Cow;
 

@@ -21,6 +21,7 @@ pub(crate) mod definition;
 mod explain;
 mod greedy;
 
+use crate::objects::indices::{first_of_each_kind, positions};
 use crate::objects::names;
 use crate::objects::object::{Object, ParsedCall};
 use crate::proof::explain::Explanation;
@@ -97,31 +98,20 @@ impl<const MUTEX: bool> SequentialSpec for Semaphore<'_, MUTEX> {
     }
 
     fn answer(&self, taken: &u32, input: &Op) -> Option<Response> {
-        self.step(taken, input, Some(&Response::Done))
-            .map_or(Some(Response::Failed), |_| Some(Response::Done))
+        let done = self.step(taken, input, Some(&Response::Done));
+        Some(done.map_or(Response::Failed, |_| Response::Done))
     }
 
     /// Drops the longest prefix of calls with equally many acquires and releases.
     fn project(&self, core: &[&SemaphoreCall], others: &[&SemaphoreCall]) -> Vec<usize> {
         let cancelled = cancelled_until(core, others);
-        (0..others.len())
-            .filter(|index| others[*index].complete > cancelled)
-            .collect()
+        positions(others, |call| call.complete > cancelled)
     }
 
     /// Between two calls of the core, no more calls of one kind can matter than there are permits.
     fn relevant(&self, core: &[&SemaphoreCall], free: &[&SemaphoreCall]) -> Vec<usize> {
-        let mut remaining: FxHashMap<Op, usize> = FxHashMap::default();
-        let mut is_relevant = |call: &SemaphoreCall| {
-            let most = core.len().saturating_mul(call.input.permits as usize);
-            let remaining = remaining.entry(call.input).or_insert(most);
-            let is_relevant = *remaining > 0;
-            *remaining = remaining.saturating_sub(1);
-            is_relevant
-        };
-        (0..free.len())
-            .filter(|index| is_relevant(free[*index]))
-            .collect()
+        let most = |op: Op| core.len().saturating_mul(op.permits as usize);
+        first_of_each_kind(free, |call| Some((call.input, most(call.input))))
     }
 
     fn show_input(&self, input: &Op) -> String {
@@ -150,6 +140,10 @@ impl<const MUTEX: bool> SequentialSpec for Semaphore<'_, MUTEX> {
     fn why(&self, core: &[&SemaphoreCall], first: usize, second: usize) -> Option<String> {
         explain::explain_order::<MUTEX>(core[first], core[second])
     }
+}
+
+fn positive(number: i64) -> Option<u32> {
+    u32::try_from(number).ok().filter(|number| *number > 0)
 }
 
 /// Whether [`greedy`] can decide these calls.
@@ -203,13 +197,9 @@ impl<'h, const MUTEX: bool> Semaphore<'h, MUTEX> {
                 continue;
             }
             let number = operation.input.as_integer().or(operation.output.as_integer());
-            let number = number
-                .and_then(|number| u32::try_from(number).ok())
-                .filter(|number| *number > 0);
             let malformed = |problem| CheckError::malformed(operation.invoke, problem);
-            let number = number.ok_or_else(|| {
-                malformed("the argument of `permits` must be the number of permits, 1 or more")
-            })?;
+            let problem = "the argument of `permits` must be the number of permits, 1 or more";
+            let number = number.and_then(positive).ok_or(malformed(problem))?;
             if *permits.entry(operation.key).or_insert(number) != number {
                 return Err(malformed("the number of permits of a semaphore must not change"));
             }
@@ -242,18 +232,13 @@ impl<'h, const MUTEX: bool> Object<'h> for Semaphore<'h, MUTEX> {
             }
         };
         let count = match operation.input.as_integer() {
-            Some(count) if !MUTEX => u32::try_from(count)
-                .ok()
-                .filter(|count| *count > 0)
-                .ok_or("the number of permits to acquire or release must be 1 or more")?,
-            // A string argument is the name of the client.
-            None if !MUTEX
-                && !operation.input.is_null()
-                && !self.history.values.json(operation.input).starts_with('"') =>
-            {
-                return Err(NO_COUNT);
+            _ if MUTEX || operation.input.is_null() => 1,
+            Some(count) => {
+                positive(count).ok_or("the number of permits to acquire or release must be 1 or more")?
             }
-            _ => 1,
+            // A string argument is the name of the client.
+            None if self.history.values.json(operation.input).starts_with('"') => 1,
+            None => return Err(NO_COUNT),
         };
         let input = Op {
             acquire,

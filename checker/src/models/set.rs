@@ -25,7 +25,7 @@ use crate::verdict::elements::{ElementSummary, Latencies};
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
 use members::{Members, mix};
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
 const NO_ELEMENTS: &str = "a read of a set must return an array of its elements, or null if it is empty";
@@ -44,10 +44,6 @@ pub struct Set<'h> {
     /// The index in `read_sets` of each read response.
     read_responses: FxHashMap<Value, u32>,
     read_sets: Vec<ReadSet>,
-    /// Pairs of a key and an element that some operation observed.
-    seen: FxHashSet<(u32, u32)>,
-    /// Pairs of a key and an element that has a failed `add`.
-    failed: FxHashSet<(u32, u32)>,
 }
 
 #[derive(Debug)]
@@ -74,10 +70,8 @@ pub enum Op {
     Remove(u32),
     Contains(u32),
     Read,
-    /// The merged adds of these elements. Only `context` creates this variant.
-    AddAll(Arc<[u32]>),
-    /// The merged removes of these elements.
-    RemoveAll(Arc<[u32]>),
+    /// Merged updates that make these elements present, or absent. Only `context` creates this variant.
+    Merged(Arc<[u32]>, bool),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -89,7 +83,7 @@ pub enum Response {
     Set(u32),
 }
 
-type SetCall<'h> = CallOf<Set<'h>>;
+type SetCall = crate::Call<Op, Response>;
 
 impl SequentialSpec for Set<'_> {
     type Input = Op;
@@ -101,42 +95,26 @@ impl SequentialSpec for Set<'_> {
     }
 
     fn step(&self, members: &Members, input: &Op, output: Option<&Response>) -> Option<Members> {
-        let (next, answer) = match input {
-            Op::Add(element) => (members.with(*element), !members.has(*element)),
-            Op::Remove(element) => (members.without(*element), members.has(*element)),
-            Op::Contains(element) => (members.clone(), members.has(*element)),
-            Op::AddAll(all) => {
-                return Some(
-                    all.iter()
-                        .fold(members.clone(), |members, element| members.with(*element)),
-                );
-            }
-            Op::RemoveAll(all) => {
-                return Some(
-                    all.iter()
-                        .fold(members.clone(), |members, element| members.without(*element)),
-                );
-            }
-            Op::Read => {
-                let Some(Response::Set(number)) = output else {
-                    return Some(members.clone());
-                };
-                return members
-                    .matches(&self.read_sets[*number as usize])
-                    .then(|| members.clone());
-            }
+        let fits = match output {
+            Some(Response::Set(number)) => members.matches(self.read_set(*number)),
+            Some(flag @ Response::Bool(_)) => self.answer(members, input) == Some(*flag),
+            Some(Response::Done) | None => true,
         };
-        match output {
-            Some(Response::Bool(changed)) => (*changed == answer).then_some(next),
-            _ => Some(next),
+        let mut next = fits.then(|| members.clone())?;
+        match input {
+            Op::Add(element) => next.set(*element, true),
+            Op::Remove(element) => next.set(*element, false),
+            Op::Merged(all, is_present) => all.iter().for_each(|element| next.set(*element, *is_present)),
+            Op::Contains(_) | Op::Read => {}
         }
+        Some(next)
     }
 
     fn is_pure(&self, input: &Op, output: Option<&Response>) -> bool {
         match input {
             Op::Contains(_) | Op::Read => true,
             Op::Add(_) | Op::Remove(_) => output == Some(&Response::Bool(false)),
-            Op::AddAll(_) | Op::RemoveAll(_) => false,
+            Op::Merged(..) => false,
         }
     }
 
@@ -144,7 +122,7 @@ impl SequentialSpec for Set<'_> {
         match input {
             Op::Add(element) => Some(Response::Bool(!members.has(*element))),
             Op::Remove(element) | Op::Contains(element) => Some(Response::Bool(members.has(*element))),
-            Op::Read | Op::AddAll(_) | Op::RemoveAll(_) => None,
+            Op::Read | Op::Merged(..) => None,
         }
     }
 
@@ -167,24 +145,22 @@ impl SequentialSpec for Set<'_> {
             Op::Remove(element) => format!("remove({})", show(element)),
             Op::Contains(element) => format!("contains({})", show(element)),
             Op::Read => "read".to_owned(),
-            Op::AddAll(all) => format!("add {}", self.elements.show_all(all, ['{', '}'])),
-            Op::RemoveAll(all) => format!("remove {}", self.elements.show_all(all, ['{', '}'])),
+            Op::Merged(all, true) => format!("add {}", self.show_all(all)),
+            Op::Merged(all, false) => format!("remove {}", self.show_all(all)),
         }
     }
 
     fn show_state(&self, members: &Members) -> Option<String> {
         let mut all: Vec<u32> = members.iter().collect();
         all.sort_unstable();
-        Some(self.elements.show_all(&all, ['{', '}']))
+        Some(self.show_all(&all))
     }
 
     fn show_output(&self, output: &Response) -> String {
         match output {
             Response::Bool(changed) => changed.to_string(),
             Response::Done => "ok".to_owned(),
-            Response::Set(number) => self
-                .elements
-                .show_all(&self.read_sets[*number as usize].elements, ['{', '}']),
+            Response::Set(number) => self.show_all(&self.read_set(*number).elements),
         }
     }
 
@@ -213,8 +189,6 @@ impl<'h> Set<'h> {
             element_responses: FxHashMap::default(),
             read_responses: FxHashMap::default(),
             read_sets: Vec::new(),
-            seen: FxHashSet::default(),
-            failed: FxHashSet::default(),
         };
         for operation in &history.operations {
             set.record(operation);
@@ -266,6 +240,10 @@ impl<'h> Object<'h> for Set<'h> {
 }
 
 impl Set<'_> {
+    fn show_all(&self, elements: &[u32]) -> String {
+        self.elements.show_all(elements, ['{', '}'])
+    }
+
     /// Whether the response to an update says only that it took effect.
     fn is_echo(&self, operation: &Operation) -> bool {
         let is_query = self.functions[operation.f as usize] == Function::Contains;
@@ -316,57 +294,31 @@ impl Set<'_> {
 
     /// Records the argument and the response of an operation. Ignores malformed responses.
     fn record(&mut self, operation: &Operation) {
-        let values = &self.history.values;
-        let f = self.functions[operation.f as usize];
-        if f == Function::Read {
-            if operation.outcome != Outcome::Ok {
-                return;
-            }
-            let number = match self.read_responses.get(&operation.output) {
-                Some(known) => *known,
-                None => {
-                    let Some(text) = array_text(values, operation.output) else {
-                        return;
-                    };
-                    let elements = array_elements(text, 1)
-                        .map(|(json, _)| self.elements.intern_json(json))
-                        .collect();
-                    self.read_sets.push(ReadSet::new(elements));
-                    let number = self.read_sets.len() as u32 - 1;
-                    self.read_responses.insert(operation.output, number);
-                    number
-                }
-            };
-            let elements = &self.read_sets[number as usize].elements;
-            self.seen
-                .extend(elements.iter().map(|element| (operation.key, *element)));
+        let (values, output) = (&self.history.values, operation.output);
+        let is_read = self.functions[operation.f as usize] == Function::Read;
+        if !is_read {
+            let element = self.elements.intern(values, operation.input);
+            self.arguments.insert(operation.input, element);
+        }
+        if operation.outcome != Outcome::Ok || !is_read && self.is_echo(operation) {
             return;
         }
-        let element = self.elements.intern(values, operation.input);
-        self.arguments.insert(operation.input, element);
-        if f == Function::Add && operation.outcome == Outcome::Fail {
-            self.failed.insert((operation.key, element));
-        }
-        if operation.outcome != Outcome::Ok || self.is_echo(operation) {
+        let Some(text) = array_text(values, output) else {
             return;
-        }
-        let flag = match self.element_responses.get(&operation.output) {
-            Some((_, flag)) => *flag,
-            None => {
-                let text = array_text(values, operation.output).unwrap_or_default();
-                let mut parts = array_elements(text, 1).map(|(json, _)| json);
-                let (returned, flag) = match (parts.next(), parts.next(), parts.next()) {
-                    (Some(element), Some("true"), None) => (element, true),
-                    (Some(element), Some("false"), None) => (element, false),
-                    _ => return,
-                };
-                let returned = self.elements.intern_json(returned);
-                self.element_responses.insert(operation.output, (returned, flag));
-                flag
-            }
         };
-        if flag && f == Function::Contains || !flag && f == Function::Add {
-            self.seen.insert((operation.key, element));
+        let mut parts = array_elements(text, 1).map(|(json, _)| json);
+        if is_read {
+            self.read_responses.entry(output).or_insert_with(|| {
+                let elements = parts.map(|json| self.elements.intern_json(json));
+                self.read_sets.push(ReadSet::new(elements.collect()));
+                self.read_sets.len() as u32 - 1
+            });
+        } else if !self.element_responses.contains_key(&output)
+            && let (Some(element), Some(flag @ ("true" | "false")), None) =
+                (parts.next(), parts.next(), parts.next())
+        {
+            let response = (self.elements.intern_json(element), flag == "true");
+            self.element_responses.insert(output, response);
         }
     }
 }
@@ -374,15 +326,10 @@ impl Set<'_> {
 impl ReadSet {
     fn new(mut elements: Vec<u32>) -> ReadSet {
         elements.sort_unstable();
-        let duplicate = elements
-            .windows(2)
-            .find(|pair| pair[0] == pair[1])
-            .map(|pair| pair[0]);
+        let duplicate = elements.windows(2).find(|it| it[0] == it[1]).map(|it| it[0]);
         elements.dedup();
         ReadSet {
-            fingerprint: elements
-                .iter()
-                .fold(0, |fingerprint, element| fingerprint ^ mix(*element)),
+            fingerprint: elements.iter().fold(0, |all, element| all ^ mix(*element)),
             elements: elements.into_boxed_slice(),
             duplicate,
         }

@@ -52,18 +52,11 @@ impl Checker for Transactions {
             let mut settings = task.settings.clone();
             let time = settings.limits.time;
             settings.limits.time = time.map(|time| time.saturating_sub(analysis.stats.took));
-            let settings = &settings;
-            let check_again = |history: &History| {
-                check(
-                    self,
-                    Task {
-                        history,
-                        settings,
-                        ..task
-                    },
-                )
-                .ok()
+            let task = Task {
+                settings: &settings,
+                ..task
             };
+            let check_again = |history: &History| check(self, Task { history, ..task }).ok();
             suggestion::suggest(task.history, &mut analysis, &check_again);
         }
         Ok(analysis)
@@ -76,14 +69,8 @@ impl Checker for Transactions {
     }
 }
 
-fn check(
-    checker: &Transactions,
-    Task {
-        model,
-        history,
-        settings,
-    }: Task<'_>,
-) -> Result<AnyAnalysis, CheckError> {
+fn check(checker: &Transactions, task: Task<'_>) -> Result<AnyAnalysis, CheckError> {
+    let (model, history, settings) = (task.model, task.history, task.settings);
     let began = Instant::now();
     let budget = Budget::new(&settings.limits);
     let (from_null, originals) = checker.with_stand_ins(initial::starting_from_null(history)?);
@@ -136,16 +123,17 @@ fn levels(report: &Report) -> IsolationLevels {
 
 /// The violation for data that is missing at the end, which no isolation level forbids.
 fn loss(history: &History, loss: &Loss) -> Violation {
-    let anomaly = anomalies::Anomaly {
-        kind: match loss.nodes_differ {
-            true => kinds::DIVERGED,
-            false => kinds::LOST,
-        },
-        sentence: marked(&loss.sentence, &loss.transactions),
-        rule: WRITES_STAY,
-        operations: loss.transactions.clone(),
+    let kind = if loss.nodes_differ {
+        kinds::DIVERGED
+    } else {
+        kinds::LOST
     };
-    anomalies::violation(history, anomaly, 0)
+    let sentence = marked(&loss.sentence, &loss.transactions);
+    anomalies::violation(
+        history,
+        kind.anomaly(sentence, WRITES_STAY, &loss.transactions),
+        0,
+    )
 }
 
 fn violation(history: &History, anomaly: &Anomaly) -> Violation {
@@ -184,29 +172,21 @@ fn rule(anomaly: &Anomaly) -> String {
 fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
     let index = |number: u32| anomaly.transactions.binary_search(&number).unwrap_or_default();
     let (from, to) = (index(edge.from), index(edge.to));
-    let operation = |number: u32| -> &Operation { &history.operations[number as usize] };
-    let gap_ns = operation(edge.to)
-        .start_ns
-        .saturating_sub(operation(edge.from).end_ns);
+    let [first, second] = [edge.from, edge.to].map(|number| &history.operations[number as usize]);
     let (one, other) = (Label::new(from), Label::new(to));
     let access = match (&edge.key, &edge.value) {
         (Some(key), Some(value)) => format!("{} in {}", plain(value), plain(key.trim_matches('"'))),
         _ => String::new(),
     };
-    let kind = match edge.kind {
-        EdgeKind::Process | EdgeKind::RealTime => ReasonKind::RealTime { gap_ns },
-        EdgeKind::Written | EdgeKind::Read | EdgeKind::Overwritten => ReasonKind::Value,
-    };
-    let short = match edge.kind {
+    let (kind, short) = match edge.kind {
         EdgeKind::Process | EdgeKind::RealTime => {
-            format!(
-                "{one} completed{} before {other} began",
-                gap(operation(edge.from), operation(edge.to))
-            )
+            let gap_ns = second.start_ns.saturating_sub(first.end_ns);
+            let short = format!("{one} completed{} before {other} began", gap(first, second));
+            (ReasonKind::RealTime { gap_ns }, short)
         }
-        EdgeKind::Read => format!("{other} saw {access}"),
-        EdgeKind::Overwritten => format!("{one} missed {access}"),
-        EdgeKind::Written => format!("{other} wrote {access} later"),
+        EdgeKind::Read => (ReasonKind::Value, format!("{other} saw {access}")),
+        EdgeKind::Overwritten => (ReasonKind::Value, format!("{one} missed {access}")),
+        EdgeKind::Written => (ReasonKind::Value, format!("{other} wrote {access} later")),
     };
     let sentence = marked(&edge.sentence, &anomaly.transactions);
     parts::reason(from, to, kind, &sentence, &short)

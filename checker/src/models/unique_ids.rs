@@ -97,8 +97,7 @@ impl SequentialSpec for UniqueIds<'_> {
         kinds::DUPLICATE.explanation(sentence, "Every id is issued only once.")
     }
 
-    fn why(&self, core: &[&CallOf<Self>], first: usize, second: usize) -> Option<String> {
-        let _ = (core, first, second);
+    fn why(&self, _: &[&CallOf<Self>], _: usize, _: usize) -> Option<String> {
         Some("the second call returned an id that was already issued.".to_owned())
     }
 }
@@ -106,11 +105,8 @@ impl SequentialSpec for UniqueIds<'_> {
 impl<'h> UniqueIds<'h> {
     pub fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
         let mut issued = FxHashSet::default();
-        let generated = history
-            .operations
-            .iter()
-            .filter(|operation| operation.outcome == Outcome::Ok);
-        let repeated = generated.filter(|operation| !issued.insert((operation.key, operation.output)));
+        let is_repeated = |it: &&Operation| it.outcome == Outcome::Ok && !issued.insert((it.key, it.output));
+        let repeated = history.operations.iter().filter(is_repeated);
         Ok(UniqueIds {
             history,
             repeated: repeated.map(|operation| operation.output).collect(),

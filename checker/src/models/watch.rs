@@ -39,22 +39,18 @@ struct Promised(Vec<EventPromise>);
 
 impl Promised {
     fn new(history: &History, settings: &Settings) -> Promised {
-        let given = settings
+        if let Some(given) = settings
             .promises
             .events
-            .clone()
-            .or(history.promises.events.clone());
-        if let Some(given) = given {
-            return Promised(given);
+            .as_ref()
+            .or(history.promises.events.as_ref())
+        {
+            return Promised(given.clone());
         }
         // If the recorder does not mark which events arrived in one message, atomicity would appear violated.
         let knows_messages = history.watch_events.iter().any(|event| event.has_more);
-        let promises = EventPromise::USUAL.into_iter();
-        Promised(
-            promises
-                .filter(|promise| *promise != EventPromise::Atomic || knows_messages)
-                .collect(),
-        )
+        let is_checked = |promise: &EventPromise| *promise != EventPromise::Atomic || knows_messages;
+        Promised(EventPromise::USUAL.into_iter().filter(is_checked).collect())
     }
 
     fn has(&self, promise: EventPromise) -> bool {
@@ -64,6 +60,11 @@ impl Promised {
     /// Whether a write takes effect at most once. Otherwise a retry may give it a second revision.
     fn applies_writes_once(&self) -> bool {
         self.has(EventPromise::Unique) || self.has(EventPromise::Linearizable)
+    }
+
+    /// Whether the events of each key are in order.
+    fn is_ordered(&self) -> bool {
+        self.has(EventPromise::Ordered) || self.has(EventPromise::OrderedByKey)
     }
 
     /// Whether each key has a separate revision counter.
@@ -110,20 +111,16 @@ impl Found {
 }
 
 /// Finds all violations of the event guarantees in a history.
-fn check(
-    Task {
-        history, settings, ..
-    }: Task<'_>,
-) -> Result<anomalies::Found, CheckError> {
-    let budget = Budget::new(&settings.limits);
-    let history = &*steps::prepared(history)?;
+fn check(task: Task<'_>) -> Result<anomalies::Found, CheckError> {
+    let budget = Budget::new(&task.settings.limits);
+    let history = &*steps::prepared(task.history)?;
     if history.operations.is_empty() {
         return Err(CheckError::Malformed {
             event: 0,
             problem: "there are no operations; record the writes as well, because events are compared with them",
         });
     }
-    let promised = Promised::new(history, settings);
+    let promised = Promised::new(history, task.settings);
     let mut found = Found::default();
     let writes = Writes::new(history);
     let changes = Changes::new(history, &writes, promised.counts_by_key(), &mut found);
@@ -167,18 +164,13 @@ fn about_change(
     (subscription, event): (u32, u32),
     sentence: String,
 ) -> (Anomaly, Option<Place>) {
-    let anomaly = Anomaly {
-        kind,
-        sentence,
-        rule,
-        operations: vec![change.writer.unwrap_or_else(|| operation_near(history, event))],
-    };
+    let operation = change.writer.unwrap_or_else(|| operation_near(history, event));
     let place = Place {
         subscription,
         revision: change.revision,
         key: change.key,
     };
-    (anomaly, Some(place))
+    (kind.anomaly(sentence, rule, &[operation]), Some(place))
 }
 
 /// The last operation invoked up to `event`. Used for anomalies that involve no known operation.
@@ -196,16 +188,13 @@ fn about(history: &History, subscription: &Subscription) -> String {
         (None, Some(key)) => key_name(history, key),
         (None, None) => "all keys".to_owned(),
     };
-    let from = match subscription.from {
-        Some(from) => format!(" from revision {from}"),
-        None => String::new(),
-    };
+    let from = subscription
+        .from
+        .map_or_else(String::new, |from| format!(" from revision {from}"));
     let node = history.nodes.get(subscription.node as usize);
     let node = node.map_or_else(String::new, |node| format!(" through {}", plain(node)));
-    format!(
-        "client {} watched {keys}{node}{from}",
-        history.subscriber(subscription)
-    )
+    let client = history.subscriber(subscription);
+    format!("client {client} watched {keys}{node}{from}")
 }
 
 /// `x`, or `key 60`: a bare number would read like a value.
@@ -219,21 +208,27 @@ fn key_name(history: &History, key: Value) -> String {
 
 /// `the change of x to 9 in revision 57`, or `the deletion of x in revision 57`.
 fn described(history: &History, change: &Change) -> String {
-    let key = key_name(history, change.key);
-    let revision = format!(" in revision {}", change.revision);
-    match change.value.is_null() {
-        true => format!("the deletion of {key}{revision}"),
-        false => format!(
-            "the change of {key} to {}{revision}",
-            value(history, change.value)
-        ),
-    }
+    described_to(history, None, change.parts())
 }
 
-/// Like `described`, for a sentence that has already named the key.
-fn described_without_key(history: &History, change: &Change) -> String {
-    let key = key_name(history, change.key);
-    described(history, change).replacen(&format!(" of {key}"), "", 1)
+/// Like `described`, given the key, the new value and the revision. Omits the key if the sentence has already
+/// `named` it.
+fn described_to(
+    history: &History,
+    named: Option<Value>,
+    (key, new, revision): (Value, Value, u64),
+) -> String {
+    let key = match named == Some(key) {
+        true => String::new(),
+        false => format!(" of {}", key_name(history, key)),
+    };
+    match new.is_null() {
+        true => format!("the deletion{key} in revision {revision}"),
+        false => format!(
+            "the change{key} to {} in revision {revision}",
+            value(history, new)
+        ),
+    }
 }
 
 /// A marked value, or `a deletion` for null.

@@ -1,4 +1,4 @@
-//! The name of an object within a sentence.
+//! The name and the state of an object within a sentence.
 
 use crate::proof::format::value;
 use history::History;
@@ -22,6 +22,20 @@ pub(crate) fn upper_first(name: &str) -> String {
     match name.contains(' ') && FIRST_WORDS.contains(&first_word) {
         true => capitalized(name),
         false => name.to_owned(),
+    }
+}
+
+/// Lists the first parts of a state, or returns `empty` if there are none.
+pub(crate) fn abridged(parts: impl Iterator<Item = String>, empty: &str) -> String {
+    const SHOWN_MAX: usize = 8;
+    let mut shown: Vec<String> = parts.take(SHOWN_MAX + 1).collect();
+    if let Some(rest) = shown.get_mut(SHOWN_MAX) {
+        *rest = "…".to_owned();
+    }
+    if shown.is_empty() {
+        empty.to_owned()
+    } else {
+        shown.join(", ")
     }
 }
 

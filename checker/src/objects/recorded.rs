@@ -1,8 +1,9 @@
 //! Looks up the history operations that correspond to the calls of a core, for explanations.
 
-use crate::Call;
+use super::object::Object;
 use crate::proof::format::gap;
-use history::{History, Operation, Outcome};
+use crate::{Call, CallOf};
+use history::{History, Operation};
 
 pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
     &history.operations[call.number as usize]
@@ -22,10 +23,26 @@ pub(crate) fn on_same_object<'h, I, O>(
     operations.filter(move |operation| operation.key == key)
 }
 
-/// The operations on the object of a call that ended `ok`.
-pub(crate) fn acknowledged<'h, I, O>(history: &'h History, call: &Call<I, O>) -> Vec<&'h Operation> {
-    let is_ok = |operation: &&Operation| operation.outcome == Outcome::Ok;
-    on_same_object(history, call).filter(is_ok).collect()
+/// The calls on the object of a call that took effect or may have taken effect, as the history records them.
+pub(crate) fn calls<'h, M: Object<'h>>(model: &M, history: &History, call: &CallOf<M>) -> Vec<CallOf<M>> {
+    let key = operation(history, call).key;
+    let numbered = history
+        .operations
+        .iter()
+        .zip(0u32..)
+        .filter(|(it, _)| it.key == key);
+    let calls = numbered.filter_map(|(operation, number)| {
+        // The check has already rejected malformed operations.
+        let (input, output) = model.parse(operation).ok()??;
+        Some(Call {
+            input,
+            output,
+            invoke: operation.invoke,
+            complete: operation.complete,
+            number,
+        })
+    });
+    calls.collect()
 }
 
 /// The [`gap`] between two calls.

@@ -4,8 +4,9 @@
 //! misses an update that other operations observe. Two contradicting operations can be either case, so the
 //! decision depends on all other operations on the object.
 
-use history::Operation;
-use rustc_hash::FxHashSet;
+use super::recorded::operation;
+use crate::Call;
+use history::{History, NEVER};
 
 /// Minimum number of later operations that must miss the update. A single such operation may itself be stale.
 const MISSED_MIN: usize = 2;
@@ -15,28 +16,24 @@ const MISSED_MIN: usize = 2;
 /// A single node can lag behind the others. So one of these operations must run on a node that had the
 /// update, or they must run on several nodes. `sees` returns whether an operation observed the update, and
 /// `None` if its response does not show that.
-pub(crate) fn is_rolled_back(operations: &[&Operation], sees: impl Fn(&Operation) -> Option<bool>) -> bool {
-    let seen = operations
-        .iter()
-        .filter(|operation| sees(operation) == Some(true));
-    let (mut last_seen, mut nodes) = (None, FxHashSet::default());
-    for operation in seen {
-        last_seen = last_seen.max(Some(operation.complete));
-        nodes.insert(operation.node);
-    }
-    let is_later = |operation: &&&Operation| last_seen.is_some_and(|last| last < operation.invoke);
-    let later = operations.iter().filter(is_later);
-    let missed = later.filter(|operation| sees(operation) == Some(false));
-    let missed: Vec<u16> = missed.map(|operation| operation.node).collect();
-    let is_elsewhere = |node: &u16| *node != missed[0];
+pub(crate) fn is_rolled_back<I, O>(
+    history: &History,
+    calls: &[Call<I, O>],
+    sees: impl Fn(&Call<I, O>) -> Option<bool>,
+) -> bool {
+    let node = |call: &Call<I, O>| operation(history, call).node;
+    let seen: Vec<&Call<I, O>> = calls.iter().filter(|call| sees(call) == Some(true)).collect();
+    let last_seen = seen.iter().map(|call| call.complete).max().unwrap_or(NEVER);
+    let later = calls.iter().filter(|call| last_seen < call.invoke);
+    let missed: Vec<u16> = later.filter(|call| sees(call) == Some(false)).map(node).collect();
     missed.len() >= MISSED_MIN
-        && (missed.iter().any(|node| nodes.contains(node)) || missed.iter().any(is_elsewhere))
+        && (missed.iter().any(|other| *other != missed[0]) || seen.iter().any(|call| node(call) == missed[0]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use history::{History, Outcome, read_bytes};
+    use history::read_bytes;
 
     /// Runs `is_rolled_back` on sequential reads, each given as its node and whether it observes the update.
     fn judged(reads: &[(&str, bool)]) -> bool {
@@ -49,10 +46,15 @@ mod tests {
             }
         }
         let history: History = read_bytes(lines.as_bytes()).unwrap();
-        let operations: Vec<&Operation> = history.operations.iter().collect();
-        is_rolled_back(&operations, |read| {
-            (read.outcome == Outcome::Ok).then(|| &*history.values.json(read.output) == "true")
-        })
+        let call = |(read, number): (&history::Operation, u32)| Call {
+            input: (),
+            output: Some(reads[number as usize].1),
+            invoke: read.invoke,
+            complete: read.complete,
+            number,
+        };
+        let calls: Vec<_> = history.operations.iter().zip(0..).map(call).collect();
+        is_rolled_back(&history, &calls, |read| read.output)
     }
 
     #[test]

@@ -8,29 +8,26 @@
 
 use super::lists::{EMPTY, Lists};
 use super::{AppendCall, Op, element_of, list_of};
+use crate::objects::indices::positions;
 use history::NEVER;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// The indices in `free` of the appends that a read of the core observed. Any other append would make all
 /// later reads of the core impossible.
-pub(super) fn relevant<'h>(lists: &Lists, core: &[&AppendCall<'h>], free: &[&AppendCall<'h>]) -> Vec<usize> {
+pub(super) fn relevant(lists: &Lists, core: &[&AppendCall], free: &[&AppendCall]) -> Vec<usize> {
     let (mut known, mut read) = (FxHashSet::default(), FxHashSet::default());
     for list in core.iter().copied().filter_map(list_of) {
         for prefix in lists.prefixes(list).take_while(|prefix| known.insert(*prefix)) {
             read.extend(lists.split_last(prefix).map(|(element, _)| element));
         }
     }
-    let is_relevant =
-        |index: &usize| matches!(&free[*index].input, Op::Append(element) if read.contains(element));
-    (0..free.len()).filter(is_relevant).collect()
+    positions(free, |call| {
+        element_of(call).is_some_and(|element| read.contains(&element))
+    })
 }
 
 /// Returns the free appends, with each run between two relevant lists merged into one call.
-pub(super) fn merge_appends<'h>(
-    lists: &Lists,
-    core: &[&AppendCall<'h>],
-    free: Vec<AppendCall<'h>>,
-) -> Vec<AppendCall<'h>> {
+pub(super) fn merge_appends(lists: &Lists, core: &[&AppendCall], free: Vec<AppendCall>) -> Vec<AppendCall> {
     let mut appends: FxHashMap<u32, Vec<usize>> = FxHashMap::default();
     for (index, call) in free.iter().enumerate() {
         if let Op::Append(element) = call.input {
@@ -39,7 +36,7 @@ pub(super) fn merge_appends<'h>(
     }
     let relevant = relevant_lists(lists, core, &appends);
     let (mut kept, mut steps) = (FxHashSet::default(), Vec::new());
-    for to in relevant.iter().filter(|list| **list != EMPTY) {
+    for to in &relevant {
         let Some((element, parent)) = lists.split_last(*to) else {
             continue;
         };
@@ -52,12 +49,8 @@ pub(super) fn merge_appends<'h>(
     }
     steps.sort_unstable();
     let number = free.first().map_or(0, |call| call.number);
-    let mut merged: Vec<AppendCall<'h>> = free
-        .into_iter()
-        .enumerate()
-        .filter(|(index, _)| kept.contains(index))
-        .map(|(_, call)| call)
-        .collect();
+    let kept = (0..free.len()).filter(|index| kept.contains(index));
+    let mut merged: Vec<AppendCall> = kept.map(|index| free[index]).collect();
     merged.extend(steps.into_iter().map(|(from, to)| AppendCall {
         input: Op::Between(from, to),
         output: None,
@@ -71,7 +64,7 @@ pub(super) fn merge_appends<'h>(
 /// The lists that are relevant to the core. `appends` holds the free appends by element.
 fn relevant_lists(
     lists: &Lists,
-    core: &[&AppendCall<'_>],
+    core: &[&AppendCall],
     appends: &FxHashMap<u32, Vec<usize>>,
 ) -> FxHashSet<u32> {
     // The appends of these elements must remain separate steps.

@@ -2,13 +2,13 @@
 
 use super::definition::kinds;
 use super::{Append, AppendCall, element_of, list_of};
-use crate::objects::recorded::{acknowledged, on_same_object, operation, wait};
+use crate::objects::indices::counts;
+use crate::objects::recorded::{calls, on_same_object, wait};
 use crate::objects::rollback;
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Explanation, Kind};
 use history::Outcome;
-use rustc_hash::FxHashMap;
 
 /// The code of a violation and its sentence.
 type Problem = (Kind, String);
@@ -17,10 +17,11 @@ const RULE: &str = "Appends go to the end of a list, and a read returns the whol
 
 impl Append<'_> {
     /// Classifies a core: returns the kind of violation, its sentence and the violated rule.
-    pub(super) fn classify(&self, name: &str, core: &[&AppendCall<'_>]) -> Explanation {
+    pub(super) fn classify(&self, name: &str, core: &[&AppendCall]) -> Explanation {
         let kind = match core {
             [read] => self.explain_read(name, read),
-            [first, second] => self.explain_pair(name, first, second),
+            [first, second] if list_of(first).is_some() => self.explain_reads(name, first, second),
+            [append, read] => self.explain_missed(name, append, read),
             [_, _, _] => self.explain_wrong_order(name, core),
             _ => None,
         };
@@ -31,137 +32,112 @@ impl Append<'_> {
     }
 
     /// Explains a read that returned an element more often than it had been appended.
-    fn explain_read(&self, name: &str, read: &AppendCall<'_>) -> Option<Problem> {
-        let elements = self.lists.elements(list_of(read)?);
-        let mut returned: FxHashMap<u32, u32> = FxHashMap::default();
-        for element in &elements {
-            *returned.entry(*element).or_default() += 1;
-        }
-        let key = operation(self.history, read).key;
-        let mut appended: FxHashMap<u32, u32> = FxHashMap::default();
-        let operations = on_same_object(self.history, read);
-        for operation in operations.take_while(|operation| operation.invoke < read.complete) {
-            if operation.f == self.append && operation.outcome != Outcome::Fail {
-                *appended.entry(self.appended[&operation.input]).or_default() += 1;
-            }
-        }
-        let appends = |element: &u32| appended.get(element).copied().unwrap_or(0);
-        let element = elements
-            .iter()
-            .find(|element| returned[*element] > appends(element))?;
-        let shown = self.show_value(*element);
+    fn explain_read(&self, name: &str, read: &AppendCall) -> Option<Problem> {
+        let (elements, calls) = (
+            self.lists.elements(list_of(read)?),
+            calls(self, self.history, read),
+        );
+        let begun = calls.iter().take_while(|call| call.invoke < read.complete);
+        let (returned, appended) = (
+            counts(elements.iter().copied()),
+            counts(begun.filter_map(element_of)),
+        );
+        let appends = |element: u32| appended.get(&element).copied().unwrap_or(0);
+        let element = elements.into_iter().find(|it| returned[it] > appends(*it))?;
+        let has_failed = on_same_object(self.history, read).any(|it| {
+            it.outcome == Outcome::Fail && it.f == self.append && self.appended[&it.input] == element
+        });
+        let start = format!("A read of {name} returned {}", self.show_value(element));
         Some(match appends(element) {
-            0 if self.failed.contains(&(key, *element)) && self.is_rolled_back(read, &[*element]) => (
-                kinds::DIRTY_READ,
-                format!("A read of {name} returned {shown}, whose append failed; later it was gone."),
-            ),
-            0 if self.failed.contains(&(key, *element)) => (
-                kinds::ABORTED,
-                format!("A read of {name} returned {shown}, whose append failed."),
-            ),
-            0 => (
+            0 if !has_failed => (
                 kinds::UNEXPECTED,
-                format!("A read of {name} returned {shown}, which had not been appended."),
+                format!("{start}, which had not been appended."),
             ),
-            appends => (
-                kinds::DUPLICATED,
-                format!(
-                    "A read of {name} returned {shown} {}, but it was appended {}.",
-                    times(returned[element]),
-                    times(appends)
-                ),
+            0 if self.is_rolled_back(&calls, &[element]) => (
+                kinds::DIRTY_READ,
+                format!("{start}, whose append failed; later it was gone."),
             ),
+            0 => (kinds::ABORTED, format!("{start}, whose append failed.")),
+            appends => {
+                let [returned, appended] = [returned[&element], appends].map(times);
+                (
+                    kinds::DUPLICATED,
+                    format!("{start} {returned}, but it was appended {appended}."),
+                )
+            }
         })
     }
 
-    /// Two reads that contradict each other, or a read that misses an append.
-    fn explain_pair(&self, name: &str, first: &AppendCall<'_>, second: &AppendCall<'_>) -> Option<Problem> {
-        if let Some(gone) = self.rolled_back(first, second) {
-            return Some((
-                kinds::DIRTY_READ,
-                format!(
-                    "A read of {name} returned {}, which was never committed:{} later it was gone.",
-                    self.show_value(gone),
-                    wait(self.history, first, second)
-                ),
-            ));
+    /// A read that misses an append.
+    fn explain_missed(&self, name: &str, append: &AppendCall, read: &AppendCall) -> Option<Problem> {
+        let (element, list) = (element_of(append)?, list_of(read)?);
+        let (shown, containing) = (self.show_value(element), self.lists.containing(element));
+        if containing[list as usize] {
+            return None;
         }
-        match (list_of(first), list_of(second), element_of(first)) {
-            (Some(before), Some(after), _) if self.lists.is_prefix(after, before) => {
-                let length = self.lists.length(before);
-                let plural = if length == 1 { "" } else { "s" };
-                Some((
-                    kinds::GOING_BACK,
-                    format!(
-                        "A read of {name} returned {length} element{plural}; another,{} later, only {}.",
-                        wait(self.history, first, second),
-                        self.lists.length(after)
-                    ),
-                ))
-            }
-            (Some(one), Some(other), _) => {
-                let (one, other) = (self.lists.elements(one), self.lists.elements(other));
-                let shared = one.iter().zip(&other).take_while(|(a, b)| a == b).count();
-                Some((
+        let (calls, wait) = (calls(self, self.history, read), wait(self.history, append, read));
+        Some(
+            if calls
+                .iter()
+                .filter_map(list_of)
+                .any(|list| containing[list as usize])
+            {
+                let sentence =
+                    format!("A read of {name} missed {shown}, whose append had completed{wait} earlier.");
+                (kinds::STALE_READ, sentence)
+            } else {
+                let sentence =
+                    format!("The append of {shown} to {name} was acknowledged, but no read returned it.");
+                (kinds::LOST, sentence)
+            },
+        )
+    }
+
+    /// Two reads that contradict each other.
+    fn explain_reads(&self, name: &str, first: &AppendCall, second: &AppendCall) -> Option<Problem> {
+        let [one, other] = [list_of(first)?, list_of(second)?].map(|list| self.lists.elements(list));
+        let shared = one.iter().zip(&other).take_while(|(a, b)| a == b).count();
+        let (gone, wait) = (&one[shared..], wait(self.history, first, second));
+        let start = format!("A read of {name} returned");
+        Some(
+            if first.precedes(second) && self.is_rolled_back(&calls(self, self.history, first), gone) {
+                let gone = self.show_value(gone[0]);
+                let sentence = format!("{start} {gone}, which was never committed:{wait} later it was gone.");
+                (kinds::DIRTY_READ, sentence)
+            } else if shared == other.len() {
+                let (length, plural) = (one.len(), if one.len() == 1 { "" } else { "s" });
+                let sentence =
+                    format!("{start} {length} element{plural}; another,{wait} later, only {shared}.");
+                (kinds::GOING_BACK, sentence)
+            } else {
+                let [a, b] = [*gone.first()?, other[shared]].map(|element| self.show_value(element));
+                let disagree = format!("Two reads of {name} disagree on element {}", shared + 1);
+                (
                     kinds::DIVERGING,
-                    format!(
-                        "Two reads of {name} disagree on element {}: one returned {}, the other {}.",
-                        shared + 1,
-                        self.show_value(*one.get(shared)?),
-                        self.show_value(*other.get(shared)?)
-                    ),
-                ))
-            }
-            (None, Some(list), Some(element)) if !self.has(list, element) => {
-                let shown = self.show_value(element);
-                let key = operation(self.history, first).key;
-                Some(match self.seen_elements.contains(&(key, element)) {
-                    true => (
-                        kinds::STALE_READ,
-                        format!(
-                            "A read of {name} missed {shown}, whose append had completed{} earlier.",
-                            wait(self.history, first, second)
-                        ),
-                    ),
-                    false => (
-                        kinds::LOST,
-                        format!("The append of {shown} to {name} was acknowledged, but no read returned it."),
-                    ),
-                })
-            }
-            _ => None,
-        }
+                    format!("{disagree}: one returned {a}, the other {b}."),
+                )
+            },
+        )
     }
 
-    /// The first element that the read `first` returned and the later read `second` did not, if it was rolled
-    /// back.
-    fn rolled_back(&self, first: &AppendCall<'_>, second: &AppendCall<'_>) -> Option<u32> {
-        let (before, after) = (list_of(first)?, list_of(second)?);
-        let (before, after) = (self.lists.elements(before), self.lists.elements(after));
-        let shared = before.iter().zip(&after).take_while(|(a, b)| a == b).count();
-        let gone = &before[shared..];
-        let is_gone = first.precedes(second) && self.is_rolled_back(first, gone);
-        is_gone.then(|| gone[0])
-    }
-
-    /// Whether `elements`, which `read` returned, were rolled back later: none of their appends was
+    /// Whether `elements`, which a read returned, were rolled back later: none of their appends was
     /// acknowledged, and the other reads miss the first element.
-    fn is_rolled_back(&self, read: &AppendCall<'_>, elements: &[u32]) -> bool {
-        let Some(first) = elements.first() else {
+    fn is_rolled_back(&self, calls: &[AppendCall], elements: &[u32]) -> bool {
+        let Some(containing) = elements.first().map(|first| self.lists.containing(*first)) else {
             return false;
         };
-        let operations = acknowledged(self.history, read);
-        let mut appends = operations.iter().filter(|operation| operation.f == self.append);
-        let containing = self.lists.containing(*first);
-        !appends.any(|append| elements.contains(&self.appended[&append.input]))
-            && rollback::is_rolled_back(&operations, |operation| {
-                let is_read = operation.f != self.append;
-                is_read.then(|| containing[self.shown[&operation.output] as usize])
+        let mut acknowledged = calls
+            .iter()
+            .filter(|call| call.is_required())
+            .filter_map(element_of);
+        !acknowledged.any(|element| elements.contains(&element))
+            && rollback::is_rolled_back(self.history, calls, |call| {
+                Some(containing[list_of(call)? as usize])
             })
     }
 
     /// Two sequential appends that a read returned in the wrong order.
-    fn explain_wrong_order(&self, name: &str, core: &[&AppendCall<'_>]) -> Option<Problem> {
+    fn explain_wrong_order(&self, name: &str, core: &[&AppendCall]) -> Option<Problem> {
         let list = core.iter().find_map(|call| list_of(call))?;
         let mut appends = core.iter().filter(|call| element_of(call).is_some());
         let (first, second) = (appends.next()?, appends.next()?);
@@ -169,27 +145,18 @@ impl Append<'_> {
         if !first.precedes(second) || !self.is_before(list, later, earlier) {
             return None;
         }
-        let (earlier_shown, later_shown) = (self.show_value(earlier), self.show_value(later));
+        let [a, b] = [earlier, later].map(|element| self.show_value(element));
+        let wait = wait(self.history, first, second);
         let sentence = if self.has(list, earlier) {
-            format!(
-                "In {name}, {later_shown} comes before {earlier_shown}, which was appended{} earlier.",
-                wait(self.history, first, second)
-            )
+            format!("In {name}, {b} comes before {a}, which was appended{wait} earlier.")
         } else {
-            format!(
-                "A read of {name} returned {later_shown} but not {earlier_shown}, which was appended earlier."
-            )
+            format!("A read of {name} returned {b} but not {a}, which was appended earlier.")
         };
         Some((kinds::ORDER, sentence))
     }
 
     /// Explains why one call of a core must come before another, as the end of a sentence.
-    pub(super) fn explain_order(
-        &self,
-        core: &[&AppendCall<'_>],
-        first: usize,
-        second: usize,
-    ) -> Option<String> {
+    pub(super) fn explain_order(&self, core: &[&AppendCall], first: usize, second: usize) -> Option<String> {
         let (a, b) = (core[first], core[second]);
         let (first, second) = (letter(first), letter(second));
         match (list_of(a), list_of(b), element_of(a), element_of(b)) {
@@ -204,7 +171,7 @@ impl Append<'_> {
             }
             (_, _, Some(a), Some(b)) => {
                 let shows_order =
-                    |call: &&AppendCall<'_>| list_of(call).is_some_and(|list| self.is_before(list, a, b));
+                    |call: &&AppendCall| list_of(call).is_some_and(|list| self.is_before(list, a, b));
                 let read = core.iter().position(shows_order)?;
                 let relation = match self.has(list_of(core[read])?, b) {
                     true => "before",
@@ -222,32 +189,18 @@ impl Append<'_> {
     }
 
     fn has(&self, list: u32, element: u32) -> bool {
-        self.position(list, element).is_some()
+        self.lists.elements(list).contains(&element)
     }
 
     /// Whether `list` contains `first`, and contains `second` either later or not at all.
     fn is_before(&self, list: u32, first: u32, second: u32) -> bool {
-        match (self.position(list, first), self.position(list, second)) {
-            (Some(first), Some(second)) => first < second,
-            (Some(_), None) => true,
-            (None, _) => false,
-        }
-    }
-
-    /// The 1-based position of the first occurrence of an element.
-    fn position(&self, list: u32, element: u32) -> Option<u32> {
-        let ends_with_element = |prefix: &u32| {
-            self.lists
-                .split_last(*prefix)
-                .is_some_and(|(last, _)| last == element)
-        };
-        let shortest = self.lists.prefixes(list).filter(ends_with_element).last()?;
-        Some(self.lists.length(shortest))
+        let mut elements = self.lists.elements(list).into_iter();
+        first != second && elements.find(|element| [first, second].contains(element)) == Some(first)
     }
 }
 
 /// How often: "once", "twice", "3 times".
-fn times(count: u32) -> String {
+fn times(count: usize) -> String {
     match count {
         1 => "once".to_owned(),
         2 => "twice".to_owned(),

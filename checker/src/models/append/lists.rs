@@ -68,15 +68,9 @@ impl<'h> Lists<'h> {
         {
             shared -= 1;
         }
-        let (from, mut list) = match shared {
-            0 => (1, EMPTY),
-            _ => {
-                let (end, list) = longest.prefixes[shared - 1];
-                (end as usize + 1, list)
-            }
-        };
+        let (end, mut list) = longest.prefixes[..shared].last().copied().unwrap_or((0, EMPTY));
         let mut prefixes = Vec::new();
-        for (element, end) in array_elements(text, from) {
+        for (element, end) in array_elements(text, end as usize + 1) {
             let last = elements.intern_json(element);
             let next = self.nodes.len() as u32;
             let length = self.nodes[list as usize].length + 1;

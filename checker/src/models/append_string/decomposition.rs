@@ -9,36 +9,16 @@ use crate::objects::stop::Stop;
 use crate::{Budget, CallOf};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The calls on a string, translated to register operations.
-pub struct Decomposition {
-    /// An append that some get returned is a compare-and-set. Any other append writes a value that
-    /// is never read.
-    table: OpTable,
-    /// For each append, the first get that returned it.
-    reader: FxHashMap<u32, u32>,
-}
-
-impl Decomposition {
-    /// Finds a legal order. If there is none, the suspects include the gets that show the position of each
-    /// suspect append.
-    pub fn judge(&self, budget: &Budget) -> Result<Vec<u32>, Stop> {
-        match zones::judge(&self.table, &mut budget.account()) {
-            Err(Stop::Illegal(suspects)) => {
-                let readers = suspects.iter().filter_map(|index| self.reader.get(index));
-                Err(Stop::Illegal(readers.chain(&suspects).copied().collect()))
-            }
-            other => other,
-        }
-    }
-}
-
-/// Decomposes all texts. Stops at an ambiguous text, or at two gets that contradict each other.
-pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> {
+/// Finds a legal order. Stops at an ambiguous text, or at calls that contradict each other.
+///
+/// An append that some get returned is a compare-and-set. Any other append writes a value that is never read.
+pub fn decide(calls: &[CallOf<AppendString>], budget: &Budget) -> Result<Vec<u32>, Stop> {
     let mut values = Numbers(INITIAL + 1);
     let sources = Sources::new(calls, &mut values).ok_or(Stop::Undecided)?;
     let mut actions = vec![Action::Noop; calls.len()];
     // Maps a value and an append to the resulting value.
     let mut results: FxHashMap<(u32, u32), u32> = FxHashMap::default();
+    // For each append, the first get that returned it.
     let mut reader: FxHashMap<u32, u32> = FxHashMap::default();
     let mut known: FxHashMap<&str, u32> = FxHashMap::default();
     for (call, index) in calls.iter().zip(0u32..) {
@@ -49,14 +29,10 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> 
             actions[index as usize] = Action::Read(*value);
             continue;
         }
-        let (mut value, appends) = match sources.derive(text) {
-            Derivation::None => {
-                // A read of a value that nothing writes.
-                actions[index as usize] = Action::Read(values.allocate());
-                continue;
-            }
-            Derivation::Ambiguous => return Err(Stop::Undecided),
-            Derivation::Unique(put, appends) => (put, appends),
+        let Some((mut value, appends)) = sources.derive(text)? else {
+            // A read of a value that nothing writes.
+            actions[index as usize] = Action::Read(values.allocate());
+            continue;
         };
         for append in appends {
             let result = *results
@@ -88,12 +64,17 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> 
         invoke: call.invoke,
         complete: call.complete,
     });
-    Ok(Decomposition {
-        table: OpTable {
-            entries: entries.collect(),
-            values: values.0,
-        },
-        reader,
+    let table = OpTable {
+        entries: entries.collect(),
+        values: values.0,
+    };
+    zones::judge(&table, &mut budget.account()).map_err(|stop| match stop {
+        // The gets show the position of each suspect append.
+        Stop::Illegal(suspects) => {
+            let readers = suspects.iter().filter_map(|index| reader.get(index));
+            Stop::Illegal(readers.chain(&suspects).copied().collect())
+        }
+        other => other,
     })
 }
 
@@ -105,14 +86,6 @@ impl Numbers {
         self.0 += 1;
         self.0 - 1
     }
-}
-
-/// How puts and appends produce a text.
-enum Derivation {
-    None,
-    /// Exactly one derivation: the value of the put, and the appends in order.
-    Unique(u32, Vec<u32>),
-    Ambiguous,
 }
 
 /// The strings that were put and appended.
@@ -149,8 +122,9 @@ impl<'a> Sources<'a> {
         })
     }
 
-    /// Determines how a text was produced, by dynamic programming from the end of the text.
-    fn derive(&self, text: &str) -> Derivation {
+    /// The value of the put and the appends that produce a text, if any do. Undecided if there are several
+    /// ways. Uses dynamic programming from the end of the text.
+    fn derive(&self, text: &str) -> Result<Option<(u32, Vec<u32>)>, Stop> {
         // For each offset: the number of ways to split the rest of the text into appends (capped at 2), the
         // first append of the last split found, and the offset after that append.
         let mut rests = vec![(0u8, 0u32, 0usize); text.len() + 1];
@@ -165,26 +139,26 @@ impl<'a> Sources<'a> {
                 }
             }
         }
-        let mut found = Derivation::None;
+        let mut found = None;
         for length in &self.put_lengths {
             let Some(put) = text.get(..*length).and_then(|start| self.puts.get(start)) else {
                 continue;
             };
             match (rests[*length].0, &found) {
                 (0, _) => {}
-                (1, Derivation::None) => {
+                (1, None) => {
                     let mut appends = Vec::new();
                     let mut at = *length;
                     while at < text.len() {
                         appends.push(rests[at].1);
                         at = rests[at].2;
                     }
-                    found = Derivation::Unique(*put, appends);
+                    found = Some((*put, appends));
                 }
-                _ => return Derivation::Ambiguous,
+                _ => return Err(Stop::Undecided),
             }
         }
-        found
+        Ok(found)
     }
 }
 

@@ -2,62 +2,57 @@
 
 use super::definition::kinds;
 use super::{AppendString, Op, Response, text_got};
-use crate::objects::object::Object;
-use crate::objects::recorded::{self, on_same_object, operation};
+
+use crate::objects::recorded::{self};
 use crate::objects::rollback;
 use crate::proof::format::{plain, plain_beside};
 use crate::verdict::sentence;
-use crate::{CallOf, Explanation, Kind};
-use history::Operation;
+use crate::{Call, Explanation};
+use history::History;
 
-type StringCall<'h> = CallOf<AppendString<'h>>;
+type StringCall = Call<Op, Response>;
+
+const ALL_EARLIER: &str = "A get returns everything that was put or appended before it began.";
 
 /// Explains a core: returns the kind of violation, its sentence and the violated rule.
-pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall<'_>]) -> Explanation {
-    let client = |call: &StringCall<'_>| recorded::client(string.history, call);
-    let gets: Vec<(&StringCall<'_>, &str)> = core
-        .iter()
-        .filter_map(|call| Some((*call, text_got(call)?)))
-        .collect();
-    let (kind, sentence, rule) = match *gets.as_slice() {
-        [(get, text)] if core.len() == 1 => (
-            kinds::FROM_NOWHERE,
-            format!(
-                "Client {} got {} from {name}, which no puts and appends produce.",
-                client(get),
-                quote(text)
-            ),
-            "A get returns what was put last, followed by what was appended since.",
-        ),
-        [(get, text)] if let Some((more, done)) = missed_update(core, get, text) => (
-            kinds::LOST_UPDATE,
-            format!(
-                "Client {} got a text from {name} that lacks {}, which was {done} earlier.",
-                client(get),
-                quote(more)
-            ),
-            "A get returns everything that was put or appended before it began.",
-        ),
-        [first, second] if let Some(kind) = explain_gone(string, name, first, second) => kind,
-        [(_, one), (_, other)] if core.len() == 2 && !one.starts_with(other) && !other.starts_with(one) => (
-            kinds::TWO_ORDERS,
-            format!(
-                "Two gets of {name} returned {} and {}; neither is a prefix of the other.",
-                quote_beside(one, other),
-                quote_beside(other, one)
-            ),
-            "Appends go to the end of the string.",
-        ),
-        _ => return Explanation::general(name, core.len()),
-    };
-    kind.explanation(sentence, rule)
+pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall]) -> Explanation {
+    let client = |call: &StringCall| recorded::client(string.history, call);
+    let gets = core.iter().filter_map(|call| Some((*call, text_got(call)?)));
+    match *gets.collect::<Vec<_>>().as_slice() {
+        [(get, text)] if core.len() == 1 => {
+            let (client, text) = (client(get), quote(text));
+            let sentence =
+                format!("Client {client} got {text} from {name}, which no puts and appends produce.");
+            let rule = "A get returns what was put last, followed by what was appended since.";
+            kinds::FROM_NOWHERE.explanation(sentence, rule)
+        }
+        [(get, text)] if let Some((more, done)) = missed_update(core, get, text) => {
+            let lacks = lacks(client(get), name, more);
+            kinds::LOST_UPDATE.explanation(format!("{lacks}, which was {done} earlier."), ALL_EARLIER)
+        }
+        [first, second] if let Some(explanation) = explain_gone(string, name, first, second) => explanation,
+        [(_, one), (_, other)] if core.len() == 2 && !one.starts_with(other) && !other.starts_with(one) => {
+            let (a, b) = (quote_beside(one, other), quote_beside(other, one));
+            let sentence =
+                format!("Two gets of {name} returned {a} and {b}; neither is a prefix of the other.");
+            kinds::TWO_ORDERS.explanation(sentence, "Appends go to the end of the string.")
+        }
+        _ => Explanation::general(name, core.len()),
+    }
+}
+
+fn lacks(client: u64, name: &str, part: &str) -> String {
+    format!(
+        "Client {client} got a text from {name} that lacks {}",
+        quote(part)
+    )
 }
 
 /// A string that was put or appended before `get` was invoked but is missing from its text, and the verb for
 /// the sentence.
 fn missed_update<'a>(
-    core: &[&'a StringCall<'_>],
-    get: &StringCall<'_>,
+    core: &[&'a StringCall],
+    get: &StringCall,
     text: &str,
 ) -> Option<(&'a str, &'static str)> {
     core.iter().find_map(|call| {
@@ -76,43 +71,36 @@ fn missed_update<'a>(
 fn explain_gone(
     string: &AppendString<'_>,
     name: &str,
-    (first, longer): (&StringCall<'_>, &str),
-    (second, text): (&StringCall<'_>, &str),
-) -> Option<(Kind, String, &'static str)> {
+    (first, longer): (&StringCall, &str),
+    (second, text): (&StringCall, &str),
+) -> Option<Explanation> {
     let gone = &longer[shared_bytes(longer, text)..];
     if gone.is_empty() || !first.precedes(second) {
         return None;
     }
-    let history = string.history;
-    let [first_get, second_get] = [first, second].map(|call| operation(history, call));
+    let (history, calls) = (string.history, recorded::calls(string, string.history, first));
+    let [first_get, second_get] = [first, second].map(|call| recorded::operation(history, call));
     // A put may have restored the later text.
-    let may_restore = |operation: &Operation| {
-        let is_between = operation.invoke < second_get.complete && !operation.precedes(first_get);
-        let put = match string.parse(operation) {
-            Ok(Some((Op::Put(put), _))) => Some(put),
-            _ => None,
-        };
-        is_between && put.is_some_and(|put| text.starts_with(&*put))
+    let may_restore = |call: &StringCall| {
+        let is_between = call.invoke < second_get.complete && call.complete >= first_get.invoke;
+        is_between && matches!(&call.input, Op::Put(put) if text.starts_with(&**put))
     };
-    if on_same_object(history, first).any(may_restore) {
+    if calls.iter().any(may_restore) {
         return None;
     }
     let wait = recorded::wait(history, first, second);
-    if is_rolled_back(string, first, longer, gone) {
-        let sentence = format!(
-            "Client {} got {} from {name}, which was never committed:{wait} later it was gone.",
+    if is_rolled_back(history, &calls, longer, gone) {
+        let got = format!(
+            "Client {} got {} from {name}",
             history.client(first_get),
             quote(gone)
         );
-        return Some((kinds::DIRTY_READ, sentence, "Only committed texts are returned."));
+        let sentence = format!("{got}, which was never committed:{wait} later it was gone.");
+        return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed texts are returned."));
     }
-    let sentence = format!(
-        "Client {} got a text from {name} that lacks {}, which a get had returned{wait} earlier.",
-        history.client(second_get),
-        quote(gone)
-    );
-    let rule = "A get returns everything that was put or appended before it began.";
-    (longer.starts_with(text)).then_some((kinds::GOING_BACK, sentence, rule))
+    let lacks = lacks(history.client(second_get), name, gone);
+    let sentence = format!("{lacks}, which a get had returned{wait} earlier.");
+    (longer.starts_with(text)).then(|| kinds::GOING_BACK.explanation(sentence, ALL_EARLIER))
 }
 
 /// The length in bytes of the longest common prefix.
@@ -124,19 +112,16 @@ fn shared_bytes(one: &str, other: &str) -> usize {
 
 /// Whether the suffix `end` was rolled back after a get had returned it: no update that wrote part of it was
 /// acknowledged, and the other gets lack it.
-fn is_rolled_back(string: &AppendString<'_>, get: &StringCall<'_>, text: &str, end: &str) -> bool {
-    let operations = recorded::acknowledged(string.history, get);
-    let parsed = |operation: &Operation| string.parse(operation).ok()?;
-    let is_part = |operation: &&Operation| match parsed(operation) {
-        Some((Op::Put(part) | Op::Append(part), _)) => !part.is_empty() && end.contains(&*part),
-        _ => false,
+fn is_rolled_back(history: &History, calls: &[StringCall], text: &str, end: &str) -> bool {
+    let is_part = |call: &StringCall| match &call.input {
+        Op::Put(part) | Op::Append(part) => call.is_required() && !part.is_empty() && end.contains(&**part),
+        Op::Get => false,
     };
     let before = &text[..text.len() - end.len()];
-    !operations.iter().any(is_part)
-        && rollback::is_rolled_back(&operations, |operation| match parsed(operation)? {
-            (Op::Get, Some(Response::Text(got))) if got.starts_with(text) => Some(true),
-            (Op::Get, Some(Response::Text(got))) if got.starts_with(before) => Some(false),
-            _ => None,
+    !calls.iter().any(is_part)
+        && rollback::is_rolled_back(history, calls, |call| {
+            let got = text_got(call).filter(|got| call.input == Op::Get && got.starts_with(before))?;
+            Some(got.starts_with(text))
         })
 }
 

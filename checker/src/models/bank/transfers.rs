@@ -4,7 +4,7 @@
 //! outcome widen each expected balance to a range.
 
 use super::definition::kinds;
-use super::{Bank, Read};
+use super::{Bank, Read, amount};
 use crate::model::anomalies::{Anomaly, json, marked};
 use crate::proof::format::plain;
 use history::text::count;
@@ -30,10 +30,6 @@ impl Range {
             self.most += amount;
         }
     }
-
-    fn contains(self, balance: i128) -> bool {
-        (self.least..=self.most).contains(&balance)
-    }
 }
 
 /// Finds a final read that contradicts the first known balances and the later transfers.
@@ -54,19 +50,18 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
         let accounts = read.balances.iter();
         let mut wrong = accounts.filter_map(|(account, balance)| {
             let (balance, range) = (i128::from((*balance)?), *expected.get(account)?);
-            (!range.contains(balance)).then(|| (account.clone(), balance, range))
+            (!(range.least..=range.most).contains(&balance)).then(|| (account.clone(), balance, range))
         });
         wrong.next()
     };
     let (read, (account, balance, range)) =
         last_reads().find_map(|read| Some((read, wrong_account(read)?)))?;
-    let account = marked(&account);
+    let (account, balance) = (marked(&account), amount(balance));
     let right = last_reads().find(|read| wrong_account(read).is_none());
     let node = |read: &Read<'_>| bank.history.node_name(read.operation).map(plain);
     let sentence = if let Some((wrong, right)) = node(read).zip(right.and_then(node)) {
         format!(
-            "Nodes diverged permanently: in the end, {wrong} returned {} from account {account}, and {right} did not.",
-            marked(&balance.to_string())
+            "Nodes diverged permanently: in the end, {wrong} returned {balance} from account {account}, and {right} did not."
         )
     } else if read.balances == first.balances {
         let later = bank.transfers.iter().filter(|it| first.operation.precedes(it));
@@ -77,29 +72,16 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
         };
         format!("{lost}: in the end, every account had its first balance.")
     } else {
-        let expected = match range.least == range.most {
-            true => marked(&range.least.to_string()),
-            false => format!(
-                "{} to {}",
-                marked(&range.least.to_string()),
-                marked(&range.most.to_string())
-            ),
-        };
+        let mut expected = amount(range.least);
+        if range.least != range.most {
+            expected += &format!(" to {}", amount(range.most));
+        }
         format!(
-            "Acknowledged transfers were lost: in the end, account {account} had {} instead of {expected}.",
-            marked(&balance.to_string())
+            "Acknowledged transfers were lost: in the end, account {account} had {balance} instead of {expected}."
         )
     };
-    Some(Anomaly {
-        kind: if right.is_some() {
-            kinds::DIVERGED
-        } else {
-            kinds::LOST_TRANSFER
-        },
-        sentence,
-        rule: TRANSFERS_STAY,
-        operations: vec![first.number, read.number],
-    })
+    let kind = right.map_or(kinds::LOST_TRANSFER, |_| kinds::DIVERGED);
+    Some(kind.anomaly(sentence, TRANSFERS_STAY, &[first.number, read.number]))
 }
 
 /// The two accounts of a transfer, each with the change of its balance.

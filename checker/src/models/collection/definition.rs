@@ -53,21 +53,17 @@ pub(crate) static STACK: Definition = Definition {
 pub(crate) static TOTAL_QUEUE: Definition = Definition {
     names: &["total-queue"],
     about: "enqueue, and dequeue in any order, at the end until null; no element is lost, as in Jepsen's total-queue",
-    noun: "queue",
-    null_meaning: "empty",
     property: "without anomalies",
     capabilities: &[Capability::Anomalies, Capability::DeliveryPromises],
-    functions: Some(&["enqueue", "dequeue"]),
-    removal_nouns: Some(("message", "dequeue")),
-    updates: updates! { "enqueue": ALWAYS },
     for_promises: total_queue_promises,
     // Tests that drain their queue at the end often promise no order.
     inference: Inference::ByTest(|history| history.has_drains && AnyModel(&QUEUE).accepts(history)),
     kinds: &[kinds::ALL],
-    ..Definition::new(&Anomalies {
+    checker: &Anomalies {
         find: total_queue::check,
         response_problem: |_, _| None,
-    })
+    },
+    ..QUEUE
 };
 
 /// A queue with weaker promises than FIFO is a total queue with those promises, because no legal order

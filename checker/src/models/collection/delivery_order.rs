@@ -5,6 +5,7 @@
 
 use super::definition::kinds;
 use super::total_queue::{Element, Queue};
+use super::{Discipline, fifo::Fifo};
 use crate::model::anomalies::{Anomaly, marked_pair};
 use history::{DeliveryOrder, History, Operation, Redelivery, Value};
 
@@ -78,15 +79,8 @@ impl<'h> Delivered<'h> {
 fn overtaken(history: &History, element: &Delivered<'_>, other: &Delivered<'_>) -> Anomaly {
     let [first, second] = [element, other].map(|element| history.values.json(element.value));
     let [first, second] = marked_pair(&first, &second);
-    Anomaly {
-        kind: kinds::OUT_OF_ORDER,
-        sentence: format!("{first} was enqueued before {second} but dequeued after it."),
-        rule: "A queue is first in, first out.",
-        operations: vec![
-            element.enqueue.0,
-            other.enqueue.0,
-            other.dequeue.0,
-            element.dequeue.0,
-        ],
-    }
+    let sentence = format!("{first} was enqueued before {second} but dequeued after it.");
+    let operations =
+        [element.enqueue, other.enqueue, other.dequeue, element.dequeue].map(|(number, _)| number);
+    kinds::OUT_OF_ORDER.anomaly(sentence, Fifo::RULE, &operations)
 }

@@ -10,10 +10,11 @@
 //! queues", 2025).
 
 use super::{CollectionCall, Op, Response};
+use crate::objects::indices::indices;
 use crate::objects::stop::Stop;
-use history::Value;
+use indexmap::IndexMap;
 use rangemap::RangeSet;
-use rustc_hash::FxHashMap;
+use rustc_hash::FxBuildHasher;
 
 /// The point after the end of the history. Elements that no call removed are removed there.
 pub(crate) const AFTER: u32 = u32::MAX;
@@ -50,29 +51,21 @@ impl Element {
     }
 }
 
-/// A removal that found the collection empty.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Empty {
-    pub call: u32,
-    /// The first and last possible point of the removal.
-    pub points: (u32, u32),
-}
-
 /// The unique elements of a history. An element is included only if its addition took effect.
 #[derive(Debug)]
 pub(crate) struct Elements<'a> {
     pub calls: &'a [CollectionCall],
     /// Sorted by the invocation of their additions.
     pub all: Vec<Element>,
-    /// Removals that found the collection empty, in invocation order.
-    pub empties: Vec<Empty>,
+    /// Removals that found the collection empty, in invocation order, with their first and last possible point.
+    pub empties: Vec<(u32, (u32, u32))>,
     /// Removals with an unknown outcome, in invocation order.
     pub unknown: Vec<u32>,
     /// Whether some elements were added more than once. Those are not in `all`.
     pub has_repeated: bool,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct ValueCalls {
     /// Numbers of calls that added and removed the value.
     added: u32,
@@ -87,15 +80,12 @@ impl<'a> Elements<'a> {
     /// # Errors
     /// Returns the calls that prove that a returned element was not present in any order.
     pub fn new(calls: &'a [CollectionCall]) -> Result<Elements<'a>, Stop> {
-        let mut numbers: FxHashMap<Value, u32> =
-            FxHashMap::with_capacity_and_hasher(calls.len() / 2, Default::default());
-        let mut values: Vec<ValueCalls> = Vec::with_capacity(calls.len() / 2);
+        let mut values = IndexMap::with_capacity_and_hasher(calls.len() / 2, FxBuildHasher);
         let (mut empties, mut unknown) = (Vec::new(), Vec::new());
         for (call, index) in calls.iter().zip(0u32..) {
             let value = match (call.input, call.output) {
                 (Op::Remove, Some(Response::Empty)) => {
-                    let points = (call.invoke, call.complete - 1);
-                    empties.push(Empty { call: index, points });
+                    empties.push((index, (call.invoke, call.complete - 1)));
                     continue;
                 }
                 (Op::Remove, None) => {
@@ -105,17 +95,7 @@ impl<'a> Elements<'a> {
                 (Op::Remove, Some(Response::Done)) => return Err(Stop::Illegal(vec![index])),
                 (Op::Add(value), _) | (Op::Remove, Some(Response::Element(value))) => value,
             };
-            let next = values.len() as u32;
-            let number = *numbers.entry(value).or_insert(next);
-            if number == next {
-                values.push(ValueCalls {
-                    added: 0,
-                    removed: 0,
-                    add: NO_CALL,
-                    remove: NO_CALL,
-                });
-            }
-            let calls_of = &mut values[number as usize];
+            let calls_of: &mut ValueCalls = values.entry(value).or_default();
             match call.input {
                 Op::Add(_) => (calls_of.added, calls_of.add) = (calls_of.added + 1, index),
                 Op::Remove => (calls_of.removed, calls_of.remove) = (calls_of.removed + 1, index),
@@ -128,9 +108,10 @@ impl<'a> Elements<'a> {
             unknown,
             has_repeated: false,
         };
-        for calls_of in values {
+        for calls_of in values.into_values() {
             if calls_of.removed > calls_of.added {
-                return Err(Stop::Illegal(elements.same_output(calls_of.remove)));
+                let output = calls[calls_of.remove as usize].output;
+                return Err(Stop::Illegal(indices(calls, |call| call.output == output)));
             }
             if calls_of.added > 1 {
                 elements.has_repeated = true;
@@ -145,35 +126,27 @@ impl<'a> Elements<'a> {
     /// Adds an element that was added once.
     fn push(&mut self, calls_of: ValueCalls) -> Result<(), Stop> {
         let add = &self.calls[calls_of.add as usize];
-        if calls_of.removed == 0 {
-            if add.is_required() {
-                self.all.push(Element {
-                    add: calls_of.add,
-                    remove: NO_CALL,
-                    added: (add.invoke, add.complete - 1),
-                    removed: (AFTER, AFTER),
-                });
-            }
+        let (remove, removed) = if calls_of.removed > 0 {
+            let remove = &self.calls[calls_of.remove as usize];
+            (
+                calls_of.remove,
+                (remove.invoke.max(add.invoke), remove.complete - 1),
+            )
+        } else if add.is_required() {
+            (NO_CALL, (AFTER, AFTER))
+        } else {
             return Ok(());
-        }
-        let remove = &self.calls[calls_of.remove as usize];
-        let removed = (remove.invoke.max(add.invoke), remove.complete - 1);
+        };
         if removed.1 < add.invoke {
-            return Err(Stop::Illegal(vec![calls_of.add, calls_of.remove]));
+            return Err(Stop::Illegal(vec![calls_of.add, remove]));
         }
         self.all.push(Element {
             add: calls_of.add,
-            remove: calls_of.remove,
+            remove,
             added: (add.invoke, (add.complete - 1).min(removed.1)),
             removed,
         });
         Ok(())
-    }
-
-    fn same_output(&self, remove: u32) -> Vec<u32> {
-        let output = self.calls[remove as usize].output;
-        let is_same = |index: &u32| self.calls[*index as usize].output == output;
-        (0..self.calls.len() as u32).filter(is_same).collect()
     }
 
     /// Whether some missing element may have been removed by a call of unknown outcome.
@@ -193,7 +166,7 @@ impl<'a> Elements<'a> {
     /// element that was added no later.
     pub fn suspects(&self, elements: &[u32]) -> Vec<u32> {
         let mut suspects = Vec::new();
-        let is_missing = |element: &&Element| element.is_missing(self.calls);
+
         let mut latest = None;
         for element in elements.iter().map(|element| &self.all[*element as usize]) {
             suspects.push(element.add);
@@ -203,12 +176,8 @@ impl<'a> Elements<'a> {
             }
         }
         if let Some(latest) = latest.filter(|_| !self.unknown.is_empty()) {
-            let missing = self.all.iter().filter(is_missing);
-            suspects.extend(
-                missing
-                    .filter(|element| element.added.1 <= latest)
-                    .map(|element| element.add),
-            );
+            let is_earlier = |it: &&Element| it.is_missing(self.calls) && it.added.1 <= latest;
+            suspects.extend(self.all.iter().filter(is_earlier).map(|element| element.add));
             suspects.extend(&self.unknown);
         }
         suspects.sort_unstable();
@@ -217,11 +186,11 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// For each removal that found the collection empty, the first possible point of an empty collection.
+/// The first possible point of each removal that found the collection empty, paired with that call; sorted.
 ///
 /// # Errors
 /// Returns the calls that prove that one of these removals has no such point.
-pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Stop> {
+pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<(u32, u32)>, Stop> {
     if elements.empties.is_empty() {
         return Ok(Vec::new());
     }
@@ -231,16 +200,16 @@ pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Stop> {
         .map(|(from, until)| from..until)
         .collect();
     let mut points = Vec::with_capacity(elements.empties.len());
-    for empty in &elements.empties {
-        let first = empty.points.0;
+    for &(call, (first, last)) in &elements.empties {
         let point = cover.get(&first).map_or(first, |range| range.end);
-        if point > empty.points.1 {
-            let mut suspects = elements.suspects(&chain(&elements.all, empty.points));
-            suspects.push(empty.call);
+        if point > last {
+            let mut suspects = elements.suspects(&chain(&elements.all, (first, last)));
+            suspects.push(call);
             return Err(Stop::Illegal(suspects));
         }
-        points.push(point);
+        points.push((point, call));
     }
+    points.sort_unstable();
     Ok(points)
 }
 

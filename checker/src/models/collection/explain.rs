@@ -5,8 +5,10 @@ use crate::objects::recorded::on_same_object;
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Explanation, Family, Kind, Severity};
-use history::text::listed;
+use history::text::{capitalized, listed};
 use history::{Operation, Outcome, Value};
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
 
 /// The kinds of violation of a collection.
 #[derive(Debug)]
@@ -68,6 +70,7 @@ const CLASSIFIED_MAX: usize = 2_000;
 const NAMED_MAX: usize = 3;
 
 const ADDED_FIRST: &str = "An element must be added before it is removed.";
+const ONCE_EACH: &str = "An element is removed only as often as it was added.";
 
 /// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub(super) fn explain<D: Discipline>(
@@ -88,24 +91,20 @@ pub(super) fn explain<D: Discipline>(
         let (adds, removes) = counts(core, *element);
         adds <= 1 && removes <= 1
     };
-    let explained = if elements.len() > 1 && !elements.iter().all(is_once) {
-        None
+    if elements.len() > 1 && !elements.iter().all(is_once) {
+        general()
     } else if let Some(removal) = core.iter().find(|call| call.output == Some(Response::Empty)) {
         match elements.as_slice() {
-            [] => return Explanation::general(name, core.len()),
-            held => Some(explain_empty(collection, name, removal, held)),
+            [] => Explanation::general(name, core.len()),
+            held => explain_empty(collection, name, removal, held),
         }
     } else if let [value] = elements.as_slice()
-        && let Some(removal) = core.iter().find(|call| !is_add(call) && element(call).is_some())
+        && let (_, Some(removal)) = of_element(core, *value)
     {
-        Some(explain_element(collection, core, removal, *value))
+        explain_element(collection, core, removal, *value)
     } else {
-        let disorder = D::disorder(collection, core);
-        disorder.map(|(kind, sentence)| (kind, sentence, D::RULE))
-    };
-    match explained {
-        Some((kind, sentence, rule)) => kind.explanation(sentence, rule),
-        None => general(),
+        D::disorder(collection, core)
+            .map_or_else(general, |(kind, sentence)| kind.explanation(sentence, D::RULE))
     }
 }
 
@@ -115,33 +114,21 @@ fn explain_empty<D: Discipline>(
     name: &str,
     removal: &CollectionCall,
     held: &[Value],
-) -> (Kind, String, &'static str) {
+) -> Explanation {
     let [added, removed] = D::PAST;
-    let name = history::text::capitalized(name);
+    let empty = format!("{} was reported empty", capitalized(name));
+    let shown = any_of(collection, held);
     let (kind, sentence) = match held {
-        [element] if !was_removed(collection, removal, *element) => (
-            D::KINDS.lost,
-            format!(
-                "{} was {added} but never {removed}.",
-                collection.show_value(*element)
-            ),
-        ),
-        [element] => (
+        [element] if !was_removed(collection, removal, *element) => {
+            (D::KINDS.lost, format!("{shown} was {added} but never {removed}."))
+        }
+        [_] => (D::KINDS.empty, format!("{empty} while it held {shown}.")),
+        _ => (
             D::KINDS.empty,
-            format!(
-                "{name} was reported empty while it held {}.",
-                collection.show_value(*element)
-            ),
-        ),
-        several => (
-            D::KINDS.empty,
-            format!(
-                "{name} was reported empty although it always held {}.",
-                any_of(collection, several)
-            ),
+            format!("{empty} although it always held {shown}."),
         ),
     };
-    (kind, sentence, "Only an empty collection is reported empty.")
+    kind.explanation(sentence, "Only an empty collection is reported empty.")
 }
 
 /// An element that was removed too early, or more often than it was added.
@@ -150,41 +137,26 @@ fn explain_element<D: Discipline>(
     core: &[&CollectionCall],
     removal: &CollectionCall,
     element: Value,
-) -> (Kind, String, &'static str) {
+) -> Explanation {
     let [added, removed] = D::PAST;
-    let shown = collection.show_value(element);
     let (adds, removes) = counts(core, element);
-    if removes > adds && removes > 1 {
-        let sentence = match removes {
-            2 => format!("{shown} was {removed} twice."),
-            more => format!("{shown} was {removed} {more} times, more often than it was {added}."),
-        };
-        return (
-            D::KINDS.twice,
-            sentence,
-            "An element is removed only as often as it was added.",
-        );
-    }
     let attempts = || of_same_key(collection, removal, true).filter(|add| add.input == element);
-    if adds > 0 || attempts().any(|add| add.outcome != Outcome::Fail) {
-        (
-            D::KINDS.early,
-            format!("{shown} was {removed} before it was {added}."),
-            ADDED_FIRST,
-        )
-    } else if attempts().any(|add| add.outcome == Outcome::Fail) {
-        (
-            D::KINDS.failed,
-            format!("{shown} was {removed} although its {} failed.", D::NAMES[0][0]),
-            "An operation that failed has no effect.",
-        )
+    let (kind, how, rule) = if removes > adds && removes > 1 {
+        let how = match removes {
+            2 => "twice".to_owned(),
+            more => format!("{more} times, more often than it was {added}"),
+        };
+        (D::KINDS.twice, how, ONCE_EACH)
+    } else if adds > 0 || attempts().any(|add| add.outcome != Outcome::Fail) {
+        (D::KINDS.early, format!("before it was {added}"), ADDED_FIRST)
+    } else if attempts().next().is_some() {
+        let how = format!("although its {} failed", D::NAMES[0][0]);
+        (D::KINDS.failed, how, "An operation that failed has no effect.")
     } else {
-        (
-            D::KINDS.nowhere,
-            format!("{shown} was {removed} but never {added}."),
-            ADDED_FIRST,
-        )
-    }
+        (D::KINDS.nowhere, format!("but never {added}"), ADDED_FIRST)
+    };
+    let shown = collection.show_value(element);
+    kind.explanation(format!("{shown} was {removed} {how}."), rule)
 }
 
 /// Explains why one call of a core must come before another, as the end of a sentence.
@@ -196,35 +168,34 @@ pub(super) fn explain_order<D: Discipline>(
 ) -> Option<String> {
     let [added, removed] = D::PAST;
     let show = |element: Value| collection.show_value(element);
+    let found_nothing = |index: usize, element: Value, been: &str, done: &str| {
+        let (call, shown) = (letter(index), show(element));
+        Some(format!("{call} found nothing, so {shown} had {been} {done}."))
+    };
     let (a, b) = (core[first], core[second]);
     match (a.input, a.output, b.input, b.output) {
         (Op::Add(one), _, Op::Remove, Some(Response::Element(other))) if one == other => {
             Some(format!("{} must be {added} before it is {removed}.", show(one)))
         }
-        (Op::Remove, Some(Response::Empty), Op::Add(element), _) => Some(format!(
-            "{} found nothing, so {} had not been {added}.",
-            letter(first),
-            show(element)
-        )),
-        (Op::Remove, Some(Response::Element(element)), Op::Remove, Some(Response::Empty)) => Some(format!(
-            "{} found nothing, so {} had been {removed}.",
-            letter(second),
-            show(element)
-        )),
+        (Op::Remove, Some(Response::Empty), Op::Add(element), _) => {
+            found_nothing(first, element, "not been", added)
+        }
+        (Op::Remove, Some(Response::Element(element)), Op::Remove, Some(Response::Empty)) => {
+            found_nothing(second, element, "been", removed)
+        }
         (Op::Remove, Some(Response::Element(element)), Op::Remove, Some(Response::Element(_))) => {
             Some(format!("{} must be {removed} first.", show(element)))
         }
         (Op::Add(one), _, Op::Add(other), _) => {
             // Only one of the two was removed, although both were present.
             let is_removed = |element| of_element(core, element).1.is_some();
-            let (element, position) = match (D::IS_LAST_FIRST, is_removed(one), is_removed(other)) {
-                (Some(false), true, false) => (one, "first"),
-                (Some(true), false, true) => (other, "last"),
+            let (shown, position) = match (D::IS_LAST_FIRST, is_removed(one), is_removed(other)) {
+                (Some(false), true, false) => (show(one), "first"),
+                (Some(true), false, true) => (show(other), "last"),
                 _ => return None,
             };
             Some(format!(
-                "{} was {removed} first, so it was {added} {position}.",
-                show(element)
+                "{shown} was {removed} first, so it was {added} {position}."
             ))
         }
         _ => None,
@@ -239,10 +210,9 @@ impl<D: Discipline> Collection<'_, D> {
 
 /// How often the calls of a core add an element, and how often they remove it.
 fn counts(core: &[&CollectionCall], value: Value) -> (usize, usize) {
-    let calls = core.iter().filter(|call| element(call) == Some(value));
-    let (adds, removes): (Vec<&CollectionCall>, Vec<&CollectionCall>) =
-        calls.copied().partition(|call| is_add(call));
-    (adds.len(), removes.len())
+    let calls = || core.iter().filter(|call| element(call) == Some(value));
+    let adds = calls().filter(|call| is_add(call)).count();
+    (adds, calls().count() - adds)
 }
 
 /// The call of a core that adds an element, and the call that removes it.
@@ -258,13 +228,8 @@ pub(super) fn of_element<'a>(
 }
 
 pub(super) fn distinct(core: &[&CollectionCall]) -> Vec<Value> {
-    let mut elements = Vec::new();
-    for value in core.iter().filter_map(|call| element(call)) {
-        if !elements.contains(&value) {
-            elements.push(value);
-        }
-    }
-    elements
+    let elements: IndexSet<Value, FxBuildHasher> = core.iter().filter_map(|call| element(call)).collect();
+    elements.into_iter().collect()
 }
 
 /// Alternatives, marked as values: "1, 2 or 3"; "one of 4 elements" if there are many.
@@ -272,11 +237,8 @@ pub(super) fn any_of<D: Discipline>(collection: &Collection<'_, D>, elements: &[
     if elements.len() > NAMED_MAX {
         return format!("one of {} elements", elements.len());
     }
-    let shown: Vec<String> = elements
-        .iter()
-        .map(|element| collection.show_value(*element))
-        .collect();
-    listed(&shown, "or")
+    let shown = elements.iter().map(|element| collection.show_value(*element));
+    listed(&shown.collect::<Vec<_>>(), "or")
 }
 
 /// Whether some removal on the same key as the call `beside` returned `value`.

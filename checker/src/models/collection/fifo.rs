@@ -18,6 +18,7 @@
 use super::elements::{AFTER, Element, Elements, NO_CALL, empty_points};
 use super::explain::{self, Kinds, distinct, of_element, was_removed};
 use super::{Collection, CollectionCall, Discipline, sequence};
+use crate::objects::indices::{indices, sorted_indices};
 use crate::objects::stop::Stop;
 use crate::search::SearchResult;
 use crate::{Budget, Kind};
@@ -32,7 +33,7 @@ impl Discipline for Fifo {
 
     const NAMES: [&'static [&'static str]; 2] = [&["enqueue"], &["dequeue"]];
     const PAST: [&'static str; 2] = ["enqueued", "dequeued"];
-    const TITLE: &'static str = "The queue";
+    const NOUN: &'static str = "queue";
     const MONITOR: &'static str = "queue, intervals";
     const SEARCH: &'static str = "queue, search by pairs";
     const RULE: &'static str = "A queue is first in, first out.";
@@ -59,9 +60,7 @@ impl Discipline for Fifo {
         let mut account = budget.account();
         account.set_held_bytes(elements.all.len() * 96)?;
         if elements.has_missing() {
-            let numbers = 0..elements.all.len() as u32;
-            let is_missing = |number: &u32| elements.all[*number as usize].remove == NO_CALL;
-            let mut missing: Vec<u32> = numbers.filter(is_missing).collect();
+            let mut missing = indices(&elements.all, |element| element.remove == NO_CALL);
             missing.sort_unstable_by_key(|number| elements.all[*number as usize].added.1);
             elements.match_unknown(missing.into_iter());
         }
@@ -81,22 +80,15 @@ impl Discipline for Fifo {
             let ((first, _), (second, removal)) = (of_element(core, first), of_element(core, second));
             first?.precedes(second?).then_some(removal?)
         };
-        let (first, second, removal) = match (overtakes(a, b), overtakes(b, a)) {
-            (Some(removal), _) => (a, b, removal),
-            (None, Some(removal)) => (b, a, removal),
-            (None, None) => return None,
-        };
+        let mut pairs = [(a, b), (b, a)].into_iter();
+        let (first, second, removal) = pairs.find_map(|(a, b)| Some((a, b, overtakes(a, b)?)))?;
         let [x, y] = [first, second].map(|element| collection.show_value(element));
         Some(if was_removed(collection, removal, first) {
-            (
-                Fifo::KINDS.order,
-                format!("{x} was enqueued before {y} but dequeued after it."),
-            )
+            let sentence = format!("{x} was enqueued before {y} but dequeued after it.");
+            (Fifo::KINDS.order, sentence)
         } else {
-            (
-                Fifo::KINDS.lost,
-                format!("{x} was enqueued but never dequeued, although {y}, enqueued later, was."),
-            )
+            let sentence = format!("{x} was enqueued but never dequeued, although {y}, enqueued later, was.");
+            (Fifo::KINDS.lost, sentence)
         })
     }
 
@@ -129,16 +121,11 @@ fn placed(element: &Element, points: &[u32]) -> Placed {
 /// # Errors
 /// Returns two elements that violate FIFO order: the first is enqueued before the second, but dequeued after
 /// it or never.
-fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (u32, u32)> {
-    let mut sorted = points.to_vec();
-    sorted.sort_unstable();
+fn order_of_elements(elements: &[Element], empties: &[(u32, u32)]) -> Result<Vec<u32>, (u32, u32)> {
+    let mut sorted: Vec<u32> = empties.iter().map(|(point, _)| *point).collect();
     sorted.dedup();
     let placed: Vec<Placed> = elements.iter().map(|element| placed(element, &sorted)).collect();
-    let by = |key: fn(&Placed) -> u64| {
-        let mut numbers: Vec<u32> = (0..placed.len() as u32).collect();
-        numbers.sort_unstable_by_key(|number| key(&placed[*number as usize]));
-        numbers
-    };
+    let by = |key: fn(&Placed) -> u64| sorted_indices(&placed, key);
     let (by_first_add, by_last_add) = (by(|placed| placed.added.0), by(|placed| placed.added.1));
     let (by_first_remove, by_last_remove) = (by(|placed| placed.removed.0), by(|placed| placed.removed.1));
     // One cursor for each sorted list. `ready` counts, for each element, the sides (enqueue, dequeue) on
@@ -168,13 +155,8 @@ fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (
                 *next += 1;
             }
         };
-        advance(&by_first_add, &mut first_add, |placed| placed.added.0, add_by);
-        advance(
-            &by_first_remove,
-            &mut first_remove,
-            |placed| placed.removed.0,
-            remove_by,
-        );
+        advance(&by_first_add, &mut first_add, |it| it.added.0, add_by);
+        advance(&by_first_remove, &mut first_remove, |it| it.removed.0, remove_by);
         let Some(number) = free.pop() else {
             // One element must be enqueued first and the other dequeued first, so the two contradict FIFO
             // order.
@@ -186,34 +168,26 @@ fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (
     Ok(order)
 }
 
-fn order_of_calls(elements: &Elements, points: &[u32], order: &[u32]) -> Vec<u32> {
-    let mut empties: Vec<(u32, u32)> = points.iter().copied().zip(0..).collect();
-    empties.sort_unstable();
-    let mut schedule = Schedule::default();
-    let mut next = 0;
+fn order_of_calls(elements: &Elements, empties: &[(u32, u32)], order: &[u32]) -> Vec<u32> {
+    let (mut schedule, mut empties) = (Schedule::default(), empties.iter().peekable());
     for number in order {
         let element = &elements.all[*number as usize];
-        while let Some((point, empty)) = empties.get(next)
-            && *point <= element.added.1
-        {
-            schedule.empty(elements.empties[*empty as usize].call, *point);
-            next += 1;
+        while let Some((point, call)) = empties.next_if(|(point, _)| *point <= element.added.1) {
+            schedule.empty(*call, *point);
         }
         schedule.add(element.add, element.added.0);
         if element.remove != NO_CALL {
             schedule.remove(element.remove, element.removed.0);
         }
     }
-    for (point, empty) in &empties[next..] {
-        schedule.empty(elements.empties[*empty as usize].call, *point);
-    }
+    empties.for_each(|(point, call)| schedule.empty(*call, *point));
     schedule.order()
 }
 
 /// Schedules calls in the queue order of their elements, each as early as possible.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    /// The number of empty removals so far.
+    /// The number of empty removals so far, in the upper 32 bits.
     part: u64,
     /// The latest points so far of an empty removal, an addition and a removal.
     empty: u32,
@@ -227,23 +201,20 @@ impl Schedule {
     /// Schedules the addition of the next element, at the point `from` or later.
     pub fn add(&mut self, call: u32, from: u32) {
         self.added = self.added.max(from).max(self.empty);
-        self.calls
-            .push((self.part << 32 | u64::from(self.added), 0, call));
+        self.calls.push((self.part | u64::from(self.added), 0, call));
     }
 
     /// Schedules the removal of the most recently scheduled element, at the point `from` or later.
     pub fn remove(&mut self, call: u32, from: u32) {
         self.removed = self.removed.max(from).max(self.added);
-        self.calls
-            .push((self.part << 32 | u64::from(self.removed), 1, call));
+        self.calls.push((self.part | u64::from(self.removed), 1, call));
     }
 
     /// Schedules a removal that finds the queue empty, at the point `from` or later.
     pub fn empty(&mut self, call: u32, from: u32) {
         self.empty = self.empty.max(from).max(self.added).max(self.removed);
-        self.calls
-            .push((self.part << 32 | u64::from(self.empty), 2, call));
-        self.part += 1;
+        self.calls.push((self.part | u64::from(self.empty), 2, call));
+        self.part += 1 << 32;
     }
 
     pub fn order(mut self) -> Vec<u32> {

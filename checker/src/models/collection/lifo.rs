@@ -15,6 +15,7 @@ mod tree;
 use super::elements::{Elements, NO_CALL, empty_points};
 use super::explain::{self, Kinds, distinct, of_element};
 use super::{Collection, CollectionCall, Discipline, missing};
+use crate::objects::indices::sorted_indices;
 use crate::objects::stop::Stop;
 use crate::{Budget, Kind};
 use history::Value;
@@ -29,7 +30,7 @@ impl Discipline for Lifo {
 
     const NAMES: [&'static [&'static str]; 2] = [&["push"], &["pop"]];
     const PAST: [&'static str; 2] = ["pushed", "popped"];
-    const TITLE: &'static str = "The stack";
+    const NOUN: &'static str = "stack";
     const MONITOR: &'static str = "stack, intervals";
     const SEARCH: &'static str = "stack, search";
     const RULE: &'static str = "A stack is last in, first out.";
@@ -61,11 +62,8 @@ impl Discipline for Lifo {
             let first = later.is_none_or(|later| popped.is_some_and(|popped| popped.precedes(later)));
             Some(first && below?.precedes(above?) && popped.is_some())
         };
-        let (below, above) = match (is_below(a, b), is_below(b, a)) {
-            (Some(true), _) => (a, b),
-            (_, Some(true)) => (b, a),
-            _ => return None,
-        };
+        let mut pairs = [(a, b), (b, a)].into_iter();
+        let (below, above) = pairs.find(|(a, b)| is_below(*a, *b) == Some(true))?;
         let [x, y] = [below, above].map(|element| collection.show_value(element));
         let sentence = format!("{x} was popped while {y}, pushed later, was still on top of it.");
         Some((Lifo::KINDS.order, sentence))
@@ -93,9 +91,8 @@ enum Task {
 ///
 /// # Errors
 /// Returns the elements of a part that has neither a cut nor a bottom element.
-fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
-    let mut ranked: Vec<u32> = (0..elements.all.len() as u32).collect();
-    ranked.sort_unstable_by_key(|number| elements.all[*number as usize].added.1);
+fn nest(elements: &Elements, empties: &[(u32, u32)]) -> Result<Vec<u32>, Vec<u32>> {
+    let ranked = sorted_indices(&elements.all, |element| element.added.1);
     let at = |rank: u32| &elements.all[ranked[rank as usize] as usize];
     let size = ranked.len() as u32;
     let until =
@@ -109,7 +106,14 @@ fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
     let mut latest_pop = MaxTree::new((0..size).map(|_| None));
     let mut remaining = MaxTree::new((0..size).map(|rank| Some(!rank)));
     let mut last_remaining = MaxTree::new((0..size).map(Some));
-    let mut tasks = first_tasks(elements, points, size, &until);
+    // The work stack starts with the empty pops and the parts between them, in reverse order.
+    let (mut tasks, mut end) = (Vec::new(), size);
+    for (point, call) in empties.iter().rev() {
+        let start = until(*point);
+        tasks.extend([Task::Part(start, end), Task::Call(*call)]);
+        end = start;
+    }
+    tasks.push(Task::Part(0, end));
     let mut order = Vec::with_capacity(elements.calls.len());
     while let Some(task) = tasks.pop() {
         let (from, to) = match task {
@@ -141,8 +145,7 @@ fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
         let begun = latest_pop_begin.max(from, to).map_or(0, |(begin, _)| begin);
         let Some((_, rank)) = bottom.filter(|(pop, _)| *pop >= begun) else {
             let rest = (from..to).filter(|rank| remaining.max(*rank, rank + 1).is_some());
-            let rest: Vec<u32> = rest.map(|rank| ranked[rank as usize]).collect();
-            return Err(rest);
+            return Err(rest.map(|rank| ranked[rank as usize]).collect());
         };
         for tree in [
             &mut latest_pop_begin,
@@ -162,26 +165,6 @@ fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
         tasks.push(Task::Call(element.add));
     }
     Ok(order)
-}
-
-/// The initial work stack, in reverse order: the empty pops, and the parts between them.
-fn first_tasks(elements: &Elements, points: &[u32], size: u32, until: &dyn Fn(u32) -> u32) -> Vec<Task> {
-    let mut empties: Vec<(u32, u32)> = points
-        .iter()
-        .copied()
-        .zip(elements.empties.iter().map(|empty| empty.call))
-        .collect();
-    empties.sort_unstable();
-    let mut tasks = Vec::new();
-    let mut end = size;
-    for (point, call) in empties.into_iter().rev() {
-        let start = until(point);
-        tasks.push(Task::Part(start, end));
-        tasks.push(Task::Call(call));
-        end = start;
-    }
-    tasks.push(Task::Part(0, end));
-    tasks
 }
 
 /// Minimises an illegal set of elements.

@@ -10,7 +10,7 @@
 //!   block another removal, and enough such calls have been invoked by then ([`insert_removals`]).
 
 use super::elements::{Elements, NO_CALL};
-use super::{Discipline, Op, Response};
+use super::{Discipline, Op, element};
 use history::Value;
 use rustc_hash::FxHashSet;
 
@@ -21,25 +21,19 @@ pub(super) fn assume_removed(elements: &mut Elements) {
         return;
     };
     let invoke = elements.calls[*first as usize].invoke;
-    for element in elements
-        .all
-        .iter_mut()
-        .filter(|element| element.remove == NO_CALL)
-    {
-        element.assign_removal(NO_CALL, invoke);
-    }
+    let missing = elements.all.iter_mut().filter(|it| it.remove == NO_CALL);
+    missing.for_each(|element| element.assign_removal(NO_CALL, invoke));
 }
 
 /// Inserts removals with an unknown outcome into an order wherever a missing element must be removed. `None`
 /// if the result is not a legal order.
 pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Elements) -> Option<Vec<u32>> {
     let calls = elements.calls;
-    let added = |index: u32| match calls[index as usize].input {
-        Op::Add(value) => Some(value),
-        Op::Remove => None,
-    };
+
     let missing = elements.all.iter().filter(|element| element.remove == NO_CALL);
-    let missing: FxHashSet<Value> = missing.filter_map(|element| added(element.add)).collect();
+    let missing: FxHashSet<Value> = missing
+        .filter_map(|it| element(&calls[it.add as usize]))
+        .collect();
     if elements.unknown.is_empty() || missing.is_empty() {
         return Some(order);
     }
@@ -47,15 +41,12 @@ pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Element
     let mut state = D::State::default();
     let mut completed = Vec::with_capacity(order.len() + elements.unknown.len());
     for index in order {
-        let returned = match (calls[index as usize].input, calls[index as usize].output) {
-            (Op::Add(value), _) => {
-                D::add(&mut state, value);
-                completed.push(index);
-                continue;
-            }
-            (Op::Remove, Some(Response::Element(value))) => Some(value),
-            (Op::Remove, _) => None,
-        };
+        if let Op::Add(value) = calls[index as usize].input {
+            D::add(&mut state, value);
+            completed.push(index);
+            continue;
+        }
+        let returned = element(&calls[index as usize]);
         while let Some(next) = D::next(&state).filter(|next| Some(*next) != returned) {
             match unknown.next() {
                 Some(call) if missing.contains(&next) => completed.push(call),

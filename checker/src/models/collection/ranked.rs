@@ -14,8 +14,10 @@
 
 use super::elements::{AFTER, Elements, NO_CALL, chain, empty_points};
 use super::explain::{self, Kinds, any_of, distinct, of_element};
-use super::{Collection, CollectionCall, Discipline, Op, missing};
+use super::{Collection, CollectionCall, Discipline, element, missing};
+use crate::objects::indices::sorted_indices;
 use crate::objects::stop::Stop;
+use crate::search::calls::select;
 use crate::{Budget, Kind};
 use history::Value;
 use rangemap::RangeSet;
@@ -35,7 +37,7 @@ impl Discipline for Ranked {
 
     const NAMES: [&'static [&'static str]; 2] = [&["insert", "enqueue"], &["delete-min", "dequeue"]];
     const PAST: [&'static str; 2] = ["inserted", "removed"];
-    const TITLE: &'static str = "The priority queue";
+    const NOUN: &'static str = "priority queue";
     const MONITOR: &'static str = "priority queue, intervals";
     const SEARCH: &'static str = "priority queue, search";
     const RULE: &'static str = "A priority queue returns its smallest element first.";
@@ -43,10 +45,8 @@ impl Discipline for Ranked {
     const KINDS: Kinds = explain::kinds_of!("priority-queue");
 
     fn problem(element: Value) -> Option<&'static str> {
-        match element.as_integer() {
-            Some(_) => None,
-            None => Some("an element of a priority queue must be an integer of at most 61 bits"),
-        }
+        let problem = "an element of a priority queue must be an integer of at most 61 bits";
+        element.as_integer().is_none().then_some(problem)
     }
 
     fn add(state: &mut Counts, element: Value) {
@@ -64,9 +64,7 @@ impl Discipline for Ranked {
     }
 
     fn next(state: &Counts) -> Option<Value> {
-        state
-            .first_key_value()
-            .and_then(|(priority, _)| Value::integer(*priority))
+        Value::integer(*state.first_key_value()?.0)
     }
 
     fn len(state: &Counts) -> usize {
@@ -110,37 +108,27 @@ impl Discipline for Ranked {
 /// deadline if the removal of a greater element, or an empty removal, can only take effect after its
 /// addition.
 fn urgent_removals(elements: &Elements) -> Vec<u32> {
-    let mut ranked: Vec<(i64, u32)> = (0..elements.all.len() as u32)
-        .map(|number| (rank(elements, number), number))
-        .collect();
-    ranked.sort_unstable();
     // Maps the first point of each removal that imposes a deadline to its last point. An interval that
     // contains another interval is dropped, so both points ascend, and the next interval to begin is also the
     // next to end.
     let mut deadlines: BTreeMap<u32, u32> = BTreeMap::new();
     let add_deadline = |(first, last): (u32, u32), deadlines: &mut BTreeMap<u32, u32>| {
-        if deadlines
-            .range(first..)
-            .next()
-            .is_some_and(|(_, end)| *end <= last)
-        {
+        let next = deadlines.range(first..).next();
+        if next.is_some_and(|(_, end)| *end <= last) {
             return;
         }
-        while let Some((begin, _)) = deadlines
-            .range(..=first)
-            .next_back()
-            .filter(|(_, end)| **end >= last)
+        while let Some((&begin, &end)) = deadlines.range(..=first).next_back()
+            && end >= last
         {
-            let begin = *begin;
             deadlines.remove(&begin);
         }
         deadlines.insert(first, last);
     };
-    for empty in &elements.empties {
-        add_deadline(empty.points, &mut deadlines);
+    for (_, points) in &elements.empties {
+        add_deadline(*points, &mut deadlines);
     }
     let mut urgent: Vec<(u32, u32)> = Vec::new();
-    for (_, number) in ranked.iter().rev() {
+    for number in by_priority(elements).iter().rev() {
         let element = &elements.all[*number as usize];
         if element.remove != NO_CALL {
             add_deadline(element.removed, &mut deadlines);
@@ -152,11 +140,10 @@ fn urgent_removals(elements: &Elements) -> Vec<u32> {
     urgent.into_iter().map(|(_, number)| number).collect()
 }
 
-fn rank(elements: &Elements, number: u32) -> i64 {
-    match elements.calls[elements.all[number as usize].add as usize].input {
-        Op::Add(element) => priority(element),
-        Op::Remove => 0,
-    }
+fn by_priority(elements: &Elements) -> Vec<u32> {
+    sorted_indices(&elements.all, |it| {
+        element(&elements.calls[it.add as usize]).map_or(0, priority)
+    })
 }
 
 /// The position of a call in the order: its point, whether it only adds, the element's rank, and
@@ -169,8 +156,7 @@ type Position = (u32, bool, u32, bool);
 /// Returns calls that contradict each other.
 fn order(elements: &Elements) -> Result<Vec<u32>, Stop> {
     let points = empty_points(elements)?;
-    let mut ranked: Vec<u32> = (0..elements.all.len() as u32).collect();
-    ranked.sort_unstable_by_key(|number| rank(elements, *number));
+    let ranked = by_priority(elements);
     let mut cover: RangeSet<u32> = RangeSet::new();
     let mut calls: Vec<(Position, u32)> = Vec::with_capacity(elements.calls.len());
     for (number, index) in ranked.iter().zip(0u32..) {
@@ -182,13 +168,8 @@ fn order(elements: &Elements) -> Result<Vec<u32>, Stop> {
                 let first = element.removed.0;
                 let point = cover.get(&first).map_or(first, |range| range.end);
                 if point > element.removed.1 {
-                    let smaller: Vec<_> = ranked[..index as usize]
-                        .iter()
-                        .map(|number| elements.all[*number as usize])
-                        .collect();
-                    let chain = chain(&smaller, element.removed).into_iter();
-                    let numbers: Vec<u32> = chain.map(|rank| ranked[rank as usize]).collect();
-                    let mut suspects = elements.suspects(&numbers);
+                    let smaller = select(&elements.all, &ranked[..index as usize]);
+                    let mut suspects = elements.suspects(&select(&ranked, &chain(&smaller, element.removed)));
                     suspects.extend([element.add, remove]);
                     return Err(Stop::Illegal(suspects));
                 }
@@ -196,16 +177,14 @@ fn order(elements: &Elements) -> Result<Vec<u32>, Stop> {
                 point
             }
         };
-        match point <= element.added.1 {
-            true => calls.push(((point, false, index, false), element.add)),
-            false => calls.push(((element.added.1, true, index, false), element.add)),
-        }
+        let only_adds = point > element.added.1;
+        calls.push(((point.min(element.added.1), only_adds, index, false), element.add));
         if from < until {
             cover.insert(from..until);
         }
     }
-    for (point, empty) in points.iter().zip(&elements.empties) {
-        calls.push(((*point, false, u32::MAX, true), empty.call));
+    for (point, call) in points {
+        calls.push(((point, false, u32::MAX, true), call));
     }
     calls.sort_unstable();
     Ok(calls.into_iter().map(|(_, call)| call).collect())

@@ -20,7 +20,8 @@ use crate::search::trail::{START, Trail};
 use crate::search::{Inconclusive, SearchResult};
 use crate::{Budget, Limit, Sample};
 use history::Value;
-use rustc_hash::{FxHashMap, FxHashSet};
+use indexmap::IndexMap;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 use smallvec::SmallVec;
 
 /// The maximum number of configurations per layer in each successive attempt. The last attempt is exhaustive.
@@ -120,10 +121,8 @@ struct Search<'a> {
     removes: Vec<Span>,
     empties: Vec<Span>,
     unknown_removes: Vec<u32>,
-    /// The additions with an unknown outcome form one class per value. `classes` maps a value to its class,
-    /// and `unknown_adds` holds the calls of each class.
-    classes: FxHashMap<Value, u32>,
-    unknown_adds: Vec<Vec<u32>>,
+    /// The additions with an unknown outcome by value. The index of a value is its class.
+    unknown_adds: IndexMap<Value, Vec<u32>, FxBuildHasher>,
     /// Progress to report if a limit is reached: the number of pairs placed in the last layer, its width, and
     /// one of its configurations.
     depth: usize,
@@ -146,14 +145,7 @@ impl<'a> Search<'a> {
             };
             match (call.input, call.output) {
                 (Op::Add(value), _) if call.is_required() => search.adds.push(span(value)),
-                (Op::Add(value), _) => {
-                    let next = search.unknown_adds.len() as u32;
-                    let class = *search.classes.entry(value).or_insert(next);
-                    if class == next {
-                        search.unknown_adds.push(Vec::new());
-                    }
-                    search.unknown_adds[class as usize].push(index);
-                }
+                (Op::Add(value), _) => search.unknown_adds.entry(value).or_default().push(index),
                 (Op::Remove, None) => search.unknown_removes.push(index),
                 (Op::Remove, Some(Response::Element(value))) => search.removes.push(span(value)),
                 (Op::Remove, Some(_)) => search.empties.push(span(Value::NULL)),
@@ -199,7 +191,9 @@ impl<'a> Search<'a> {
                 self.last = reached.configuration;
                 if count % STEPS_PER_BUDGET_CHECK == 0 {
                     let each = size_of::<Reached>() + size_of::<Configuration>() * 2;
-                    account.set_held_bytes(trail.bytes() + next.len() * each + self.bytes())?;
+                    account.set_held_bytes(
+                        trail.bytes() + next.len() * each + self.spans() * size_of::<Span>(),
+                    )?;
                 }
             }
             if next.is_empty() {
@@ -317,13 +311,11 @@ impl<'a> Search<'a> {
     /// The class and the next unplaced addition of `value` with an unknown outcome, if it was invoked by
     /// `limit`.
     fn unknown_add(&self, configuration: &Configuration, value: Value, limit: u32) -> Option<(u32, u32)> {
-        let class = *self.classes.get(&value)?;
-        let used = configuration
-            .unknown_adds
-            .iter()
-            .find(|(other, _)| *other == class);
-        let add = *self.unknown_adds[class as usize].get(used.map_or(0, |(_, count)| *count as usize))?;
-        (self.calls[add as usize].invoke <= limit).then_some((class, add))
+        let (class, _, adds) = self.unknown_adds.get_full(&value)?;
+        let mut used = configuration.unknown_adds.iter();
+        let used = used.find(|(other, _)| *other == class as u32);
+        let add = *adds.get(used.map_or(0, |(_, count)| *count as usize))?;
+        (self.calls[add as usize].invoke <= limit).then_some((class as u32, add))
     }
 
     /// Orders all calls, given the sequence of pairs and empty removals.
@@ -347,9 +339,9 @@ impl<'a> Search<'a> {
         schedule.order()
     }
 
-    fn bytes(&self) -> usize {
-        let spans = self.adds.len() + self.removes.len() + self.empties.len();
-        spans * size_of::<Span>()
+    /// The number of calls that certainly took effect.
+    fn spans(&self) -> usize {
+        self.adds.len() + self.removes.len() + self.empties.len()
     }
 
     fn stuck(&self, limit: Limit, course: Vec<Sample>) -> Inconclusive {
@@ -360,7 +352,7 @@ impl<'a> Search<'a> {
         Inconclusive {
             limit,
             placed: 2 * self.depth,
-            of: self.adds.len() + self.removes.len() + self.empties.len(),
+            of: self.spans(),
             event: by.min(self.calls.last().map_or(0, |call| call.invoke)),
             width: self.width,
             open: pending.take(20).collect(),

@@ -7,7 +7,7 @@
 use crate::objects::tally::{Observation, Tally};
 use crate::proof::format;
 use crate::verdict::elements::ElementSummary;
-use history::{History, Operation, Outcome, Value};
+use history::{History, Outcome, Redelivery, Value};
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
@@ -17,19 +17,14 @@ const EMPTY: u32 = 0;
 /// An object and an element, by their numbers.
 type Key = (u32, u32);
 
-/// The semantics of a collection.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct CollectionKind<'a> {
-    /// Whether each function adds an element, by function number. All other functions remove an element.
-    pub adds: &'a [bool],
-    /// Whether elements are removed in insertion order.
-    pub is_fifo: bool,
-    /// Whether an element may be delivered more than once.
-    pub redelivers: bool,
-}
-
-/// Classifies and counts all elements.
-pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementSummary {
+/// Classifies and counts all elements. `adds` says whether each function adds an element, by function number;
+/// all other functions remove one.
+pub(crate) fn summarize(
+    history: &History,
+    adds: &[bool],
+    is_fifo: bool,
+    redelivery: Redelivery,
+) -> ElementSummary {
     let mut tally = Tally::new(history);
     let mut elements: IndexSet<Value, FxBuildHasher> = IndexSet::default();
     let mut number_of = |value: Value| elements.insert_full(value).0 as u32;
@@ -39,7 +34,7 @@ pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementS
     let mut taken: FxHashSet<Key> = FxHashSet::default();
     let mut redelivered = 0;
     for (operation, number) in history.operations.iter().zip(0u32..) {
-        match (kind.adds[operation.f as usize], operation.outcome) {
+        match (adds[operation.f as usize], operation.outcome) {
             (true, outcome) => {
                 let element = number_of(operation.input);
                 tally.add(number, Observation::Add(element));
@@ -52,7 +47,7 @@ pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementS
             (false, Outcome::Ok) if operation.output.is_null() => tally.add(number, Observation::Read(EMPTY)),
             (false, Outcome::Ok) => {
                 let element = number_of(operation.output);
-                if !taken.insert((operation.key, element)) && kind.redelivers {
+                if !taken.insert((operation.key, element)) && redelivery != Redelivery::Never {
                     redelivered += 1;
                 } else {
                     tally.add(number, Observation::Take(element));
@@ -69,13 +64,16 @@ pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementS
     let objects: FxHashSet<u32> = missing.iter().map(|((object, _), _)| *object).collect();
     let suspects = objects.iter().filter_map(|object| unknown_removals.get(object));
     let suspects: usize = suspects.map(Vec::len).sum();
-    let overtaken_until = match kind.is_fifo && suspects > 0 {
-        true => latest_taken(history, kind.adds, |key, value| {
-            let element = elements.get_index_of(&value);
-            element.is_some_and(|element| taken.contains(&(key, element as u32)))
-        }),
-        false => FxHashMap::default(),
-    };
+    // For each object, the latest invocation among the first additions of removed elements.
+    let mut overtaken_until: FxHashMap<u32, u32> = FxHashMap::default();
+    if is_fifo && suspects > 0 {
+        let additions = history.operations.iter().filter(|it| adds[it.f as usize]);
+        for addition in additions.filter(|it| it.outcome != Outcome::Fail) {
+            if taken.remove(&(addition.key, number_of(addition.input))) {
+                overtaken_until.insert(addition.key, addition.invoke);
+            }
+        }
+    }
     for ((object, element), acknowledged) in missing {
         if let Some(removal) = unknown_removals.get_mut(&object).and_then(Vec::pop) {
             let is_overtaken = overtaken_until
@@ -89,24 +87,4 @@ pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementS
     summary.redelivered = redelivered;
     summary.unknown_removals = suspects;
     summary
-}
-
-/// For each object, the latest invocation among the additions of removed elements. Repeated additions of an
-/// element are ignored.
-fn latest_taken(
-    history: &History,
-    adds: &[bool],
-    is_taken: impl Fn(u32, Value) -> bool,
-) -> FxHashMap<u32, u32> {
-    let mut latest: FxHashMap<u32, u32> = FxHashMap::default();
-    let mut seen: FxHashSet<(u32, Value)> = FxHashSet::default();
-    let is_added = |operation: &&Operation| adds[operation.f as usize] && operation.outcome != Outcome::Fail;
-    for operation in history.operations.iter().filter(is_added) {
-        let is_first = seen.insert((operation.key, operation.input));
-        if is_first && is_taken(operation.key, operation.input) {
-            // Operations are in the order of their invocations.
-            latest.insert(operation.key, operation.invoke);
-        }
-    }
-    latest
 }

@@ -8,10 +8,10 @@
 
 use super::definition::kinds;
 use super::delivery_order;
+use super::summary::summarize;
 use crate::CheckError;
 use crate::model::anomalies::{Anomaly, marked, through};
 use crate::model::{Task, anomalies::Found};
-use crate::models::collection::summary::{CollectionKind, summarize};
 use history::timeline::phases;
 use history::{DeliveryOrder, History, Operation, Outcome, Phase, Redelivery, Value};
 use rustc_hash::FxHashMap;
@@ -47,43 +47,34 @@ pub fn check(task: Task<'_>) -> Result<Found, CheckError> {
     let redelivery = promises.redelivery.unwrap_or(Redelivery::Always);
     let order = promises.order.unwrap_or(DeliveryOrder::Unordered);
     let mut queues: Vec<Queue> = history.keys.iter().map(|_| Queue::default()).collect();
+    let adds: Vec<bool> = history.functions.iter().map(|f| f == "enqueue").collect();
     for (number, operation) in (0u32..).zip(&history.operations) {
         let queue = &mut queues[operation.key as usize];
-        match history.function_name(operation) {
-            "enqueue" => queue.enqueue(number, operation),
-            _ => queue.dequeue(number, operation),
+        match adds[operation.f as usize] {
+            true => queue.enqueue(number, operation),
+            false => queue.dequeue(number, operation),
         }
     }
     let lost: Result<Vec<Vec<Anomaly>>, CheckError> = match was_interrupted(history) {
         true => Ok(Vec::new()),
         false => queues.iter().map(|queue| queue.lost(history)).collect(),
     };
-    let mut anomalies: Vec<Anomaly> = queues
+    let unexpected = queues.iter().flat_map(|queue| queue.unexpected(history));
+    let repeated = queues
         .iter()
-        .flat_map(|queue| queue.unexpected(history))
-        .collect();
-    anomalies.extend(
-        queues
-            .iter()
-            .flat_map(|queue| queue.repeated(history, redelivery)),
-    );
-    for queue in &queues {
-        anomalies.extend(delivery_order::anomalies(history, queue, redelivery, order));
-    }
+        .flat_map(|queue| queue.repeated(history, redelivery));
+    let reordered = |queue| delivery_order::anomalies(history, queue, redelivery, order);
+    let mut anomalies: Vec<Anomaly> = unexpected.chain(repeated).collect();
+    anomalies.extend(queues.iter().flat_map(reordered));
     match lost {
         Ok(lost) => anomalies.splice(0..0, lost.into_iter().flatten()).for_each(drop),
         // The queue was not drained, but other anomalies do not depend on that.
         Err(error) if anomalies.is_empty() => return Err(error),
         Err(_) => {}
     }
-    let adds: Vec<bool> = history.functions.iter().map(|f| f == "enqueue").collect();
-    let kind = CollectionKind {
-        adds: &adds,
-        is_fifo: order != DeliveryOrder::Unordered,
-        redelivers: redelivery != Redelivery::Never,
-    };
+    let is_fifo = order != DeliveryOrder::Unordered;
     Ok(Found {
-        summary: Some(summarize(history, kind)),
+        summary: Some(summarize(history, &adds, is_fifo, redelivery)),
         ..anomalies.into()
     })
 }
@@ -156,41 +147,31 @@ impl Queue {
                 missing.len()
             ),
         };
-        let anomaly = |number: u32| Anomaly {
-            kind: kinds::LOST,
-            sentence: format!(
-                "Element {}{} was acknowledged but never delivered{unexplained}.",
-                marked(&history.values.json(history.operations[number as usize].input)),
-                through(history, number),
-            ),
-            rule: RULE,
-            operations: vec![number],
+        let anomaly = |number: u32| {
+            let value = marked(&history.values.json(history.operations[number as usize].input));
+            let through = through(history, number);
+            let sentence =
+                format!("Element {value}{through} was acknowledged but never delivered{unexplained}.");
+            kinds::LOST.anomaly(sentence, RULE, &[number])
         };
         Ok(missing.into_iter().map(anomaly).collect())
     }
 
     fn unexpected(&self, history: &History) -> Vec<Anomaly> {
         let never_enqueued = self.elements.iter().filter_map(|(value, element)| {
-            let taken = element
-                .deliveries
-                .first()
-                .filter(|_| element.attempted.is_none())?;
-            Some((*taken, value, element.failed))
+            let taken = *element.deliveries.first()?;
+            (element.attempts == 0).then_some((taken, value, element.failed))
         });
         let mut never_enqueued: Vec<_> = never_enqueued.collect();
         never_enqueued.sort_unstable_by_key(|(taken, ..)| *taken);
         let anomalies = never_enqueued.into_iter().map(|(taken, value, failed)| {
-            let value = marked(&history.values.json(*value));
-            let through = through(history, taken);
-            let (kind, why) = match failed {
-                Some(_) => (kinds::ABORTED_EFFECT, "the enqueue had failed"),
-                None => (kinds::FROM_NOWHERE, "it was never enqueued"),
-            };
-            Anomaly {
-                kind,
-                sentence: format!("Element {value} was delivered{through}, although {why}."),
-                rule: RULE,
-                operations: failed.into_iter().chain([taken]).collect(),
+            let (value, through) = (marked(&history.values.json(*value)), through(history, taken));
+            let sentence = |why| format!("Element {value} was delivered{through}, although {why}.");
+            match failed {
+                Some(failed) => {
+                    kinds::ABORTED_EFFECT.anomaly(sentence("the enqueue had failed"), RULE, &[failed, taken])
+                }
+                None => kinds::FROM_NOWHERE.anomaly(sentence("it was never enqueued"), RULE, &[taken]),
             }
         });
         anomalies.collect()
@@ -220,15 +201,10 @@ impl Queue {
             ),
             Redelivery::Never | Redelivery::Always => ("", "An element is delivered only once."),
         };
-        let anomaly = |(value, deliveries): (Value, Vec<u32>)| Anomaly {
-            kind: kinds::CAME_OUT_TWICE,
-            sentence: format!(
-                "Element {} was delivered {} times{announced}.",
-                marked(&history.values.json(value)),
-                deliveries.len(),
-            ),
-            rule,
-            operations: deliveries,
+        let anomaly = |(value, deliveries): (Value, Vec<u32>)| {
+            let (value, times) = (marked(&history.values.json(value)), deliveries.len());
+            let sentence = format!("Element {value} was delivered {times} times{announced}.");
+            kinds::CAME_OUT_TWICE.anomaly(sentence, rule, &deliveries)
         };
         repeated.into_iter().map(anomaly).collect()
     }

@@ -5,13 +5,14 @@
 //! invoked before its completion.
 
 use super::{CounterCall, Op, amount, returned};
+use crate::objects::indices::indices;
 
 /// Maximum number of earlier responses that are tried as the base of the count.
 const ANCHORS_MAX: usize = 64;
 
 /// Finds calls that contradict `call`, if all updates add the same amount. `by` is the call that moved the
 /// counter past the value of `call`; `None` if the counter could not reach that value.
-pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by: Option<u32>) -> Vec<u32> {
+pub(super) fn same_amount(calls: &[CounterCall], amount: i128, call: u32, by: Option<u32>) -> Vec<u32> {
     let target = &calls[call as usize];
     let all_calls = || (0..calls.len() as u32).collect::<Vec<u32>>();
     let Some(by) = by else {
@@ -23,11 +24,13 @@ pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by
     };
     let steps = value / amount - i128::from(target.input != Op::Read);
     let other = &calls[by as usize];
-    if returned(other).is_some() && (other.precedes(target) || returned(other) == Some(value)) {
-        let (a, b) = (call.min(by), call.max(by));
-        if shows_too_much(other, target, amount) {
-            return vec![a, b];
-        }
+    // An earlier value is already too large, or two additions returned the same value.
+    let is_too_much = |shown: i128| match other.precedes(target) {
+        true => shown / amount > steps,
+        false => shown == value && other.input != Op::Read && target.input != Op::Read,
+    };
+    if returned(other).is_some_and(is_too_much) {
+        return vec![call.min(by), call.max(by)];
     }
     // Count from the response of an earlier call, highest value first. If none yields a proof, count from
     // zero.
@@ -51,14 +54,11 @@ pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by
         let Ok(needed) = usize::try_from(steps - at + 1) else {
             continue;
         };
-        let after = anchor.map_or(0, |index| calls[index as usize].complete);
-        let between = calls.iter().zip(0u32..).filter(|(other, index)| {
-            other.input != Op::Read
-                && *index != call
-                && other.precedes(target)
-                && (anchor.is_none() || after < other.invoke)
+        let follows = |other: &CounterCall| anchor.is_none_or(|index| calls[index as usize].precedes(other));
+        let mut found = indices(calls, |it| {
+            it.input != Op::Read && it.precedes(target) && follows(it)
         });
-        let mut found: Vec<u32> = between.map(|(_, index)| index).take(needed).collect();
+        found.truncate(needed);
         if found.len() == needed {
             found.extend(anchor);
             found.push(call);
@@ -69,27 +69,14 @@ pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by
     all_calls()
 }
 
-/// Whether the value that `first` returned is already too large for `second` to take effect afterwards.
-fn shows_too_much(first: &CounterCall<'_>, second: &CounterCall<'_>, amount: i128) -> bool {
-    let (Some(first_value), Some(second_value)) = (returned(first), returned(second)) else {
-        return false;
-    };
-    let before = second_value / amount - i128::from(second.input != Op::Read);
-    match first.precedes(second) {
-        true => first_value / amount > before,
-        false => first_value == second_value && first.input != Op::Read && second.input != Op::Read,
-    }
-}
-
 /// For updates with arbitrary amounts: finds the first response that is outside its bounds, and the updates
 /// that prove it.
-pub(super) fn bounds(calls: &[CounterCall<'_>]) -> Option<Vec<u32>> {
-    let mut by_end: Vec<&CounterCall<'_>> = calls.iter().filter(|call| call.is_required()).collect();
+pub(super) fn bounds(calls: &[CounterCall]) -> Option<Vec<u32>> {
+    let mut by_end: Vec<&CounterCall> = calls.iter().filter(|call| call.is_required()).collect();
     by_end.sort_unstable_by_key(|call| call.complete);
     // Prefix sums of the additions and of the subtractions by event, once over completed calls and once over
     // invoked calls.
-    let sums = |calls: &mut dyn Iterator<Item = &CounterCall<'_>>,
-                event: &dyn Fn(&CounterCall<'_>) -> u32| {
+    let sums = |calls: &mut dyn Iterator<Item = &CounterCall>, event: &dyn Fn(&CounterCall) -> u32| {
         let mut sums = vec![(0, 0, 0)];
         for call in calls {
             let (_, up, down) = sums.last().copied().unwrap_or_default();
@@ -124,25 +111,19 @@ pub(super) fn bounds(calls: &[CounterCall<'_>]) -> Option<Vec<u32>> {
 
 /// The fewest earlier updates that prove a call wrong, and the call itself. The response misses its bound by
 /// `excess`, so updates that sum to less than `excess` can be omitted.
-fn needed_updates(calls: &[CounterCall<'_>], call: u32, excess: i128, upwards: bool) -> Vec<u32> {
+fn needed_updates(calls: &[CounterCall], call: u32, excess: i128, upwards: bool) -> Vec<u32> {
     let target = &calls[call as usize];
     let size = |index: &u32| amount(&calls[*index as usize]).unwrap_or(0).abs();
     let binds =
-        |other: &CounterCall<'_>| amount(other).is_some_and(|amount| amount != 0 && (amount > 0) == upwards);
-    let mut needed_updates: Vec<u32> = (0..calls.len() as u32)
-        .filter(|index| {
-            *index != call && calls[*index as usize].precedes(target) && binds(&calls[*index as usize])
-        })
-        .collect();
+        |other: &CounterCall| amount(other).is_some_and(|amount| amount != 0 && (amount > 0) == upwards);
+    let mut needed_updates = indices(calls, |other| other.precedes(target) && binds(other));
     needed_updates.sort_unstable_by_key(|index| (size(index), *index));
     let mut left_out = 0;
-    let dispensable = needed_updates
-        .iter()
-        .take_while(|index| {
-            left_out += size(index);
-            left_out < excess
-        })
-        .count();
+    let is_dispensable = |index: &&u32| {
+        left_out += size(index);
+        left_out < excess
+    };
+    let dispensable = needed_updates.iter().take_while(is_dispensable).count();
     let mut suspects = needed_updates.split_off(dispensable);
     suspects.push(call);
     suspects.sort_unstable();
@@ -151,7 +132,7 @@ fn needed_updates(calls: &[CounterCall<'_>], call: u32, excess: i128, upwards: b
 
 /// Whether `suspects` is a minimal proof: the last call returned less than the other calls had added before
 /// its invocation, and each of them is needed for that.
-pub(super) fn is_proof(calls: &[CounterCall<'_>], suspects: &[u32]) -> bool {
+pub(super) fn is_proof(calls: &[CounterCall], suspects: &[u32]) -> bool {
     let Some((last, others)) = suspects.split_last() else {
         return false;
     };

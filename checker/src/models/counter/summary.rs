@@ -4,11 +4,10 @@
 //! the difference was counted twice. Additions are anonymous, so the summary lists counters instead of
 //! elements.
 
-use super::{Counter, Function};
+use super::{Counter, Function, argument, result};
 use crate::proof::format::plain;
-use crate::verdict::elements::{Element, ElementSummary};
+use crate::verdict::elements::{Element, ElementSummary, Named};
 use history::{Operation, Outcome};
-use rustc_hash::FxHashMap;
 
 /// The additions to one counter, and its reads.
 #[derive(Default)]
@@ -26,41 +25,29 @@ impl Counter<'_> {
     /// Counts the additions; `None` if some update subtracts, or adds anything but 1.
     pub(super) fn count(&self) -> Option<ElementSummary> {
         let mut summary = ElementSummary::default();
-        let mut sums: FxHashMap<u32, Sum<'_>> = FxHashMap::default();
+        let mut sums: Vec<Sum<'_>> = self.history.keys.iter().map(|_| Sum::default()).collect();
         for operation in &self.history.operations {
-            let sum = sums.entry(operation.key).or_default();
+            let sum = &mut sums[operation.key as usize];
             match (self.functions[operation.f as usize], operation.outcome) {
                 (Function::Dec, _) => return None,
                 (Function::Read, Outcome::Ok) => {
-                    sum.reads.push((operation, self.returned(operation.output)?))
+                    sum.reads.push((operation, result(self.history, operation)?))
                 }
                 (Function::Read, _) => {}
+                _ if argument(self.history, operation) != Some(1) => return None,
                 (Function::Add | Function::Inc, outcome) => {
-                    if !operation.input.is_null() && self.number(operation.input) != Some(1) {
-                        return None;
-                    }
                     summary.attempts += 1;
                     match outcome {
-                        Outcome::Ok => {
-                            summary.acknowledged += 1;
-                            sum.acknowledged.push(operation.complete);
-                        }
-                        Outcome::Info => {
-                            summary.unknown += 1;
-                            sum.unknown.push(operation.invoke);
-                        }
-                        Outcome::Fail => {
-                            summary.failed += 1;
-                            continue;
-                        }
+                        Outcome::Ok => sum.acknowledged.push(operation.complete),
+                        Outcome::Info => sum.unknown.push(operation.invoke),
+                        Outcome::Fail => summary.failed += 1,
                     }
-                    sum.begun.push(operation.invoke);
+                    sum.begun
+                        .extend((outcome != Outcome::Fail).then_some(operation.invoke));
                 }
             }
         }
-        let mut sums: Vec<(u32, Sum<'_>)> = sums.into_iter().collect();
-        sums.sort_unstable_by_key(|(key, _)| *key);
-        for (key, sum) in sums {
+        for (key, sum) in (0u32..).zip(sums) {
             self.summarise(key, sum, &mut summary);
         }
         Some(summary)
@@ -68,9 +55,10 @@ impl Counter<'_> {
 
     fn summarise(&self, key: u32, mut sum: Sum<'_>, summary: &mut ElementSummary) {
         sum.acknowledged.sort_unstable();
-        sum.begun.sort_unstable();
         let acknowledged = sum.acknowledged.len();
-        let add_counter = |named: &mut crate::verdict::elements::Named, additions: i128| {
+        summary.acknowledged += acknowledged;
+        summary.unknown += sum.unknown.len();
+        let add_counter = |named: &mut Named, additions: i128| {
             let additions = usize::try_from(additions).unwrap_or(0);
             if additions > 0 {
                 let counter = match self.history.keys[key as usize].is_null() {
@@ -106,10 +94,8 @@ impl Counter<'_> {
         let most = sum.reads.iter().map(missing).max().unwrap_or(0);
         add_counter(&mut summary.lost, lost);
         add_counter(&mut summary.stale, most - lost);
-        add_counter(
-            &mut summary.duplicated,
-            sum.reads.iter().map(surplus).max().unwrap_or(0),
-        );
+        let surplus = sum.reads.iter().map(surplus).max().unwrap_or(0);
+        add_counter(&mut summary.duplicated, surplus);
         summary.stable += acknowledged.saturating_sub(usize::try_from(lost).unwrap_or(0));
     }
 }

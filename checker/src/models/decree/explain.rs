@@ -71,17 +71,16 @@ impl Case<'_> {
         &self.history.operations[number as usize]
     }
 
-    fn returned(&self) -> impl Iterator<Item = u32> {
-        self.operations
-            .iter()
-            .copied()
-            .filter(|number| self.operation(*number).outcome == Outcome::Ok)
+    /// The numbers of the operations that fit.
+    fn numbers(&self, fits: impl Fn(&Operation) -> bool) -> impl Iterator<Item = u32> {
+        let numbers = self.operations.iter().copied();
+        numbers.filter(move |number| fits(self.operation(*number)))
     }
 
     /// Whether an operation is a proposal that returned the value it proposed.
     fn returned_own_value(&self, number: u32) -> bool {
-        self.decree.is_propose(self.operation(number))
-            && self.operation(number).input == self.operation(number).output
+        let operation = self.operation(number);
+        self.decree.is_propose(operation) && operation.input == operation.output
     }
 
     /// Whether the `kept` operations of the core have no legal order, even if all other proposals, inside or

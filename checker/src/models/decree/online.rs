@@ -117,10 +117,8 @@ impl Decrees {
     fn parse(&mut self, names: &History, operation: &Operation) -> Result<Op, CheckError> {
         let index = operation.f as usize;
         while self.proposes.len() <= index {
-            let (name, known) = (
-                &names.functions[self.proposes.len()],
-                DECREE.functions.unwrap_or_default(),
-            );
+            let name = &names.functions[self.proposes.len()];
+            let known = DECREE.functions.unwrap_or_default();
             if !known.contains(&name.as_str()) {
                 return Err(CheckError::unknown_function(DECREE.names[0], name, known));
             }
@@ -172,10 +170,9 @@ impl Follow for Decrees {
         let is_legal = op.map(|op| {
             let decree = self.decree(operation.key);
             decree.settle(op, operation);
-            operation.outcome != Outcome::Ok || decree.accepts(op, operation)
+            (operation.outcome != Outcome::Ok || decree.accepts(op, operation))
+                && decree.may_have_been_proposed()
         });
-        let is_legal =
-            is_legal.map(|is_legal| is_legal && self.decree(operation.key).may_have_been_proposed());
         self.flow(is_legal, operation.key, operation.complete)
     }
 }

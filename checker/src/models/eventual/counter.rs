@@ -4,47 +4,41 @@
 //! all additions together, so the counterexample is that read alone, with the bounds.
 
 use super::definition::kinds;
-use super::{SumBounds, by_key, final_reads, is_read};
+use super::{SumBounds, final_reads, is_read};
 use crate::proof::format::{plain, through};
 use crate::proof::parts;
+use crate::search::groups::Groups;
 use crate::verdict::sentence;
 use crate::{Analysis, KeyCounts, Stats, Violation};
 use crate::{AnyAnalysis, model::Task};
 use history::History;
-use rustc_hash::FxHashSet;
 use std::time::Instant;
 
 /// Checks every final read on its own. The history contains only operations of a counter.
-pub(super) fn check(
-    Task {
-        model,
-        history,
-        settings,
-    }: Task<'_>,
-) -> AnyAnalysis {
-    let began = Instant::now();
-    let finals: FxHashSet<u32> = final_reads(history).into_iter().collect();
-    let mut violations = Vec::new();
-    let (mut largest_key_ops, mut total) = (0, 0);
-    for (key, numbers) in by_key(history) {
-        (largest_key_ops, total) = (largest_key_ops.max(numbers.len()), total + 1);
-        let bounds = SumBounds::new(history, &numbers);
-        let mut reads = numbers.iter().filter(|number| finals.contains(number));
+pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
+    let (began, model, history) = (Instant::now(), task.model, task.history);
+    let (finals, by_key) = (final_reads(history), Groups::by_key(history));
+    let (mut violations, mut largest_key_ops) = (Vec::new(), 0);
+    for key in 0..history.keys.len() as u32 {
+        let numbers = by_key.get(key);
+        largest_key_ops = largest_key_ops.max(numbers.len());
+        let bounds = SumBounds::new(history, numbers);
+        let mut reads = numbers.iter().filter(|it| finals.binary_search(it).is_ok());
         if let Some(read) = reads.find(|read| !bounds.allow(history, **read)) {
-            violations.push(violation(history, key, *read, &bounds, &numbers));
+            violations.push(violation(history, key, *read, &bounds, numbers));
         }
     }
     violations.sort_by_key(|violation| violation.core[0].operation);
     let invalid_keys: Vec<u32> = violations.iter().map(|violation| violation.key).collect();
     let findings = model.findings(&violations);
     violations.truncate(Analysis::VIOLATIONS_MAX);
-    let keys = KeyCounts::new(total, invalid_keys.len(), 0);
+    let keys = KeyCounts::new(history.keys.len(), invalid_keys.len(), 0);
     let stats = Stats::without_search("sums of the acknowledged and the unknown", largest_key_ops, began);
     Analysis {
         violations,
         invalid_keys,
         findings,
-        ..Analysis::new(model, keys, stats, settings.limits)
+        ..Analysis::new(model, keys, stats, task.settings.limits)
     }
 }
 
@@ -57,12 +51,11 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
         true => format!("{}", bounds.least),
         false => format!("{} to {}", bounds.least, bounds.most),
     };
-    let sentence = format!(
-        "At the end the counter was {}{}, but had to be {}.",
-        sentence::value(&output),
+    let ([was, must], through) = (
+        [&output, &expected].map(|it| sentence::value(it)),
         through(history, operation),
-        sentence::value(&expected)
     );
+    let sentence = format!("At the end the counter was {was}{through}, but had to be {must}.");
     let reads = numbers
         .iter()
         .filter(|number| is_read(history, &history.operations[**number as usize]));
@@ -76,12 +69,8 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
         sentence::expectation("Eventually every node returns the sum of all acknowledged additions."),
     ];
     // The only order of the core: the read after all additions.
-    let order = format!(
-        "{}, after all additions, must return {}, but returned {}.",
-        parts::letter(0),
-        sentence::value(&expected),
-        sentence::value(&output)
-    );
+    let read = parts::letter(0);
+    let order = format!("{read}, after all additions, must return {must}, but returned {was}.");
     let order = parts::broken_order(&[0], 0, Some(&expected), Some(&output), &order);
     violation.orders = vec![order];
     violation.weakened.dropped_reads = reads.count() - 1;

@@ -5,9 +5,11 @@
 //! with each other. A read counts only if it started long enough after the last update.
 
 use super::definition::kinds;
-use super::{Eventual, by_key, is_read};
+use super::{Eventual, is_read};
 use crate::model::anomalies::{self, Anomaly, marked};
+use crate::models::counter::result;
 use crate::proof::format::plain;
+use crate::search::groups::Groups;
 use crate::verdict::severity;
 use crate::{Analysis, AnyAnalysis, KeyCounts};
 use history::timeline::{CATCH_UP_NS, settled_ns};
@@ -21,41 +23,19 @@ const ALL_AGREE: &str = "Eventually all nodes show the same updates.";
 
 /// Adds a violation to `analysis` for each otherwise valid object on which nodes diverged.
 pub(super) fn add(object: &Eventual, history: &History, analysis: &mut AnyAnalysis) {
-    let updates = || {
-        history
-            .operations
-            .iter()
-            .filter(|operation| !is_read(history, operation))
+    let is_update = |it: &&Operation| !is_read(history, it) && it.outcome != Outcome::Fail;
+    let updates = || history.operations.iter().filter(is_update);
+    // Reads from this time on are final.
+    let Some(settled_ns) = settled_ns(history, updates(), CATCH_UP_NS) else {
+        return;
     };
-    let updates = || updates().filter(|update| update.outcome != Outcome::Fail);
-    if let Some(settled_ns) = settled_ns(history, updates(), CATCH_UP_NS) {
-        let last_ns = updates().map(end_ns).max().unwrap_or(0);
-        add_since(
-            object,
-            settled_ns,
-            settled_ns.max(last_ns + RESOLVED_NS),
-            history,
-            analysis,
-        );
-    }
-}
-
-/// Like `add`. Reads from `settled_ns` on are final, and updates with an unknown outcome are settled from
-/// `resolved_ns` on.
-fn add_since(
-    object: &Eventual,
-    settled_ns: u64,
-    resolved_ns: u64,
-    history: &History,
-    analysis: &mut AnyAnalysis,
-) {
-    let mut history = history.clone();
+    let last_ns = updates().map(Operation::known_end_ns).max().unwrap_or(0);
+    let resolved_ns = settled_ns.max(last_ns + RESOLVED_NS);
+    let (by_key, mut history) = (Groups::by_key(history), history.clone());
     let mut found: Vec<(u32, Anomaly)> = Vec::new();
     let invalid: FxHashSet<u32> = analysis.invalid_keys.iter().copied().collect();
-    for (key, numbers) in by_key(&history) {
-        if invalid.contains(&key) {
-            continue;
-        }
+    for key in (0..history.keys.len() as u32).filter(|key| !invalid.contains(key)) {
+        let numbers = by_key.get(key);
         let reads = numbers.iter().filter(|number| {
             let operation = &history.operations[**number as usize];
             operation.outcome == Outcome::Ok && is_read(&history, operation)
@@ -65,11 +45,10 @@ fn add_since(
         let finals: Vec<u32> = reads.iter().copied().filter(is_final).collect();
         let anomaly = match object {
             Eventual::Counter => different_sums(&history, &finals, resolved_ns),
-            Eventual::Set => missing_element(&mut history, &numbers, &reads, &finals, resolved_ns),
+            Eventual::Set => missing_element(&mut history, numbers, &reads, &finals, resolved_ns),
         };
         found.extend(anomaly.map(|anomaly| (key, anomaly)));
     }
-    found.sort_unstable_by_key(|(key, _)| *key);
     let invalid = analysis.keys.invalid + found.len();
     analysis.keys = KeyCounts::new(analysis.keys.total, invalid, analysis.keys.unknown);
     analysis.verdict = analysis.keys.verdict();
@@ -84,13 +63,6 @@ fn add_since(
     }
 }
 
-fn end_ns(update: &Operation) -> u64 {
-    match update.end_ns {
-        u64::MAX => update.start_ns,
-        end_ns => end_ns,
-    }
-}
-
 /// Two final reads of a counter with different results.
 fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option<Anomaly> {
     let operation = |read: &u32| &history.operations[*read as usize];
@@ -98,20 +70,14 @@ fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option
         .iter()
         .filter(|read| operation(read).start_ns >= resolved_ns);
     let first = finals.next()?;
-    let other = finals.find(|read| operation(read).output != operation(first).output)?;
+    let sum = |read: &u32| result(history, operation(read));
+    let other = finals.find(|read| sum(read) != sum(first))?;
     let [one, two] = [first, other].map(|read| {
         let shown = marked(&history.values.json(operation(read).output));
-        (node(history, operation(read), "one read"), shown)
+        format!("{} returned {shown}", node(history, operation(read), "one read"))
     });
-    Some(Anomaly {
-        kind: kinds::COUNTER_DIVERGED,
-        sentence: format!(
-            "Nodes diverged permanently: in the end, {} returned {}, and {} returned {}.",
-            one.0, one.1, two.0, two.1
-        ),
-        rule: ALL_AGREE,
-        operations: vec![*first, *other],
-    })
+    let sentence = format!("Nodes diverged permanently: in the end, {one}, and {two}.");
+    Some(kinds::COUNTER_DIVERGED.anomaly(sentence, ALL_AGREE, &[*first, *other]))
 }
 
 /// Finds an element that was added with an unknown outcome, that some read returned, and that a final read
@@ -135,12 +101,8 @@ fn missing_element(
     }
     let mut elements = |read: u32| -> FxHashSet<Value> {
         let output = history.operations[read as usize].output;
-        let elements = history.values.elements(output).unwrap_or_default();
-        elements
-            .iter()
-            .copied()
-            .filter(|element| unknown.contains_key(element))
-            .collect()
+        let elements = history.values.elements(output).into_iter().flatten();
+        elements.filter(|element| unknown.contains_key(element)).collect()
     };
     let shown: Vec<(u32, FxHashSet<Value>)> = finals.iter().map(|read| (*read, elements(*read))).collect();
     let is_missing = |element: &Value| shown.iter().any(|(_, elements)| !elements.contains(element));
@@ -166,24 +128,19 @@ fn missing_element(
         .filter(|(read, _, shown_by)| is_due(*read, *shown_by))
         .min_by_key(|(read, element, _)| (unknown[element], *read))?;
     let shown = marked(&history.values.json(element));
+    let one = node(history, operation(shown_by), "a read");
+    let other = node(history, operation(read), "another one");
     let is_still_there = finals.contains(&shown_by);
-    let (one, other) = (
-        node(history, operation(shown_by), "a read"),
-        node(history, operation(read), "another one"),
-    );
-    Some(Anomaly {
-        kind: if is_still_there {
-            kinds::SET_DIVERGED
-        } else {
-            kinds::VANISHED
-        },
-        sentence: format!("{shown} was lost: {one} returned it, but in the end, {other} did not."),
-        rule: ALL_AGREE,
-        operations: vec![unknown[&element], shown_by, read],
-    })
+    let kind = if is_still_there {
+        kinds::SET_DIVERGED
+    } else {
+        kinds::VANISHED
+    };
+    let sentence = format!("{shown} was lost: {one} returned it, but in the end, {other} did not.");
+    Some(kind.anomaly(sentence, ALL_AGREE, &[unknown[&element], shown_by, read]))
 }
 
-fn node(history: &History, operation: &Operation, unknown: &str) -> String {
+pub(super) fn node(history: &History, operation: &Operation, unknown: &str) -> String {
     history
         .node_name(operation)
         .map_or_else(|| unknown.to_owned(), plain)

@@ -3,9 +3,11 @@
 //! The reduced history contains only that read, so it does not show whether other reads saw the element.
 
 use super::definition::kinds;
-use super::is_read;
+use super::{divergence::node, is_read};
 use crate::Violation;
-use crate::proof::format::{plain, through};
+use crate::model::anomalies::marked;
+use crate::objects::elements::{array_elements, array_text};
+use crate::proof::format::through;
 use crate::verdict::sentence;
 use history::{History, Operation};
 
@@ -18,26 +20,19 @@ pub(super) fn explain(history: &History, violation: &mut Violation) {
     let Some(read) = core().find(|operation| is_read(history, operation)) else {
         return;
     };
-    let returned = elements(history, read);
-    let element = |add: &Operation| history.values.json(add.input).into_owned();
-    let is_missing =
-        |operation: &&Operation| !is_read(history, operation) && !returned.contains(&element(operation));
+    let text = array_text(&history.values, read.output).unwrap_or("[]");
+    let is_returned = |element: &str| array_elements(text, 1).any(|(json, _)| json == element);
+    let is_missing = |it: &&Operation| !is_read(history, it) && !is_returned(&history.values.json(it.input));
     let Some(missing) = core().find(is_missing) else {
         return;
     };
     let sentence = format!(
         "The {} of {}{} was acknowledged, but at the end {} did not return it.",
         history.function_name(missing),
-        sentence::value(&plain(&element(missing))),
+        marked(&history.values.json(missing.input)),
         through(history, missing),
-        history.node_name(read).map_or_else(|| "a read".to_owned(), plain)
+        node(history, read, "a read")
     );
     violation.code = kinds::MISSING.code;
     (violation.sentence, violation.spans) = sentence::split(&sentence);
-}
-
-fn elements(history: &History, read: &Operation) -> Vec<String> {
-    let output = serde_json::from_str(&history.values.json(read.output));
-    let elements: Vec<serde_json::Value> = output.unwrap_or_default();
-    elements.iter().map(ToString::to_string).collect()
 }

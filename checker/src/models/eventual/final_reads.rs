@@ -5,6 +5,7 @@
 //! pause, the last read of each process counts, since a process may poll while the system still
 //! converges.
 
+use super::is_read;
 use history::timeline::CATCH_UP_NS;
 use history::{History, NEVER, Operation};
 use rustc_hash::FxHashMap;
@@ -13,20 +14,15 @@ pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)
     let has_times = history.end_ns() > 0;
     // The last event of any update. If the history has timestamps, a client's timeout counts as an event.
     let (mut last, mut last_ns) = (None, 0);
-    for update in history
-        .operations
-        .iter()
-        .filter(|operation| !super::is_read(history, operation))
-    {
-        if update.complete != NEVER {
-            last = last.max(Some(update.complete));
+    for update in history.operations.iter().filter(|it| !is_read(history, it)) {
+        let is_unknown = update.complete == NEVER;
+        last = last.max(Some(if is_unknown {
+            update.invoke
         } else {
-            last = last.max(Some(update.invoke));
-            last_ns = last_ns.max(if update.end_ns == u64::MAX {
-                0
-            } else {
-                update.end_ns
-            });
+            update.complete
+        }));
+        if is_unknown && update.end_ns != u64::MAX {
+            last_ns = last_ns.max(update.end_ns);
         }
     }
     reads.retain(|(_, read)| Some(read.invoke) > last && read.start_ns >= last_ns);
@@ -34,10 +30,7 @@ pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)
         reads.retain(|(_, read)| read.start_ns >= from_ns);
         return reads.into_iter().map(|(number, _)| number).collect();
     }
-    let last: FxHashMap<u32, u32> = reads
-        .into_iter()
-        .map(|(number, read)| (read.process, number))
-        .collect();
+    let last: FxHashMap<u32, u32> = reads.iter().map(|(number, it)| (it.process, *number)).collect();
     let mut finals: Vec<u32> = last.into_values().collect();
     finals.sort_unstable();
     finals

@@ -313,6 +313,7 @@ fn nodes_agree_on_an_update_of_unknown_outcome_in_the_end() {
     let differing = "Nodes diverged permanently: in the end, n2 returned 7, and n1 returned 0.";
     assert_eq!(counter(["7", "0"], 30).as_deref(), Some(differing));
     assert_eq!(counter(["0", "7"], 3), None);
+    assert_eq!(counter(["null", "0"], 30), None, "null counts as 0");
 }
 
 #[test]
@@ -334,4 +335,26 @@ fn dec_subtracts_and_the_default_amount_is_1() {
     for wrong in ["1 ok read 29", "1 ok read 12"] {
         assert_eq!(verdict(wrong), Verdict::Invalid, "{wrong}");
     }
+}
+
+#[test]
+fn amounts_and_sums_have_64_bits() {
+    let (large, add) = (i64::MAX.to_string(), format!("0 invoke add {}", i64::MAX));
+    let verdict_with_read = |sum: &str| {
+        let read = format!("1 ok read {sum}");
+        let lines = [add.as_str(), "0 ok add null", "1 invoke read null", read.as_str()];
+        verdict(Model::EventualCounter, &lines)
+    };
+    assert_eq!(verdict_with_read(&large), Verdict::Valid);
+    assert_eq!(verdict_with_read("1"), Verdict::Invalid);
+}
+
+#[test]
+fn a_final_read_of_null_does_not_hide_an_impossible_read() {
+    let verdict_with_read = |read| {
+        let lines = ["0 invoke read null", "0 ok read null", "1 invoke read null", read];
+        verdict(Model::EventualSet, &lines)
+    };
+    assert_eq!(verdict_with_read("1 ok read []"), Verdict::Valid);
+    assert_eq!(verdict_with_read("1 ok read [9]"), Verdict::Invalid);
 }

@@ -116,14 +116,14 @@ impl Logs {
     pub fn read(history: &History) -> Result<Logs, CheckError> {
         let mut logs = Logs::default();
         for (number, operation) in (0u32..).zip(&history.operations) {
+            let is_ok = operation.outcome == Outcome::Ok;
+            let event = if is_ok {
+                operation.complete
+            } else {
+                operation.invoke
+            };
             let read = logs.read_operation(history, number, operation);
-            read.ok_or(CheckError::Malformed {
-                event: match operation.outcome {
-                    Outcome::Ok => operation.complete,
-                    Outcome::Fail | Outcome::Info => operation.invoke,
-                },
-                problem: PROBLEM,
-            })?;
+            read.ok_or(CheckError::malformed(event, PROBLEM))?;
         }
         logs.locate_messages();
         Ok(logs)
@@ -246,22 +246,18 @@ impl Logs {
 
     fn read_assign(&mut self, history: &History, number: u32, operation: &Operation) -> Option<()> {
         let is_subscription = history.function_name(operation) == "subscribe";
-        let (logs, position) = match json(history, operation.input) {
-            Value::Array(names) => {
-                let position = match is_subscription {
-                    true => Position::ChosenBySystem,
-                    false => Position::Kept,
-                };
-                (names.iter().map(|name| self.log(name)).collect(), position)
-            }
-            Value::Object(offsets) if !is_subscription => {
-                let names = offsets.keys().map(|name| Value::from(name.as_str()));
-                (names.map(|name| self.log(&name)).collect(), Position::Given)
-            }
+        let (names, position) = match json(history, operation.input) {
+            Value::Array(names) if is_subscription => (names, Position::ChosenBySystem),
+            Value::Array(names) => (names, Position::Kept),
+            Value::Object(offsets) if !is_subscription => (
+                offsets.into_iter().map(|(name, _)| name.into()).collect(),
+                Position::Given,
+            ),
             _ => return None,
         };
+        let (operation, logs) = (number, names.iter().map(|name| self.log(name)).collect());
         self.assigns.push(Assign {
-            operation: number,
+            operation,
             logs,
             position,
         });

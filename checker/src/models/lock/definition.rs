@@ -24,37 +24,27 @@ pub(crate) static OWNED_MUTEX: Definition = Definition {
 pub(crate) static REENTRANT_MUTEX: Definition = Definition {
     names: &["reentrant-mutex", "reentrant-lock"],
     about: "an owned mutex that its owner may acquire again, and releases as often; acquire may return a token",
-    noun: "lock",
-    null_meaning: "ok",
-    capabilities: &[Capability::Lock],
-    functions: Some(&["acquire", "release"]),
-    updates: updates! { "acquire": LOCKING; "release": LOCKING },
     checked_results: Some(|history| {
         let is_explained = tokens::explained_numbers(history);
         Box::new(move |number| is_explained[number])
     }),
-    kinds: &[kinds::ALL],
-    inference: Inference::ByOperations,
-    ..Definition::new(&Constructor(|history, settings| {
+    checker: &Constructor(|history, settings| {
         Ok(if tokens::has_tokens(history) {
             boxed(history, Lock::<true, true>::new(history, settings)?)
         } else {
             boxed(history, Lock::<true, false>::new(history, settings)?)
         })
-    }))
+    }),
+    ..OWNED_MUTEX
 };
 
 pub(crate) static FENCED_LOCK: Definition = Definition {
     names: &["fenced-lock", "fenced-mutex"],
     about: "an owned mutex; acquire returns a greater token each time",
-    noun: "lock",
-    null_meaning: "ok",
     capabilities: &[Capability::Lock, Capability::FencingTokens],
-    functions: Some(&["acquire", "release"]),
     updates: updates! { "release": LOCKING },
-    kinds: &[kinds::ALL],
-    inference: Inference::ByOperations,
-    ..Definition::new(object!(Lock<false, true>))
+    checker: object!(Lock<false, true>),
+    ..OWNED_MUTEX
 };
 
 /// Locks often return 0 for success, as in POSIX.

@@ -20,19 +20,19 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
     core: &[&LockCall],
 ) -> Explanation {
     let history = lock.history;
-    let client = |call: &LockCall| recorded::client(history, call);
     let lock = lower_first(name);
+    // The sentences about one call differ only in the verb and the ending.
+    let about = |call: &LockCall, verb: &str, ending: &str| {
+        let client = recorded::client(history, call);
+        format!("Client {client} {verb} {lock} {ending}.")
+    };
     if let Some(failed) = core.iter().find(|call| call.output == Some(Response::Failed)) {
-        let client = client(failed);
-        return match failed.input.acquire {
-            true => kinds::REFUSED_WHILE_FREE.explanation(
-                format!("Client {client} failed to acquire {lock} although no client can have held it."),
-                "An acquire fails only while the lock is held.",
-            ),
-            false => kinds::REFUSED_WHILE_HELD.explanation(
-                format!("Client {client} failed to release {lock} although it held it."),
-                "The owner of a lock can release it.",
-            ),
+        return if failed.input.acquire {
+            let sentence = about(failed, "failed to acquire", "although no client can have held it");
+            kinds::REFUSED_WHILE_FREE.explanation(sentence, "An acquire fails only while the lock is held.")
+        } else {
+            let sentence = about(failed, "failed to release", "although it held it");
+            kinds::REFUSED_WHILE_HELD.explanation(sentence, "The owner of a lock can release it.")
         };
     }
     let acquires: Vec<&LockCall> = core
@@ -41,28 +41,20 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
         .filter(|call| call.input.acquire && call.output.is_some())
         .collect();
     match *acquires.as_slice() {
-        [acquire] if FENCED && token(acquire).is_none() => kinds::NO_TOKEN.explanation(
-            format!(
-                "Client {} acquired {lock} without a fencing token.",
-                client(acquire)
-            ),
-            "Every acquire of a fenced lock returns a token.",
-        ),
-        [] | [_] => {
-            let client = acquires.first().or(core.first()).map_or(0, |call| client(call));
-            let sentence = format!("Client {client} released {lock} without holding it.");
-            kinds::RELEASED_NOT_HELD.explanation(sentence, OWNER_RELEASES)
+        [acquire] if FENCED && token(acquire).is_none() => {
+            let sentence = about(acquire, "acquired", "without a fencing token");
+            kinds::NO_TOKEN.explanation(sentence, "Every acquire of a fenced lock returns a token.")
         }
+        [] | [_] if let Some(call) = acquires.first().or(core.first()) => kinds::RELEASED_NOT_HELD
+            .explanation(about(call, "released", "without holding it"), OWNER_RELEASES),
         [first, second] if first.input.owner != second.input.owner => {
             // A lock that can be lost may temporarily have two owners, but its tokens must still increase.
             let can_be_lost = first.input.lost_from != NEVER;
             if has_wrong_tokens(first, second) && (can_be_lost || first.precedes(second)) {
                 explain_tokens(&lock, first, second)
             } else if !is_released(core, first, second) {
-                kinds::TWO_HOLDERS.explanation(
-                    two_holders(history, name, first.number, second.number),
-                    ONE_HOLDER,
-                )
+                let sentence = two_holders(history, name, first.number, second.number);
+                kinds::TWO_HOLDERS.explanation(sentence, ONE_HOLDER)
             } else {
                 Explanation::general(name, core.len())
             }
@@ -70,26 +62,18 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
         [first, second]
             if REENTRANT && token(first) != token(second) && !is_released(core, first, second) =>
         {
-            let [before, after] =
-                [first, second].map(|call| sentence::value(&token(call).unwrap_or_default().to_string()));
-            kinds::TOKEN_CHANGED.explanation(format!(
-                    "Client {} acquired {lock} again while it held it, and its fencing token changed from {before} to {after}.",
-                    client(second)
-                ),
-                "An owner that acquires a reentrant lock again gets the same fencing token.",
-            )
+            let [before, after] = [first, second].map(show_token);
+            let ending =
+                format!("again while it held it, and its fencing token changed from {before} to {after}");
+            let rule = "An owner that acquires a reentrant lock again gets the same fencing token.";
+            kinds::TOKEN_CHANGED.explanation(about(second, "acquired", &ending), rule)
         }
         [first, second] if core.len() == 2 => {
             if has_wrong_tokens(first, second) && (REENTRANT || was_released(history, first, second)) {
                 explain_tokens(&lock, first, second)
             } else {
-                kinds::ACQUIRED_TWICE.explanation(
-                    format!(
-                        "Client {} acquired {lock} again without having released it.",
-                        client(second)
-                    ),
-                    "A lock that is held cannot be acquired again.",
-                )
+                let sentence = about(second, "acquired", "again without having released it");
+                kinds::ACQUIRED_TWICE.explanation(sentence, "A lock that is held cannot be acquired again.")
             }
         }
         _ => Explanation::general(name, core.len()),
@@ -120,30 +104,24 @@ fn has_wrong_tokens(first: &LockCall, second: &LockCall) -> bool {
 }
 
 fn explain_tokens(lock: &str, first: &LockCall, second: &LockCall) -> Explanation {
-    let [first, second] = [first, second].map(|call| token(call).unwrap_or_default());
-    let shown = [first, second].map(|token| sentence::value(&token.to_string()));
-    let (kind, sentence) = match first == second {
-        true => (
-            kinds::TOKEN_REPEATED,
-            format!("Fencing token {} of {lock} was issued twice.", shown[0]),
-        ),
-        false => (
-            kinds::TOKEN_WENT_BACK,
-            format!(
-                "The fencing token of {lock} went back from {} to {}.",
-                shown[0], shown[1]
-            ),
-        ),
-    };
-    kind.explanation(sentence, "A fencing token is greater than all earlier ones.")
+    let [first, second] = [first, second].map(show_token);
+    let rule = "A fencing token is greater than all earlier ones.";
+    if first == second {
+        let sentence = format!("Fencing token {first} of {lock} was issued twice.");
+        return kinds::TOKEN_REPEATED.explanation(sentence, rule);
+    }
+    let sentence = format!("The fencing token of {lock} went back from {first} to {second}.");
+    kinds::TOKEN_WENT_BACK.explanation(sentence, rule)
+}
+
+fn show_token(call: &LockCall) -> String {
+    sentence::value(&token(call).unwrap_or_default().to_string())
 }
 
 /// Explains why one call of a core must come before another, as the end of a sentence.
 pub(super) fn explain_order(first: &LockCall, second: &LockCall) -> Option<String> {
-    if let (Some(smaller), Some(greater)) = (token(first), token(second))
-        && smaller < greater
-    {
-        let [smaller, greater] = [smaller, greater].map(|token| sentence::value(&token.to_string()));
+    if token(first).is_some() && token(first) < token(second) {
+        let [smaller, greater] = [first, second].map(show_token);
         return Some(format!("token {smaller} is less than token {greater}."));
     }
     let is_same_owner = first.input.owner == second.input.owner;

@@ -10,7 +10,7 @@
 //! is ignored, because its owner would hold the lock forever. A hold also ends where its owner may have lost
 //! the lock ([`super::loss`]).
 
-use super::{LockCall, Op, Response, by_owner, token};
+use super::{LockCall, Response, by_owner, token};
 use crate::objects::stop::Stop;
 use history::NEVER;
 
@@ -25,21 +25,18 @@ struct Hold {
 
 /// Finds a legal order, or returns `Stop::Undecided` if the intervals do not suffice.
 pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, Stop> {
-    if calls.iter().any(|call| call.output == Some(Response::Failed)) {
-        return Err(Stop::Undecided);
-    }
+    let has_failed = calls.iter().any(|call| call.output == Some(Response::Failed));
     // If an acquire completed after the lock may already have been lost, its owner may have held the lock
     // before or after other owners.
     let is_unclear = |call: &LockCall| {
         let is_lost = call.input.acquire && call.input.lost_from != NEVER;
         is_lost && call.is_required() && (reentrant || call.input.lost_from < call.complete)
     };
-    if calls.iter().any(is_unclear) {
-        return Err(Stop::Undecided);
-    }
+
     let has_token = |call: &LockCall| matches!(call.output, Some(Response::Token(_)));
     let is_without = |call: &LockCall| call.input.acquire && call.output == Some(Response::Done);
-    if calls.iter().any(has_token) && calls.iter().any(is_without) {
+    let lacks_tokens = calls.iter().any(has_token) && calls.iter().any(is_without);
+    if has_failed || lacks_tokens || calls.iter().any(is_unclear) {
         return Err(Stop::Undecided);
     }
     let no_token = |call: &LockCall| call.output == Some(Response::Token(None));
@@ -51,17 +48,13 @@ pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, St
         holds_of(calls, &indices, reentrant, &mut holds)?;
     }
     holds.sort_unstable_by_key(|hold| hold.interval.0);
-    let contradiction =
-        |first: &Hold, second: &Hold| Err(Stop::Illegal([&first.calls[..], &second.calls].concat()));
+
     let (mut previous, mut last_with_token): (Option<&Hold>, Option<&Hold>) = (None, None);
     for hold in &holds {
-        if let Some(before) = previous.filter(|before| before.interval.1 > hold.interval.0) {
-            return contradiction(before, hold);
-        }
-        if let Some(before) =
-            last_with_token.filter(|before| before.token >= hold.token && hold.token.is_some())
-        {
-            return contradiction(before, hold);
+        let overlapping = previous.filter(|before| before.interval.1 > hold.interval.0);
+        let greater = last_with_token.filter(|before| before.token >= hold.token && hold.token.is_some());
+        if let Some(before) = overlapping.or(greater) {
+            return Err(Stop::Illegal([&before.calls[..], &hold.calls].concat()));
         }
         previous = Some(hold);
         last_with_token = Some(hold).filter(|hold| hold.token.is_some()).or(last_with_token);
@@ -82,14 +75,8 @@ fn holds_of(calls: &[LockCall], indices: &[u32], reentrant: bool, holds: &mut Ve
         if call.input.acquire && call.complete == NEVER {
             continue;
         }
-        if call.input.acquire
-            && current
-                .as_ref()
-                .is_some_and(|hold| hold.interval.1 <= call.complete)
-        {
-            // The owner had lost the lock, and has acquired it again.
-            holds.extend(current.take());
-        }
+        // The owner may have lost the lock, and acquired it again.
+        holds.extend(current.take_if(|hold| call.input.acquire && hold.interval.1 <= call.complete));
         match (call.input.acquire, &mut current) {
             (true, None) => {
                 current = Some(Hold {
@@ -145,11 +132,11 @@ pub(super) fn project(core: &[&LockCall], others: &[&LockCall]) -> Vec<usize> {
             continue;
         }
         // Acquires since the last call of the core that are not yet matched with a release.
-        let mut unreleased: Vec<(Op, usize)> = Vec::new();
+        let mut unreleased: Vec<usize> = Vec::new();
         for index in indices {
             match call_at(&index) {
-                (_, None) => kept.extend(unreleased.drain(..).map(|(_, index)| index)),
-                (call, Some(index)) if call.input.acquire => unreleased.push((call.input, index)),
+                (_, None) => kept.append(&mut unreleased),
+                (call, Some(index)) if call.input.acquire => unreleased.push(index),
                 (_, Some(index)) if unreleased.pop().is_none() => kept.push(index),
                 (_, Some(_)) => {}
             }

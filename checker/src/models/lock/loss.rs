@@ -43,7 +43,7 @@ impl Losses {
         if options.strict_fail || !can_be_lost {
             return Losses::default();
         }
-        let events = lease_ns.map(|_| EventTimes::new(history));
+        let times_ns = lease_ns.map(|_| event_times_ns(history));
         let mut losses = Losses::default();
         let mut holds: FxHashMap<(u32, Owner), Hold> = FxHashMap::default();
         // Acquires of exited clients that have no release so far.
@@ -62,8 +62,8 @@ impl Losses {
             }
             let expires_ns =
                 lease_ns.map_or(u64::MAX, |lease_ns| operation.start_ns.saturating_add(lease_ns));
-            if let Some(events) = &events {
-                let expires = events.first_from(expires_ns);
+            if let Some(times_ns) = &times_ns {
+                let expires = times_ns.partition_point(|time| *time < expires_ns) as u32;
                 losses.lost_from.insert(operation.invoke, expires);
             }
             if operation.outcome == Outcome::Ok && ended.contains(&operation.process) {
@@ -106,7 +106,7 @@ impl Losses {
     }
 
     /// The first event that allows another owner to take over the lock from `acquire`; [`NEVER`] if a release
-    /// is required.
+    /// is required, or if the operation is not an acquire.
     pub fn lost_from(&self, acquire: &Operation) -> u32 {
         self.lost_from.get(&acquire.invoke).copied().unwrap_or(NEVER)
     }
@@ -125,29 +125,21 @@ fn ended_processes(history: &History) -> impl Iterator<Item = u32> {
     })
 }
 
-struct EventTimes(Vec<u64>);
-
-impl EventTimes {
-    fn new(history: &History) -> EventTimes {
-        let mut times = vec![0; history.events];
-        for operation in &history.operations {
-            let completion = (operation.complete, operation.end_ns);
-            for (event, time_ns) in [(operation.invoke, operation.start_ns), completion] {
-                if let Some(time) = times.get_mut(event as usize) {
-                    *time = time_ns;
-                }
+/// The time of each event, raised so that the times never decrease.
+fn event_times_ns(history: &History) -> Vec<u64> {
+    let mut times = vec![0; history.events];
+    for operation in &history.operations {
+        let completion = (operation.complete, operation.end_ns);
+        for (event, time_ns) in [(operation.invoke, operation.start_ns), completion] {
+            if let Some(time) = times.get_mut(event as usize) {
+                *time = time_ns;
             }
         }
-        let mut latest_ns = 0;
-        for time in &mut times {
-            latest_ns = latest_ns.max(*time);
-            *time = latest_ns;
-        }
-        EventTimes(times)
     }
-
-    /// The first event at or after `time_ns`, or the number of events if all are earlier.
-    fn first_from(&self, time_ns: u64) -> u32 {
-        self.0.partition_point(|time| *time < time_ns) as u32
+    let mut latest_ns = 0;
+    for time in &mut times {
+        latest_ns = latest_ns.max(*time);
+        *time = latest_ns;
     }
+    times
 }

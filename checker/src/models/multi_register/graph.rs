@@ -4,7 +4,7 @@
 //! know which write each read returned, so each value may be written to a register only once, and the initial
 //! value never. A cycle proves nothing if a read may have returned an unknown initial value.
 
-use super::{MultiRegister, Step, reads};
+use super::{MultiRegister, Step, reads, writes};
 use crate::{Budget, CallOf, SearchResult};
 use history::{History, NEVER, Operation, Outcome, Value, Values};
 use isolation::{DataType, Level, Verdict};
@@ -40,14 +40,11 @@ pub(super) fn decide(
             if !calls.iter().all(|call| reads(call).iter().all(is_known)) {
                 return None;
             }
-            let breaking = report
-                .anomalies
-                .into_iter()
-                .filter(|anomaly| anomaly.breaks(level));
-            let smallest = breaking.min_by_key(|anomaly| anomaly.transactions.len())?;
-            Some(SearchResult::Illegal {
-                suspects: smallest.transactions,
-            })
+            let breaking = report.anomalies.into_iter().filter(|it| it.breaks(level));
+            let suspects = breaking
+                .map(|anomaly| anomaly.transactions)
+                .min_by_key(Vec::len)?;
+            Some(SearchResult::Illegal { suspects })
         }
     }
 }
@@ -56,13 +53,10 @@ pub(super) fn decide(
 /// was written twice, or a write stores null or the initial value.
 fn to_history(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option<History> {
     let mut written: FxHashMap<(u32, Value), usize> = FxHashMap::default();
-    for step in calls.iter().flat_map(|call| call.input.iter()) {
-        if let Step::Write(register, value) = *step {
-            let number = written.len();
-            let is_initial = object.initial[register as usize] == Some(value) || value.is_null();
-            if is_initial || written.insert((register, value), number).is_some() {
-                return None;
-            }
+    for (register, value) in calls.iter().flat_map(|call| writes(&call.input)) {
+        let is_initial = object.initial[register as usize] == Some(value) || value.is_null();
+        if is_initial || written.insert((register, value), written.len()).is_some() {
+            return None;
         }
     }
     let text = |register: u32, value: Value| match written.get(&(register, value)) {
@@ -72,7 +66,7 @@ fn to_history(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option
         None => written.len().to_string(),
     };
     let mut values = Values::default();
-    let mut operation = |(call, process): (&CallOf<MultiRegister>, u32)| {
+    let operation = |(call, process): (&CallOf<MultiRegister>, u32)| {
         let mut returned = call.output.iter().flatten();
         let step = |step: &Step| match *step {
             Step::Write(register, value) => format!("[\"w\",{register},{}]", text(register, value)),
@@ -99,11 +93,8 @@ fn to_history(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option
             outcome: if is_ok { Outcome::Ok } else { Outcome::Info },
         })
     };
-    let operations = calls
-        .iter()
-        .zip(0u32..)
-        .map(&mut operation)
-        .collect::<Option<Vec<Operation>>>()?;
+    let operations = calls.iter().zip(0u32..).map(operation);
+    let operations: Vec<Operation> = operations.collect::<Option<_>>()?;
     let last = calls.iter().map(|call| match call.complete {
         NEVER => call.invoke,
         complete => complete,

@@ -130,3 +130,29 @@ fn many_overlapping_transactions_are_decided_by_their_dependencies() {
     let invalid = analysis(&lines.replace(r#"["r",0,null],["w",39,39]]}"#, r#"["r",0,0],["w",39,39]]}"#));
     assert_eq!(invalid.verdict, Verdict::Invalid);
 }
+
+#[test]
+fn the_writes_to_another_store_do_not_change_an_explanation() {
+    let steps = [
+        ("a", "w", 1),
+        ("a", "w", 2),
+        ("a", "r", 2),
+        ("a", "r", 1),
+        ("b", "w", 1),
+    ];
+    let mut lines = String::new();
+    for (key, action, value) in steps {
+        // The second write has an unknown outcome, so the core needs the read of its value.
+        let end = if (action, value) == ("w", 2) { "info" } else { "ok" };
+        let process = u32::from(end == "info");
+        for kind in ["invoke", end] {
+            let value = serde_json::json!([[action, "x", value]]);
+            let event =
+                serde_json::json!({"process": process, "type": kind, "f": "txn", "key": key, "value": value});
+            lines += &format!("{event}\n");
+        }
+    }
+    let history = history::read_bytes(lines.as_bytes()).unwrap();
+    let analysis = check(&history, Model::MultiRegister).unwrap();
+    assert_eq!(analysis.violations[0].code, "multi-register.going-back");
+}

@@ -59,11 +59,6 @@ impl Transactions {
         self.registers[register as usize]
     }
 
-    pub fn register_name(&self, register: u32, values: &Values) -> String {
-        let name = crate::proof::format::value(values, self.register(register));
-        name.trim_matches('"').to_owned()
-    }
-
     pub fn op(&self, input: Value) -> Option<Op> {
         self.by_argument.get(&input).cloned()
     }

@@ -167,13 +167,11 @@ pub fn judge(table: &OpTable, budget: &Budget, recent: Recent<'_>) -> Option<(&'
         };
         let attempt = Beam::new(table, effort, budget).run(ask);
         let name = if by_relaxed { RELAXED } else { name };
-        match attempt {
-            Attempt::TooManyPending => return None,
-            attempt => {
-                if let Some(result) = attempt.result() {
-                    return Some((name, result));
-                }
-            }
+        if matches!(attempt, Attempt::TooManyPending) {
+            return None;
+        }
+        if let Some(result) = attempt.result() {
+            return Some((name, result));
         }
     }
     None

@@ -27,8 +27,9 @@ type RegisterCall = Call<Op, Response>;
 /// Larger cores are not classified, because they rarely show a single kind of violation.
 const CLASSIFIED_MAX: usize = 12;
 
-const WRITTEN_FIRST: &str = "A value must be written before it can be read.";
+pub const WRITTEN_FIRST: &str = "A value must be written before it can be read.";
 const LATEST_WRITE: &str = "A read returns the latest value written before it began, or a newer one.";
+pub const REPLACED_STAYS: &str = "A value that was replaced comes back only if it is written again.";
 
 /// The value that the register held when a call took effect.
 fn value_found(call: &RegisterCall) -> Option<Value> {
@@ -54,7 +55,7 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
         return Explanation::general(name, core.len());
     }
     let case = Case { register, name, core };
-    let mut explanation = case
+    let explanation = case
         .unwritten()
         .or_else(|| case.two_winners())
         .or_else(|| case.failed_wrongly())
@@ -62,13 +63,20 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
         .or_else(|| case.stale())
         .unwrap_or_else(|| Explanation::general(name, core.len()));
     let initial = register.initial;
-    if !initial.is_null() && core.iter().any(|call| value_found(call) == Some(initial)) {
-        let rule = match explanation.rule.is_empty() {
-            true => LATEST_WRITE,
-            false => &explanation.rule,
-        };
-        explanation.rule = format!("{rule} At first, {name} held {}.", case.show(initial));
+    match !initial.is_null() && core.iter().any(|call| value_found(call) == Some(initial)) {
+        true => with_initial(explanation, LATEST_WRITE, name, &case.show(initial)),
+        false => explanation,
     }
+}
+
+/// Adds the initial value of `name` to the rule of an explanation, or to `default` if it has no rule.
+pub fn with_initial(mut explanation: Explanation, default: &str, name: &str, initial: &str) -> Explanation {
+    let rule = if explanation.rule.is_empty() {
+        default
+    } else {
+        &explanation.rule
+    };
+    explanation.rule = format!("{rule} At first, {name} held {initial}.");
     explanation
 }
 
@@ -90,13 +98,9 @@ impl Case<'_> {
             operations.filter(|operation| self.value_written(operation) == Some(read))
         };
         if let Some(first) = writes().find(|write| write.outcome != Outcome::Fail) {
-            return Some(kinds::READ_FROM_NOWHERE.explanation(
-                format!(
-                    "{found}{} before the first write of {shown} began.",
-                    gap(self.operation(reader), first)
-                ),
-                WRITTEN_FIRST,
-            ));
+            let gap = gap(self.operation(reader), first);
+            let sentence = format!("{found}{gap} before the first write of {shown} began.");
+            return Some(kinds::READ_FROM_NOWHERE.explanation(sentence, WRITTEN_FIRST));
         }
         let completed = self.operation(reader).complete;
         if writes().any(|write| write.invoke < completed) {
@@ -108,14 +112,10 @@ impl Case<'_> {
             };
             let failed = format!("{found}, but the {update} {shown} failed");
             let (kind, sentence) = match self.value_after(reader, read) {
-                Some(older) if self.is_rolled_back(reader, read, older) => (
-                    kinds::DIRTY_READ,
-                    format!(
-                        "{failed}, and later {} was back at {}.",
-                        self.name,
-                        self.show(older)
-                    ),
-                ),
+                Some(older) if self.is_rolled_back(reader, read, older) => {
+                    let later = self.back_at(older);
+                    (kinds::DIRTY_READ, format!("{failed}, and {later}."))
+                }
                 _ => (kinds::ABORTED_EFFECT, format!("{failed}.")),
             };
             return Some(kind.explanation(sentence, "An operation that failed has no effect."));
@@ -133,10 +133,7 @@ impl Case<'_> {
 
     /// Several compare-and-sets that replaced the same value.
     fn two_winners(&self) -> Option<Explanation> {
-        let replaced = |call: &&RegisterCall| match (call.input, call.output) {
-            (Op::Cas(old, _), Some(Response::Done)) => Some(old),
-            _ => None,
-        };
+        let replaced = |call: &&RegisterCall| value_found(call).filter(|_| call.input != Op::Read);
         let replaced: Vec<Value> = self.core.iter().map(replaced).collect::<Option<_>>()?;
         let (first, others) = replaced.split_first()?;
         if others.is_empty() || others.iter().any(|other| other != first) {
@@ -195,27 +192,17 @@ impl Case<'_> {
             return None;
         }
         if self.is_rolled_back(newer, read_between, old) {
-            return Some(kinds::DIRTY_READ.explanation(
-                format!(
-                    "{}, but it was never committed:{} later {} was back at {}.",
-                    self.found(newer, read_between),
-                    recorded::wait(self.register.history, newer, last),
-                    self.name,
-                    self.show(old)
-                ),
-                "Only committed values are read.",
-            ));
+            let wait = recorded::wait(self.register.history, newer, last);
+            let (found, later) = (self.found(newer, read_between), self.back_at(old));
+            let sentence = format!("{found}, but it was never committed:{wait} {later}.");
+            return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed values are read."));
         }
         let (name, old, newer) = (upper_first(self.name), self.show(old), self.show(read_between));
-        Some(kinds::GOING_BACK.explanation(
-            match is_initial {
-                true => format!("{name} went back from {newer} to {old}, its initial value."),
-                false => {
-                    format!("{name} went back from {newer} to {old} without a write of {old} in between.")
-                }
-            },
-            "A value that was replaced comes back only if it is written again.",
-        ))
+        let sentence = match is_initial {
+            true => format!("{name} went back from {newer} to {old}, its initial value."),
+            false => format!("{name} went back from {newer} to {old} without a write of {old} in between."),
+        };
+        Some(kinds::GOING_BACK.explanation(sentence, REPLACED_STAYS))
     }
 
     /// A read that began after a write had completed, but returned an older value.
@@ -239,14 +226,9 @@ impl Case<'_> {
             Op::Write(_) => format!("the write of {}", self.show(written)),
             _ => format!("the change to {}", self.show(written)),
         };
-        Some(kinds::STALE_READ.explanation(
-            format!(
-                "{}{} after {update} had completed.",
-                self.found(reader, old),
-                recorded::wait(self.register.history, write, reader),
-            ),
-            LATEST_WRITE,
-        ))
+        let wait = recorded::wait(self.register.history, write, reader);
+        let sentence = format!("{}{wait} after {update} had completed.", self.found(reader, old));
+        Some(kinds::STALE_READ.explanation(sentence, LATEST_WRITE))
     }
 
     /// An acknowledged value that no update replaced, but that is missing at the end on at least one node.
@@ -266,16 +248,11 @@ impl Case<'_> {
         let (shown, name) = (self.show(written), self.name);
         if let Some(current) = last_reads.iter().find(|last| last.output == written) {
             let history = self.register.history;
-            let (one, other) = (history.node_name(read)?, history.node_name(current)?);
-            return Some(kinds::DIVERGED.explanation(
-                format!(
-                    "In the end {} returned {} from {name}, but {} returned {shown}.",
-                    plain(one),
-                    self.show(old),
-                    plain(other)
-                ),
-                "All nodes return the latest value.",
-            ));
+            let [one, other] = [history.node_name(read)?, history.node_name(current)?].map(plain);
+            let old = self.show(old);
+            let sentence =
+                format!("In the end {one} returned {old} from {name}, but {other} returned {shown}.");
+            return Some(kinds::DIVERGED.explanation(sentence, "All nodes return the latest value."));
         }
         let is_deletion = self.register.is_deletion(written);
         let update = match write.input {
@@ -304,6 +281,10 @@ impl Case<'_> {
             values.into_iter().flatten().chain(value_found(call))
         });
         sentence::value(&value_beside(&self.register.values, shown, others))
+    }
+
+    fn back_at(&self, value: Value) -> String {
+        format!("later {} was back at {}", self.name, self.show(value))
     }
 
     /// The start of a sentence about a value that a call found: "Client 7 read 9 from x".

@@ -13,14 +13,8 @@
 //! history may still be illegal.
 
 use super::op_table::{Action, Entry, INITIAL, OpTable};
+use super::zones::{Mark, NONE};
 use history::NEVER;
-
-/// An event and its call. The start of the history has no call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Mark {
-    at: u32,
-    call: Option<u32>,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Writer {
@@ -42,11 +36,8 @@ struct ValueCalls {
 
 const UNUSED: ValueCalls = ValueCalls {
     writer: Writer::None,
-    first: Mark {
-        at: NEVER,
-        call: None,
-    },
-    last: Mark { at: 0, call: None },
+    first: Mark::END,
+    last: Mark::START,
     replaced: None,
 };
 
@@ -63,18 +54,8 @@ pub fn refute(table: &OpTable) -> Option<Vec<u32>> {
         }
         if let Some(value) = entry.action.expected().filter(|_| entry.is_required()) {
             let calls = &mut values[value as usize];
-            if entry.complete < calls.first.at {
-                calls.first = Mark {
-                    at: entry.complete,
-                    call: Some(index),
-                };
-            }
-            if entry.invoke >= calls.last.at {
-                calls.last = Mark {
-                    at: entry.invoke,
-                    call: Some(index),
-                };
-            }
+            let [began, ended] = [entry.invoke, entry.complete].map(|at| Mark { at, call: index });
+            (calls.first, calls.last) = (calls.first.earlier(ended), began.later(calls.last));
         }
     }
     // A value that is in the register only once can be replaced only once.
@@ -90,26 +71,22 @@ pub fn refute(table: &OpTable) -> Option<Vec<u32>> {
     }
     let mut zones = Vec::new();
     for (calls, value) in values.iter().zip(0u32..) {
-        let Some(reader) = calls.first.call.filter(|_| is_once(value, calls)) else {
+        let reader = calls.first.call;
+        if reader == NONE || !is_once(value, calls) {
             continue;
-        };
+        }
         let first = match calls.writer {
             Writer::None if value != INITIAL => return Some(vec![reader]),
-            Writer::None => Mark { at: 0, call: None },
+            Writer::None => Mark::START,
             Writer::One(writer) => {
                 let entry = &table.entries[writer as usize];
                 if calls.first.at < entry.invoke {
                     return Some(sorted(vec![reader, writer]));
                 }
-                let written = Mark {
+                calls.first.earlier(Mark {
                     at: entry.complete,
-                    call: Some(writer),
-                };
-                if written.at < calls.first.at {
-                    written
-                } else {
-                    calls.first
-                }
+                    call: writer,
+                })
             }
             Writer::Several => continue,
         };
@@ -159,12 +136,7 @@ fn find_intruder(table: &OpTable, mut zones: Vec<(Mark, Mark, u32)>) -> Option<V
         let other = others.find(|(.., own_value)| *own_value != Some(value));
         if let Some((complete, index, _)) = other.filter(|(complete, ..)| *complete < last.at) {
             debug_assert!(*complete != NEVER);
-            return Some(sorted(
-                [first.call, Some(*index), last.call]
-                    .into_iter()
-                    .flatten()
-                    .collect(),
-            ));
+            return Some(sorted(vec![first.call, *index, last.call]));
         }
     }
     None
@@ -182,6 +154,7 @@ fn compatible_value(entry: &Entry) -> Option<Option<u32>> {
 }
 
 fn sorted(mut indices: Vec<u32>) -> Vec<u32> {
+    indices.retain(|index| *index != NONE);
     indices.sort_unstable();
     indices.dedup();
     indices

@@ -2,6 +2,7 @@
 
 use super::{Op, Register, Response};
 use crate::CallOf;
+use crate::objects::indices::first_of_each_kind;
 use history::Value;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -23,12 +24,10 @@ enum Kind {
 /// equivalent, so updates to them are of one kind. Each observing call of the core needs at most one update
 /// of each kind, which bounds the number of updates that are kept.
 pub fn relevant(core: &[&CallOf<Register>], free: &[&CallOf<Register>]) -> Vec<usize> {
-    let mut found: FxHashSet<Value> = FxHashSet::default();
-    let mut mismatched: FxHashSet<Value> = FxHashSet::default();
+    let (mut found, mut mismatched) = (FxHashSet::default(), FxHashSet::default());
     let mut readers = 0;
     for call in core {
         match (call.input, call.output) {
-            (_, None) if !matches!(call.input, Op::Cas(..)) => continue,
             (Op::Read, Some(Response::Value(value))) => found.insert(value),
             (Op::Cas(old, _), Some(Response::Failed)) => mismatched.insert(old),
             (Op::Cas(old, _), _) => found.insert(old),
@@ -36,41 +35,38 @@ pub fn relevant(core: &[&CallOf<Register>], free: &[&CallOf<Register>]) -> Vec<u
         };
         readers += 1;
     }
-    let mut sources: FxHashMap<Value, Vec<Value>> = FxHashMap::default();
-    for call in free {
-        if let Op::Cas(old, new) = call.input {
-            sources.entry(new).or_default().push(old);
-        }
-    }
-    let mut unvisited: Vec<Value> = found.iter().copied().collect();
-    while let Some(value) = unvisited.pop() {
-        for old in sources.remove(&value).unwrap_or_default() {
-            if found.insert(old) {
-                unvisited.push(old);
-            }
-        }
-    }
+    let swaps = free.iter().filter_map(|call| match call.input {
+        Op::Cas(old, new) => Some((old, new)),
+        Op::Read | Op::Write(_) => None,
+    });
+    let found = leading_to(found.into_iter(), swaps);
     // Updates that replace a mismatched value by one that the core ignores count as one kind.
-    let is_observed = |value: Value| found.contains(&value) || mismatched.contains(&value);
+
     let kind = |op: Op| match op {
         Op::Write(new) | Op::Cas(_, new) if found.contains(&new) => Some(Kind::Same(op)),
-        Op::Write(new) if !mismatched.is_empty() => Some(match is_observed(new) {
-            true => Kind::Same(op),
-            false => Kind::AwayFromAny,
-        }),
-        Op::Cas(old, new) if mismatched.contains(&old) => Some(match is_observed(new) {
-            true => Kind::Same(op),
-            false => Kind::AwayFrom(old),
-        }),
+        Op::Write(new) if mismatched.contains(&new) => Some(Kind::Same(op)),
+        Op::Write(_) if !mismatched.is_empty() => Some(Kind::AwayFromAny),
+        Op::Cas(old, new) if mismatched.contains(&old) && mismatched.contains(&new) => Some(Kind::Same(op)),
+        Op::Cas(old, _) if mismatched.contains(&old) => Some(Kind::AwayFrom(old)),
         Op::Read | Op::Write(_) | Op::Cas(..) => None,
     };
-    let mut counts: FxHashMap<Kind, usize> = FxHashMap::default();
-    let is_needed = |index: &usize| {
-        kind(free[*index].input).is_some_and(|kind| {
-            let count = counts.entry(kind).or_default();
-            *count += 1;
-            *count <= readers
-        })
-    };
-    (0..free.len()).filter(is_needed).collect()
+    first_of_each_kind(free, |call| Some((kind(call.input)?, readers)))
+}
+
+/// The `wanted` values, and the values from which compare-and-sets, given as old and new value, lead to them.
+pub fn leading_to(
+    wanted: impl Iterator<Item = Value>,
+    swaps: impl Iterator<Item = (Value, Value)>,
+) -> FxHashSet<Value> {
+    let mut sources: FxHashMap<Value, Vec<Value>> = FxHashMap::default();
+    for (old, new) in swaps {
+        sources.entry(new).or_default().push(old);
+    }
+    let (mut needed, mut unvisited) = (FxHashSet::default(), Vec::from_iter(wanted));
+    while let Some(value) = unvisited.pop() {
+        if needed.insert(value) {
+            unvisited.extend(sources.remove(&value).unwrap_or_default());
+        }
+    }
+    needed
 }

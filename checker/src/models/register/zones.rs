@@ -25,35 +25,36 @@
 
 mod order;
 
-use super::op_table::{Action, INITIAL, OpTable};
+use super::op_table::{Action, Entry, INITIAL, OpTable};
 use crate::budget::Account;
+use crate::objects::indices::indices;
 use crate::objects::stop::Stop;
 use history::NEVER;
 
 /// Sentinel for a missing call or cluster.
-const NONE: u32 = u32::MAX;
+pub(super) const NONE: u32 = u32::MAX;
 /// Sentinel for a value with several possible writers.
 const SEVERAL: u32 = u32::MAX - 1;
 
-/// A time and its call. The start of the history is 0, and event n is n + 1.
+/// A time and its call. The start of the history is 0, and has no call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Mark {
-    at: u32,
-    call: u32,
+pub(super) struct Mark {
+    pub at: u32,
+    pub call: u32,
 }
 
 impl Mark {
-    const START: Mark = Mark { at: 0, call: NONE };
-    const END: Mark = Mark {
+    pub const START: Mark = Mark { at: 0, call: NONE };
+    pub const END: Mark = Mark {
         at: NEVER,
         call: NONE,
     };
 
-    fn earlier(self, other: Mark) -> Mark {
+    pub fn earlier(self, other: Mark) -> Mark {
         if other.at < self.at { other } else { self }
     }
 
-    fn later(self, other: Mark) -> Mark {
+    pub fn later(self, other: Mark) -> Mark {
         if other.at > self.at { other } else { self }
     }
 }
@@ -89,13 +90,6 @@ struct Block {
 impl Block {
     fn is_forward(&self) -> bool {
         self.first.at < self.last.at
-    }
-
-    /// The calls that determine the ends of the zone.
-    fn ends(&self) -> impl Iterator<Item = u32> {
-        [self.first.call, self.last.call]
-            .into_iter()
-            .filter(|call| *call != NONE)
     }
 }
 
@@ -145,21 +139,14 @@ impl<'a> Zones<'a> {
                 && entry.invoke < read_until[value as usize]
             {
                 let writer = &mut writer[value as usize];
-                *writer = if *writer == NONE && value != INITIAL {
-                    index
-                } else {
-                    SEVERAL
-                };
+                let is_first = *writer == NONE && value != INITIAL;
+                *writer = if is_first { index } else { SEVERAL };
             }
         }
-        let mut takes_effect: Vec<bool> = entries.iter().map(super::op_table::Entry::is_required).collect();
+        let mut takes_effect: Vec<bool> = entries.iter().map(Entry::is_required).collect();
         let mut is_read = vec![false; values];
         for (entry, index) in entries.iter().zip(0u32..) {
-            let mut expected = if entry.is_required() {
-                entry.action.expected()
-            } else {
-                None
-            };
+            let mut expected = entry.action.expected().filter(|_| entry.is_required());
             // Follow the chain backwards: the writer of a read value took effect, so its expected value was
             // read too.
             while let Some(value) = expected
@@ -168,7 +155,11 @@ impl<'a> Zones<'a> {
                 expected = None;
                 match writer[value as usize] {
                     NONE if value == INITIAL => {}
-                    NONE => return Err(Stop::Illegal(unwritten(table, index, value))),
+                    NONE => {
+                        // The value was written only too late, if at all.
+                        let too_late = indices(entries, |it| it.action.written() == Some(value));
+                        return Err(Stop::Illegal([too_late, vec![index]].concat()));
+                    }
                     SEVERAL => return Err(Stop::Undecided),
                     source => {
                         if !std::mem::replace(&mut takes_effect[source as usize], true) {
@@ -259,16 +250,10 @@ impl<'a> Zones<'a> {
             reached[*cluster as usize] = true;
         }
         let start = reached.iter().position(|reached| !reached).unwrap_or(0) as u32;
-        let mut cycle = Vec::new();
-        let mut at = start;
-        loop {
-            let cluster = &self.clusters[at as usize];
-            cycle.push(cluster.writer);
-            at = cluster.next;
-            if at == start || at == NONE {
-                return cycle;
-            }
-        }
+        let next =
+            |at: &u32| Some(self.clusters[*at as usize].next).filter(|next| ![start, NONE].contains(next));
+        let cycle = std::iter::successors(Some(start), next);
+        cycle.map(|at| self.clusters[at as usize].writer).collect()
     }
 
     /// Creates a block, if its calls can take effect in the order of its chain.
@@ -291,7 +276,7 @@ impl<'a> Zones<'a> {
             if cluster.writer != NONE {
                 latest = latest.later(began(entries[cluster.writer as usize].invoke, cluster.writer));
                 if latest.at > cluster.earliest.at {
-                    return Err(contradiction(cluster.earliest, latest));
+                    return Err(contradiction([cluster.earliest, latest]));
                 }
             }
             latest = latest.later(cluster.latest);
@@ -311,7 +296,12 @@ impl<'a> Zones<'a> {
         forward.sort_unstable_by_key(|block| block.first.at);
         for pair in forward.windows(2) {
             if pair[1].first.at < pair[0].last.at {
-                return Err(Stop::Illegal(pair[0].ends().chain(pair[1].ends()).collect()));
+                return Err(contradiction([
+                    pair[0].first,
+                    pair[0].last,
+                    pair[1].first,
+                    pair[1].last,
+                ]));
             }
         }
         backward.sort_unstable_by_key(|block| block.last.at);
@@ -327,7 +317,7 @@ impl<'a> Zones<'a> {
             let at = match current {
                 Some(zone) if block.last.at < zone.last.at => {
                     if block.first.at < zone.last.at {
-                        return Err(Stop::Illegal(zone.ends().chain(block.ends()).collect()));
+                        return Err(contradiction([zone.first, zone.last, block.first, block.last]));
                     }
                     zone.last.at
                 }
@@ -349,6 +339,7 @@ impl<'a> Zones<'a> {
     }
 }
 
+/// The time of event n is n + 1.
 fn began(event: u32, call: u32) -> Mark {
     Mark { at: event + 1, call }
 }
@@ -360,15 +351,8 @@ fn ended(event: u32, call: u32) -> Mark {
     }
 }
 
-/// A call that read an unwritten value, with the calls that wrote the value too late.
-fn unwritten(table: &OpTable, index: u32, value: u32) -> Vec<u32> {
-    let is_write = |(entry, _): &(&super::op_table::Entry, u32)| entry.action.written() == Some(value);
-    let too_late = table.entries.iter().zip(0u32..).filter(is_write);
-    too_late.map(|(_, index)| index).chain([index]).collect()
-}
-
-/// Two calls of a block, or a single call, with times that contradict the order of the chain.
-fn contradiction(first: Mark, second: Mark) -> Stop {
-    let both = [first.call, second.call];
-    Stop::Illegal(both.into_iter().filter(|call| *call != NONE).collect())
+/// The calls of marks whose times contradict each other.
+fn contradiction<const N: usize>(marks: [Mark; N]) -> Stop {
+    let calls = marks.into_iter().map(|mark| mark.call);
+    Stop::Illegal(calls.filter(|call| *call != NONE).collect())
 }

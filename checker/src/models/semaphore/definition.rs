@@ -1,24 +1,19 @@
 //! Declares the models `mutex` and `semaphore`.
 
 use super::Semaphore;
+use crate::Family;
 use crate::model::results::{ALWAYS, updates};
 use crate::model::{Definition, Inference};
-use crate::models::lock::definition::LOCKING;
+use crate::models::lock::definition::{LOCKING, OWNED_MUTEX};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family};
 
 pub(crate) static MUTEX: Definition = Definition {
     names: &["mutex"],
     about: "acquire and release, by any process; initially free",
-    noun: "lock",
-    null_meaning: "ok",
-    capabilities: &[Capability::Lock],
-    functions: Some(&["acquire", "release"]),
-    updates: updates! { "acquire": LOCKING; "release": LOCKING },
     kinds: &[kinds::ALL],
-    inference: Inference::ByOperations,
-    ..Definition::new(object!(Semaphore<true>))
+    checker: object!(Semaphore<true>),
+    ..OWNED_MUTEX
 };
 
 pub(crate) static SEMAPHORE: Definition = Definition {

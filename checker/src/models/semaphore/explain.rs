@@ -2,10 +2,10 @@
 
 use super::definition::kinds;
 use super::{Response, Semaphore, SemaphoreCall};
+use crate::Explanation;
 use crate::objects::overlap::two_holders;
 use crate::objects::recorded;
 use crate::verdict::sentence::lower_first;
-use crate::{Explanation, Kind};
 
 const ONE_HOLDER: &str = "Only one client holds a lock at a time.";
 const ACQUIRED_FIRST: &str = "A release needs an acquire before it.";
@@ -22,76 +22,70 @@ pub(super) fn explain<const MUTEX: bool>(
         let fits = move |call: &&SemaphoreCall| call.input.acquire == acquire && call.output == Some(output);
         core.iter().copied().filter(fits)
     };
-    let choose = |mutex, semaphore| if MUTEX { mutex } else { semaphore };
-    let kind = |mutex: Kind, semaphore| if MUTEX { mutex } else { semaphore };
-    let released_while_free = kind(
-        kinds::MUTEX_RELEASED_WHILE_FREE,
-        kinds::SEMAPHORE_RELEASED_WHILE_FREE,
-    );
     let lock = lower_first(name);
-    if let Some(failed) = calls(true, Response::Failed).next() {
-        return kind(
-            kinds::MUTEX_REFUSED_WHILE_FREE,
-            kinds::SEMAPHORE_REFUSED_WHILE_FREE,
-        )
-        .explanation(
-            format!(
-                "Client {} failed to acquire {lock} although {}.",
-                client(failed),
-                choose("it must have been free", "permits must have been free")
-            ),
-            choose(
+    let refusal = calls(true, Response::Failed)
+        .chain(calls(false, Response::Failed))
+        .next();
+    if let Some(failed) = refusal {
+        let (kind, state, rule) = match (failed.input.acquire, MUTEX) {
+            (true, true) => (
+                kinds::MUTEX_REFUSED_WHILE_FREE,
+                "it must have been free",
                 "An acquire fails only while the lock is held.",
+            ),
+            (true, false) => (
+                kinds::SEMAPHORE_REFUSED_WHILE_FREE,
+                "permits must have been free",
                 "An acquire fails only if there are too few free permits.",
             ),
-        );
-    }
-    if let Some(failed) = calls(false, Response::Failed).next() {
-        return kind(
-            kinds::MUTEX_REFUSED_WHILE_HELD,
-            kinds::SEMAPHORE_REFUSED_WHILE_HELD,
-        )
-        .explanation(
-            format!(
-                "Client {} failed to release {lock} although {}.",
-                client(failed),
-                choose("it was held", "permits were taken")
-            ),
-            choose(
+            (false, true) => (
+                kinds::MUTEX_REFUSED_WHILE_HELD,
+                "it was held",
                 "A lock that is held can be released.",
+            ),
+            (false, false) => (
+                kinds::SEMAPHORE_REFUSED_WHILE_HELD,
+                "permits were taken",
                 "Permits that are taken can be released.",
             ),
+        };
+        let verb = if failed.input.acquire {
+            "acquire"
+        } else {
+            "release"
+        };
+        let sentence = format!(
+            "Client {} failed to {verb} {lock} although {state}.",
+            client(failed)
         );
+        return kind.explanation(sentence, rule);
     }
     let acquires: Vec<&SemaphoreCall> = calls(true, Response::Done).collect();
     let releases: Vec<&SemaphoreCall> = calls(false, Response::Done).collect();
-    let permits = core.first().map_or(1, |call| call.input.permits);
+    let not_held = |sentence| match MUTEX {
+        true => kinds::MUTEX_RELEASED_WHILE_FREE.explanation(sentence, ACQUIRED_FIRST),
+        false => kinds::SEMAPHORE_RELEASED_WHILE_FREE.explanation(sentence, ACQUIRED_FIRST),
+    };
+    let held_twice = |sentence| kinds::TWO_HOLDERS.explanation(sentence, ONE_HOLDER);
     match (acquires.as_slice(), releases.as_slice()) {
-        ([first, second], []) if MUTEX => kinds::TWO_HOLDERS.explanation(
-            two_holders(history, name, first.number, second.number),
-            ONE_HOLDER,
-        ),
-        ([], [release]) => released_while_free.explanation(
-            format!(
-                "Client {} released {lock} while no client held it.",
-                client(release)
-            ),
-            ACQUIRED_FIRST,
-        ),
-        (acquires, releases) if acquires.len() > releases.len() && !MUTEX => kinds::TOO_MANY_HOLDERS
-            .explanation(
-                format!("More than {permits} permits of {lock} were taken at the same time."),
-                "A semaphore never hands out more permits than it has.",
-            ),
-        (acquires, releases) if acquires.len() > releases.len() => kinds::TWO_HOLDERS.explanation(
-            format!("{name} was acquired again before it can have been released."),
-            ONE_HOLDER,
-        ),
-        (acquires, releases) if acquires.len() < releases.len() => released_while_free.explanation(
-            format!("{name} was released more often than it was acquired."),
-            ACQUIRED_FIRST,
-        ),
-        _ => Explanation::general(name, core.len()),
+        _ if acquires.len() == releases.len() => Explanation::general(name, core.len()),
+        ([], [release]) => not_held(format!(
+            "Client {} released {lock} while no client held it.",
+            client(release)
+        )),
+        _ if acquires.len() < releases.len() => {
+            not_held(format!("{name} was released more often than it was acquired."))
+        }
+        ([first, second], []) if MUTEX => held_twice(two_holders(history, name, first.number, second.number)),
+        _ if MUTEX => held_twice(format!(
+            "{name} was acquired again before it can have been released."
+        )),
+        _ => {
+            let permits = core[0].input.permits;
+            let sentence = format!("More than {permits} permits of {lock} were taken at the same time.");
+            kinds::TOO_MANY_HOLDERS
+                .explanation(sentence, "A semaphore never hands out more permits than it has.")
+        }
     }
 }
 

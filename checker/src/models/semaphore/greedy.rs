@@ -15,6 +15,7 @@
 
 use super::{Response, SemaphoreCall};
 use crate::budget::Account;
+use crate::objects::indices::indices;
 use crate::search::calls::select;
 use crate::search::{Inconclusive, SearchResult};
 use crate::{Budget, Limit};
@@ -29,35 +30,25 @@ const STEPS_PER_BUDGET_CHECK: usize = 4096;
 pub(super) fn decide(calls: &[SemaphoreCall], budget: &Budget) -> SearchResult {
     let mut account = budget.account();
     let mut sweep = Sweep::new(calls);
-    let failed = match sweep.run(&mut account) {
-        Ok(None) => return SearchResult::Legal { order: sweep.order },
-        Ok(Some(failed)) => failed,
-        Err((limit, event)) => {
-            return SearchResult::Unknown(Inconclusive {
-                placed: sweep.order.len(),
-                event,
-                width: 1,
-                course: account.take_profile(),
-                ..Inconclusive::at_start(limit, calls)
-            });
-        }
-    };
-    SearchResult::Illegal {
-        suspects: recent_suspects(calls, failed, budget),
+    match sweep.run(&mut account) {
+        Ok(None) => SearchResult::Legal { order: sweep.order },
+        Ok(Some(failed)) => SearchResult::Illegal {
+            suspects: recent_suspects(calls, failed, budget),
+        },
+        Err((limit, event)) => SearchResult::Unknown(Inconclusive {
+            placed: sweep.order.len(),
+            event,
+            width: 1,
+            course: account.take_profile(),
+            ..Inconclusive::at_start(limit, calls)
+        }),
     }
 }
 
 /// The most recent calls that suffice to show that the call `failed` cannot be placed.
 fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec<u32> {
     let end = calls[failed as usize].complete;
-    let begun: Vec<u32> = (0..calls.len() as u32)
-        .filter(|index| calls[*index as usize].invoke < end)
-        .collect();
-    let mut ends: Vec<u32> = begun
-        .iter()
-        .copied()
-        .filter(|index| calls[*index as usize].complete <= end)
-        .collect();
+    let mut ends = indices(calls, |call| call.complete <= end);
     ends.sort_unstable_by_key(|index| calls[*index as usize].complete);
     // The number of taken permits after each completed call.
     let mut taken = 0i64;
@@ -78,22 +69,15 @@ fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec
             .find(|cut| (0..=permits).contains(&after[*cut]))
             .filter(|cut| *cut > 0)
         else {
-            return begun;
+            return indices(calls, |call| call.invoke < end);
         };
         let point = calls[ends[cut - 1] as usize].complete;
-        let acquires = ends[..cut].iter().rev().copied();
-        let mut kept: Vec<u32> = acquires
-            .filter(|index| {
-                let call = &calls[*index as usize];
-                call.input.acquire && call.output == Some(Response::Done)
-            })
-            .take(after[cut] as usize)
-            .collect();
-        kept.extend(
-            begun
-                .iter()
-                .filter(|index| calls[**index as usize].complete > point),
-        );
+        let mut kept = indices(calls, |call| call.invoke < end && call.complete > point);
+        let acquires = ends[..cut].iter().rev().filter(|index| {
+            let call = &calls[**index as usize];
+            call.input.acquire && call.output == Some(Response::Done)
+        });
+        kept.extend(acquires.take(after[cut] as usize));
         kept.sort_unstable();
         if let Ok(Some(_)) = Sweep::new(&select(calls, &kept)).run(&mut budget.account()) {
             return kept;

@@ -6,46 +6,45 @@
 //! because elements are independent.
 
 use super::{Op, Response, Set, SetCall};
+use crate::objects::indices::positions;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
+use std::iter::repeat_n;
+use std::sync::Arc;
 
 /// The element argument of a call; `None` for reads and merged updates.
-pub(super) fn element(call: &SetCall<'_>) -> Option<u32> {
+pub(super) fn element(call: &SetCall) -> Option<u32> {
     match &call.input {
         Op::Add(element) | Op::Remove(element) | Op::Contains(element) => Some(*element),
-        Op::Read | Op::AddAll(_) | Op::RemoveAll(_) => None,
+        Op::Read | Op::Merged(..) => None,
     }
 }
 
-fn read_sets(core: &[&SetCall<'_>]) -> Vec<u32> {
-    let read = core.iter().filter_map(|call| match call.output {
+/// The number of the set that a read returned.
+pub(super) fn set_of(call: &SetCall) -> Option<u32> {
+    match call.output {
         Some(Response::Set(number)) => Some(number),
         _ => None,
-    });
-    read.collect()
+    }
 }
 
 /// Indices in `free` of the updates on elements that occur as an argument or a result in the core.
-pub(super) fn relevant(set: &Set<'_>, core: &[&SetCall<'_>], free: &[&SetCall<'_>]) -> Vec<usize> {
+pub(super) fn relevant(set: &Set<'_>, core: &[&SetCall], free: &[&SetCall]) -> Vec<usize> {
     let mut relevant: FxHashSet<u32> = core.iter().filter_map(|call| element(call)).collect();
-    for number in FxHashSet::from_iter(read_sets(core)) {
+    for number in FxHashSet::from_iter(core.iter().copied().filter_map(set_of)) {
         relevant.extend(set.read_set(number).elements.iter());
     }
-    let is_relevant =
-        |index: &usize| element(free[*index]).is_some_and(|element| relevant.contains(&element));
-    (0..free.len()).filter(is_relevant).collect()
+    positions(free, |call| {
+        element(call).is_some_and(|it| relevant.contains(&it))
+    })
 }
 
 /// The free updates, with elements merged that the core cannot distinguish.
-pub(super) fn merge_updates<'h>(
-    set: &Set<'h>,
-    core: &[&SetCall<'h>],
-    free: Vec<SetCall<'h>>,
-) -> Vec<SetCall<'h>> {
+pub(super) fn merge_updates(set: &Set<'_>, core: &[&SetCall], free: Vec<SetCall>) -> Vec<SetCall> {
     let core_elements: FxHashSet<u32> = core.iter().filter_map(|call| element(call)).collect();
     // For each element: which reads returned it, how often it can be added, and how often it can be removed.
     let mut elements: FxHashMap<u32, (Vec<bool>, u32, u32)> = FxHashMap::default();
-    let reads = read_sets(core);
+    let reads: Vec<u32> = core.iter().copied().filter_map(set_of).collect();
     for (read, number) in reads.iter().enumerate() {
         for element in &set.read_set(*number).elements {
             let unused = || (vec![false; reads.len()], 0, 0);
@@ -68,22 +67,18 @@ pub(super) fn merge_updates<'h>(
             merged.entry(uses).or_default().push(element);
         }
     }
-    let mut updates: Vec<SetCall<'h>> = Vec::new();
-    if let Some(template) = free.first().cloned() {
+    let mut updates: Vec<SetCall> = Vec::new();
+    if let Some(template) = free.first() {
         for ((_, adds, removes), mut group) in merged {
             group.sort_unstable();
-            let all = std::sync::Arc::from(group);
-            let ops = std::iter::repeat_n(Op::AddAll(std::sync::Arc::clone(&all)), adds as usize)
-                .chain(std::iter::repeat_n(Op::RemoveAll(all), removes as usize));
-            updates.extend(ops.map(|input| SetCall {
-                input,
-                ..template.clone()
-            }));
+            let all: Arc<[u32]> = Arc::from(group);
+            for is_present in repeat_n(true, adds as usize).chain(repeat_n(false, removes as usize)) {
+                let input = Op::Merged(Arc::clone(&all), is_present);
+                updates.push(SetCall { input, ..*template });
+            }
         }
     }
-    updates.extend(
-        free.into_iter()
-            .filter(|call| element(call).is_some_and(|element| core_elements.contains(&element))),
-    );
+    let is_of_core = |call: &SetCall| element(call).is_some_and(|it| core_elements.contains(&it));
+    updates.extend(free.into_iter().filter(is_of_core));
     updates
 }

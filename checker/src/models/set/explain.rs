@@ -1,15 +1,15 @@
 //! Explanations of violations of a set: the kind, its sentence, and the reasons for an order.
 
-use super::context::element;
+use super::context::{element, set_of};
 use super::definition::kinds;
 use super::{Function, Op, ReadSet, Response, Set, SetCall};
-use crate::objects::object::Object;
-use crate::objects::recorded::{on_same_object, operation, wait};
+
+use crate::objects::recorded::{calls, on_same_object, operation, wait};
 use crate::objects::rollback;
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Explanation, Kind};
-use history::{Operation, Outcome};
+use history::Outcome;
 use rustc_hash::FxHashSet;
 
 /// The code of a violation and its sentence.
@@ -17,7 +17,7 @@ type Problem = (Kind, String);
 
 impl Set<'_> {
     /// Classifies a core: returns the kind of violation, its sentence and the violated rule.
-    pub(super) fn classify(&self, name: &str, core: &[&SetCall<'_>]) -> Explanation {
+    pub(super) fn classify(&self, name: &str, core: &[&SetCall]) -> Explanation {
         let kind = match core {
             [call] => self.explain_call(name, call),
             [first, second] => self
@@ -34,51 +34,52 @@ impl Set<'_> {
     }
 
     /// Explains a call that observed an impossible element.
-    fn explain_call(&self, name: &str, call: &SetCall<'_>) -> Option<Problem> {
+    fn explain_call(&self, name: &str, call: &SetCall) -> Option<Problem> {
         let read_set = self.returned_set(call);
         if let Some(duplicate) = read_set.and_then(|read_set| read_set.duplicate) {
             let shown = self.show_value(duplicate);
-            return Some((
-                kinds::DUPLICATED,
-                format!("A read of {name} returned {shown} twice."),
-            ));
+            let sentence = format!("A read of {name} returned {shown} twice.");
+            return Some((kinds::DUPLICATED, sentence));
         }
         let read = read_set.map_or(&[] as &[u32], |read_set| &read_set.elements[..]);
         let mut elements = read.iter().copied().chain(element(call));
-        let impossible = elements
-            .find(|element| self.saw(call, *element) == Some(true) && !self.may_be_present(call, *element))?;
+        let (calls, complete) = (
+            calls(self, self.history, call),
+            operation(self.history, call).complete,
+        );
+        let others = calls
+            .iter()
+            .filter(|it| it.invoke < complete && it.number != call.number);
+        let possible: FxHashSet<u32> = others.filter_map(added).collect();
+        let impossible = elements.find(|it| self.saw(call, *it) == Some(true) && !possible.contains(it))?;
+        let has_failed = on_same_object(self.history, call).any(|it| {
+            let is_add = self.functions[it.f as usize] == Function::Add;
+            is_add && it.outcome == Outcome::Fail && self.arguments[&it.input] == impossible
+        });
+        let (kind, problem) = match has_failed {
+            true if self.is_rolled_back(call, impossible) => {
+                (kinds::DIRTY_READ, "for a while although its add failed")
+            }
+            true => (kinds::ABORTED, "although its add failed"),
+            false => (kinds::UNEXPECTED, "but had not been added"),
+        };
         let shown = self.show_value(impossible);
-        let key = operation(self.history, call).key;
-        Some(match self.failed.contains(&(key, impossible)) {
-            true if self.is_rolled_back(call, impossible) => (
-                kinds::DIRTY_READ,
-                format!("{shown} was in {name} for a while although its add failed."),
-            ),
-            true => (
-                kinds::ABORTED,
-                format!("{shown} was in {name} although its add failed."),
-            ),
-            false => (
-                kinds::UNEXPECTED,
-                format!("{shown} was in {name} but had not been added."),
-            ),
-        })
+        Some((kind, format!("{shown} was in {name} {problem}.")))
     }
 
     /// Two reads that contradict each other.
-    fn explain_reads(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>) -> Option<Problem> {
+    fn explain_reads(&self, name: &str, first: &SetCall, second: &SetCall) -> Option<Problem> {
         let (one, other) = (self.returned_set(first)?, self.returned_set(second)?);
         // Prefer an acknowledged element over an element that may never have been committed.
-        let acknowledged = self.acknowledged(first);
+        let calls = calls(self, self.history, first);
+        let acknowledged: FxHashSet<u32> = calls
+            .iter()
+            .filter(|it| it.is_required())
+            .filter_map(added)
+            .collect();
         let only_in = |set: &ReadSet, other: &ReadSet| {
-            let elements = || {
-                set.elements
-                    .iter()
-                    .copied()
-                    .filter(|element| !other.has(*element))
-            };
-            let mut certain = elements().filter(|element| acknowledged.contains(element));
-            certain.next().or_else(|| elements().next())
+            let elements = set.elements.iter().copied().filter(|it| !other.has(*it));
+            elements.min_by_key(|element| !acknowledged.contains(element))
         };
         match (only_in(one, other), only_in(other, one)) {
             (Some(lost), _) if first.precedes(second) => Some(self.explain_loss(name, first, second, lost)),
@@ -94,7 +95,7 @@ impl Set<'_> {
     }
 
     /// An element that `first` observed and the later `second` did not.
-    fn explain_loss(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>, lost: u32) -> Problem {
+    fn explain_loss(&self, name: &str, first: &SetCall, second: &SetCall, lost: u32) -> Problem {
         let (shown, wait) = (self.show_value(lost), wait(self.history, first, second));
         match self.is_rolled_back(first, lost) {
             true => (
@@ -109,7 +110,7 @@ impl Set<'_> {
     }
 
     /// Two calls on one element, where the second did not observe the state that the first left.
-    fn explain_change(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>) -> Option<Problem> {
+    fn explain_change(&self, name: &str, first: &SetCall, second: &SetCall) -> Option<Problem> {
         let changed = element(first).or(element(second))?;
         let (left, found) = (self.leaves(first, changed)?, self.saw(second, changed)?);
         if left == found || !first.precedes(second) {
@@ -117,30 +118,25 @@ impl Set<'_> {
         }
         let (shown, wait) = (self.show_value(changed), wait(self.history, first, second));
         let is_update = first.output != Some(Response::Bool(false));
-        let is_seen = self.seen.contains(&(operation(self.history, first).key, changed));
-        Some(match (&first.input, left) {
-            (Op::Add(_), true) if is_update && is_seen => (
-                kinds::STALE_READ,
-                format!("{shown} was added to {name}, but{wait} later it was missing."),
-            ),
-            (Op::Add(_), true) if is_update => (
-                kinds::LOST,
-                format!("The add of {shown} to {name} was acknowledged, but no client ever saw it."),
-            ),
-            (Op::Remove(_), false) if is_update => (
-                kinds::STALE_READ,
-                format!("{shown} was removed from {name}, but{wait} later it was still there."),
-            ),
-            (_, true) => self.explain_loss(name, first, second, changed),
-            (_, false) => (
-                kinds::GOING_BACK,
-                format!("{shown} was not in {name}, but{wait} later it was."),
-            ),
-        })
+        let sees =
+            |call: &SetCall| call.input != Op::Remove(changed) && self.saw(call, changed) == Some(true);
+        let (kind, before, after) = match (&first.input, left) {
+            (Op::Add(_), true) if is_update && !calls(self, self.history, first).iter().any(sees) => {
+                let sentence =
+                    format!("The add of {shown} to {name} was acknowledged, but no client ever saw it.");
+                return Some((kinds::LOST, sentence));
+            }
+            (Op::Add(_), true) if is_update => (kinds::STALE_READ, "added to", "was missing"),
+            (Op::Remove(_), false) if is_update => (kinds::STALE_READ, "removed from", "was still there"),
+            (_, true) => return Some(self.explain_loss(name, first, second, changed)),
+            (_, false) => (kinds::GOING_BACK, "not in", "was"),
+        };
+        let sentence = format!("{shown} was {before} {name}, but{wait} later it {after}.");
+        Some((kind, sentence))
     }
 
     /// Explains why one call of a core must come before another, as the end of a sentence.
-    pub(super) fn explain_order(&self, core: &[&SetCall<'_>], first: usize, second: usize) -> Option<String> {
+    pub(super) fn explain_order(&self, core: &[&SetCall], first: usize, second: usize) -> Option<String> {
         let (a, b) = (core[first], core[second]);
         let read = [a, b].into_iter().filter_map(|call| self.returned_set(call));
         let read = read.flat_map(|read_set| read_set.elements.iter().copied());
@@ -167,12 +163,8 @@ impl Set<'_> {
     }
 
     /// Whether an element was present when a call took effect; `None` if the response does not say.
-    fn saw(&self, call: &SetCall<'_>, element: u32) -> Option<bool> {
-        self.shows(&call.input, call.output, element)
-    }
-
-    fn shows(&self, input: &Op, output: Option<Response>, element: u32) -> Option<bool> {
-        match (input, output) {
+    fn saw(&self, call: &SetCall, element: u32) -> Option<bool> {
+        match (&call.input, call.output) {
             (Op::Read, Some(Response::Set(number))) => Some(self.read_set(number).has(element)),
             (Op::Contains(own), Some(Response::Bool(is_present))) if *own == element => Some(is_present),
             (Op::Add(own), Some(Response::Bool(changed))) if *own == element => Some(!changed),
@@ -181,33 +173,19 @@ impl Set<'_> {
         }
     }
 
-    /// The elements with an acknowledged add, in the set of `call`.
-    fn acknowledged(&self, call: &SetCall<'_>) -> FxHashSet<u32> {
-        let adds = on_same_object(self.history, call).filter(|operation| {
-            operation.outcome == Outcome::Ok && self.functions[operation.f as usize] == Function::Add
-        });
-        adds.map(|add| self.arguments[&add.input]).collect()
-    }
-
     /// Whether an element that `call` observed was rolled back later: no add of it was acknowledged, every
     /// remove of it failed, and later operations miss it.
-    fn is_rolled_back(&self, call: &SetCall<'_>, element: u32) -> bool {
-        let operations: Vec<&Operation> = on_same_object(self.history, call).collect();
-        let settles = |operation: &&&Operation| match self.functions[operation.f as usize] {
-            Function::Add => operation.outcome == Outcome::Ok,
-            Function::Remove => operation.outcome != Outcome::Fail,
-            Function::Contains | Function::Read => false,
+    fn is_rolled_back(&self, call: &SetCall, element: u32) -> bool {
+        let calls = calls(self, self.history, call);
+        let settles = |it: &SetCall| {
+            it.input == Op::Add(element) && it.is_required() || it.input == Op::Remove(element)
         };
-        let mut settling = operations.iter().filter(settles);
-        !settling.any(|operation| self.arguments[&operation.input] == element)
-            && rollback::is_rolled_back(&operations, |operation| {
-                let (input, output) = self.parse(operation).ok()??;
-                self.shows(&input, output, element)
-            })
+        !calls.iter().any(settles)
+            && rollback::is_rolled_back(self.history, &calls, |it| self.saw(it, element))
     }
 
     /// Whether an element is present after a call; `None` if the call does not say.
-    fn leaves(&self, call: &SetCall<'_>, element: u32) -> Option<bool> {
+    fn leaves(&self, call: &SetCall, element: u32) -> Option<bool> {
         match &call.input {
             Op::Add(own) if *own == element && call.output.is_some() => Some(true),
             Op::Remove(own) if *own == element && call.output.is_some() => Some(false),
@@ -215,27 +193,16 @@ impl Set<'_> {
         }
     }
 
-    /// Whether another add of the element, which did not fail, was invoked before `call` completed.
-    fn may_be_present(&self, call: &SetCall<'_>, element: u32) -> bool {
-        let at = operation(self.history, call);
-        let operations = on_same_object(self.history, call);
-        let mut begun = operations.take_while(|operation| operation.invoke < at.complete);
-        begun.any(|operation| {
-            operation.outcome != Outcome::Fail
-                && !std::ptr::eq(operation, at)
-                && self.functions[operation.f as usize] == Function::Add
-                && self.arguments[&operation.input] == element
-        })
-    }
-
-    fn returned_set(&self, call: &SetCall<'_>) -> Option<&ReadSet> {
-        match call.output {
-            Some(Response::Set(number)) => Some(self.read_set(number)),
-            _ => None,
-        }
+    fn returned_set(&self, call: &SetCall) -> Option<&ReadSet> {
+        set_of(call).map(|number| self.read_set(number))
     }
 
     fn show_value(&self, element: u32) -> String {
         sentence::value(&self.elements.show(element))
     }
+}
+
+/// The element that a call adds.
+fn added(call: &SetCall) -> Option<u32> {
+    element(call).filter(|element| call.input == Op::Add(*element))
 }

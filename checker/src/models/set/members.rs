@@ -5,11 +5,11 @@ use rustc_hash::FxBuildHasher;
 use std::hash::{Hash, Hasher};
 
 /// The elements of a set. Copies share everything that has not changed.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
-    elements: imbl::GenericHashSet<u32, FxBuildHasher, imbl::shared_ptr::DefaultSharedPtr>,
-    /// The XOR of the mixed elements. Equal sets have the same fingerprint.
+    /// The XOR of the mixed elements. Equal sets have the same fingerprint, which is compared first.
     fingerprint: u64,
+    elements: imbl::GenericHashSet<u32, FxBuildHasher, imbl::shared_ptr::DefaultSharedPtr>,
 }
 
 /// Spreads a number over 64 bits (the finaliser of splitmix64).
@@ -39,22 +39,15 @@ impl Members {
         self.fingerprint
     }
 
-    #[must_use]
-    pub fn with(&self, element: u32) -> Members {
-        let mut next = self.clone();
-        if next.elements.insert(element).is_none() {
-            next.fingerprint ^= mix(element);
+    /// Adds or removes an element.
+    pub fn set(&mut self, element: u32, is_present: bool) {
+        let is_changed = match is_present {
+            true => self.elements.insert(element).is_none(),
+            false => self.elements.remove(&element).is_some(),
+        };
+        if is_changed {
+            self.fingerprint ^= mix(element);
         }
-        next
-    }
-
-    #[must_use]
-    pub fn without(&self, element: u32) -> Members {
-        let mut next = self.clone();
-        if next.elements.remove(&element).is_some() {
-            next.fingerprint ^= mix(element);
-        }
-        next
     }
 
     pub(super) fn matches(&self, read: &ReadSet) -> bool {
@@ -64,14 +57,6 @@ impl Members {
             && read.elements.iter().all(|element| self.has(*element))
     }
 }
-
-impl PartialEq for Members {
-    fn eq(&self, other: &Self) -> bool {
-        self.fingerprint == other.fingerprint && self.elements == other.elements
-    }
-}
-
-impl Eq for Members {}
 
 impl Hash for Members {
     fn hash<H: Hasher>(&self, state: &mut H) {

@@ -19,11 +19,12 @@ mod configuration;
 
 use super::{ReadSet, Set, SetCall, context};
 use crate::budget::Account;
+use crate::objects::indices::{among_all, indices};
 use crate::search::Inconclusive;
 use crate::search::calls::select;
 use crate::search::trail::{START, Trail};
 use crate::{Budget, Limit, SearchResult};
-use configuration::{Configuration, Indices, Need, Pending, differences, distinct, forget_if_idle, need};
+use configuration::{Configuration, Indices, Need, differences, distinct, need};
 use history::NEVER;
 use linearizable_core::call::by_completion;
 use rustc_hash::FxHashMap;
@@ -57,7 +58,7 @@ enum Task {
     Change(u32, bool, Indices),
 }
 
-pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> SearchResult {
+pub(super) fn scan(set: &Set<'_>, calls: &[SetCall], budget: &Budget) -> SearchResult {
     if calls.iter().any(|call| matches!(need(call), Need::Read(_))) {
         return scan_together(set, calls, budget);
     }
@@ -72,26 +73,14 @@ pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> Sea
     elements.sort_unstable();
     let mut placed = Vec::with_capacity(calls.len());
     for indices in elements {
-        let to_all = |own: Vec<u32>| select(&indices, &own);
-        match scan_together(set, &select(calls, &indices), budget) {
-            SearchResult::Legal { order } => {
-                let mut latest = 0;
-                for index in to_all(order) {
-                    latest = latest.max(calls[index as usize].invoke);
-                    placed.push((latest, index));
-                }
-            }
-            SearchResult::Illegal { suspects } => {
-                return SearchResult::Illegal {
-                    suspects: to_all(suspects),
-                };
-            }
-            SearchResult::Unknown(stuck) => {
-                return SearchResult::Unknown(Inconclusive {
-                    open: to_all(stuck.open),
-                    ..stuck
-                });
-            }
+        let order = match among_all(scan_together(set, &select(calls, &indices), budget), &indices) {
+            SearchResult::Legal { order } => order,
+            other => return other,
+        };
+        let mut latest = 0;
+        for index in order {
+            latest = latest.max(calls[index as usize].invoke);
+            placed.push((latest, index));
         }
     }
     placed.sort_by_key(|(latest, _)| *latest);
@@ -100,7 +89,7 @@ pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> Sea
     }
 }
 
-fn scan_together(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> SearchResult {
+fn scan_together(set: &Set<'_>, calls: &[SetCall], budget: &Budget) -> SearchResult {
     let mut scan = Scan::new(set, calls, budget);
     match scan.run() {
         Ok(judgement) => judgement,
@@ -117,11 +106,11 @@ fn scan_together(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> Searc
 
 struct Scan<'a, 'h> {
     set: &'a Set<'h>,
-    calls: &'a [SetCall<'h>],
+    calls: &'a [SetCall],
     account: Account<'a>,
     /// The updates that can change each element, by direction. Empty if there are no reads.
     updates: [FxHashMap<u32, Vec<u32>>; 2],
-    has_reads: bool,
+
     /// All pasts of the set that are possible.
     configurations: Vec<Configuration>,
     /// The number of configurations, including those that are being extended.
@@ -138,7 +127,7 @@ struct Scan<'a, 'h> {
 }
 
 impl<'a, 'h> Scan<'a, 'h> {
-    fn new(set: &'a Set<'h>, calls: &'a [SetCall<'h>], budget: &'a Budget) -> Self {
+    fn new(set: &'a Set<'h>, calls: &'a [SetCall], budget: &'a Budget) -> Self {
         let has_reads = calls.iter().any(|call| matches!(need(call), Need::Read(_)));
         let mut updates = [FxHashMap::default(), FxHashMap::default()];
         if has_reads {
@@ -154,7 +143,6 @@ impl<'a, 'h> Scan<'a, 'h> {
             calls,
             account: budget.account(),
             updates,
-            has_reads,
             configurations: vec![Configuration::new(START)],
             width: 1,
             elements: 0,
@@ -167,7 +155,7 @@ impl<'a, 'h> Scan<'a, 'h> {
     }
 
     fn run(&mut self) -> Result<SearchResult, Limit> {
-        let has_duplicate = |call: &SetCall<'_>| matches!(need(call), Need::Read(number) if self.set.read_set(number).duplicate.is_some());
+        let has_duplicate = |call: &SetCall| matches!(need(call), Need::Read(number) if self.set.read_set(number).duplicate.is_some());
         if let Some(index) = self.calls.iter().position(has_duplicate) {
             return Ok(SearchResult::Illegal {
                 suspects: vec![index as u32],
@@ -189,18 +177,14 @@ impl<'a, 'h> Scan<'a, 'h> {
             self.event = complete;
             self.finish(end)?;
             if self.configurations.is_empty() {
-                return Ok(SearchResult::Illegal {
-                    suspects: self.suspects(end),
-                });
+                let suspects = indices(self.calls, |call| call.invoke < complete);
+                return Ok(SearchResult::Illegal { suspects });
             }
             self.placed += 1;
             self.account.set_placed(self.placed);
             self.check_budget()?;
         }
-        let Some(configuration) = self.configurations.first() else {
-            unreachable!("a configuration is left")
-        };
-        let mut order = self.trail.calls(configuration.by);
+        let mut order = self.trail.calls(self.configurations[0].by);
         order.sort_by_key(|(_, time)| *time);
         Ok(SearchResult::Legal {
             order: order.into_iter().map(|(call, _)| call).collect(),
@@ -227,25 +211,10 @@ impl<'a, 'h> Scan<'a, 'h> {
         shared + 2 * (copied + self.width * CONFIGURATION_BYTES) + self.trail.bytes()
     }
 
-    /// The calls that contradict each other: all calls invoked so far or, without reads, only the calls on
-    /// the same element.
-    fn suspects(&self, call: u32) -> Vec<u32> {
-        let element = context::element(&self.calls[call as usize]);
-        let begun = |index: &u32| self.calls[*index as usize].invoke < self.event;
-        let is_related =
-            |index: &u32| self.has_reads || context::element(&self.calls[*index as usize]) == element;
-        (0..self.calls.len() as u32)
-            .filter(|index| begun(index) && is_related(index))
-            .collect()
-    }
-
     fn pending_calls(&self) -> Vec<u32> {
-        let begun = |index: &u32| {
-            let call = &self.calls[*index as usize];
-            call.invoke < self.event && call.complete > self.event
-        };
-        let pending = (0..self.calls.len() as u32).filter(begun);
-        let mut pending: Vec<u32> = pending.collect();
+        let mut pending = indices(self.calls, |it| {
+            it.invoke < self.event && it.complete > self.event
+        });
         pending.sort_by_key(|index| self.calls[*index as usize].is_required());
         pending.truncate(20);
         pending
@@ -294,8 +263,8 @@ impl<'a, 'h> Scan<'a, 'h> {
                 let shared = read_set
                     .elements
                     .iter()
-                    .filter(|element| configuration.members.has(**element))
-                    .count();
+                    .filter(|it| configuration.members.has(**it));
+                let shared = shared.count();
                 let differing = read_set.elements.len() + configuration.members.len() - 2 * shared;
                 configuration.reads.push((index, differing as u32));
             }
@@ -324,11 +293,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             }
             next.extend(self.extend(configuration, tasks, &mut unfinished));
         }
-        let (configurations, duplicates) = distinct(next);
-        duplicates
-            .iter()
-            .for_each(|configuration| self.trail.release(configuration.by));
-        self.configurations = configurations;
+        self.configurations = distinct(next, &mut self.trail);
         self.width = self.configurations.len();
         if self.width == 1 {
             self.shared_trail = self.trail.len();
@@ -375,17 +340,11 @@ impl<'a, 'h> Scan<'a, 'h> {
                         continue;
                     }
                     let read_set = self.read_set(read);
-                    let element = match elements.pop() {
-                        Some(element) => element,
-                        None => {
-                            self.steps += configuration.members.len() + read_set.elements.len();
-                            elements = differences(&configuration, read_set);
-                            let Some(element) = elements.pop() else {
-                                unreachable!("a pending read differs from the set")
-                            };
-                            element
-                        }
-                    };
+                    if elements.is_empty() {
+                        self.steps += configuration.members.len() + read_set.elements.len();
+                        elements = differences(&configuration.members, read_set);
+                    }
+                    let element = elements.pop().expect("a pending read differs from the set");
                     let to = read_set.has(element);
                     tasks.push(Task::PlaceRead(read, elements));
                     tasks.push(Task::Change(element, to, Indices::new()));
@@ -428,10 +387,8 @@ impl<'a, 'h> Scan<'a, 'h> {
     }
 
     fn read_set(&self, read: u32) -> &'a ReadSet {
-        match need(&self.calls[read as usize]) {
-            Need::Read(number) => self.set.read_set(number),
-            _ => unreachable!("only reads are pending as such"),
-        }
+        let number = context::set_of(&self.calls[read as usize]);
+        self.set.read_set(number.expect("only reads are pending as such"))
     }
 
     /// Whether an element that changes now can change back before the event `before`.
@@ -440,11 +397,8 @@ impl<'a, 'h> Scan<'a, 'h> {
             return false;
         };
         let begun = updates.partition_point(|index| self.calls[*index as usize].invoke < before);
-        let latest = updates[..begun].iter().rev();
-        begun > RETURNS_MAX
-            || latest
-                .into_iter()
-                .any(|index| self.calls[*index as usize].complete >= self.event)
+        let is_pending = |index: &u32| self.calls[*index as usize].complete >= self.event;
+        begun > RETURNS_MAX || updates[..begun].iter().rev().any(is_pending)
     }
 
     /// The element of a completing call that may have been a no-op, if it is worth trying the call as a
@@ -480,11 +434,8 @@ impl<'a, 'h> Scan<'a, 'h> {
                 return waits.then(|| Task::PlaceRead(index, Vec::new()));
             }
             Need::Observes(element, is_present) => {
-                let waits = |pending: &Pending| pending.waits[usize::from(is_present)].contains(&index);
-                let waits = configuration
-                    .pending
-                    .get(&element)
-                    .is_some_and(|pending| waits(pending));
+                let waits =
+                    configuration.pending.get(&element)?.waits[usize::from(is_present)].contains(&index);
                 return waits.then(|| Task::Change(element, is_present, Indices::new()));
             }
             Need::Changes(element, to) => (element, to, true),
@@ -506,7 +457,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             return Some(Task::Change(element, to, Indices::new()));
         }
         configuration.pending_mut(element).can[usize::from(to)].remove(at);
-        forget_if_idle(configuration, element);
+        configuration.forget_if_idle(element);
         match is_ensured {
             true => self.record(configuration, index),
             // The element was in the ensured state before its last change, so place the call there.
@@ -544,10 +495,7 @@ impl<'a, 'h> Scan<'a, 'h> {
 
     fn change_by(&mut self, configuration: &mut Configuration, element: u32, to: bool, by: u32) {
         self.record(configuration, by);
-        configuration.members = match to {
-            true => configuration.members.with(element),
-            false => configuration.members.without(element),
-        };
+        configuration.members.set(element, to);
         let mut observers = Indices::new();
         if let Some(pending) = configuration.pending.get_mut(&element) {
             let pending = Arc::make_mut(pending);
@@ -560,7 +508,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             }
             observers = std::mem::take(&mut pending.waits[direction]);
         }
-        forget_if_idle(configuration, element);
+        configuration.forget_if_idle(element);
         for index in observers {
             self.record(configuration, index);
         }

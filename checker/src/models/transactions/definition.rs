@@ -25,16 +25,12 @@ pub(crate) static READ_UNCOMMITTED: Definition = Definition {
 pub(crate) static READ_COMMITTED: Definition = Definition {
     names: &["read-committed"],
     about: "the same as read-uncommitted, at isolation level read committed",
-    noun: "store",
     property: "read committed",
-    capabilities: &[Capability::Anomalies, Capability::InitialValue],
-    functions: Some(&["txn"]),
-    for_isolation_level: Some(AnyModel(&RW_REGISTER)),
-    kinds: &[kinds::ALL],
-    ..Definition::new(&Transactions {
+    checker: &Transactions {
         data: DataType::Registers,
         fixed_level: Some(Level::ReadCommitted),
-    })
+    },
+    ..READ_UNCOMMITTED
 };
 
 pub(crate) static LIST_APPEND: Definition = Definition {

@@ -4,7 +4,7 @@
 //! therefore trade places in the results of all reads, and again in the explanations. A read of null thereby
 //! becomes a read of a value that no transaction wrote, as it should.
 
-use super::stand_ins::Originals;
+use super::stand_ins::{Originals, step_text};
 use crate::CheckError;
 use history::transaction::{self, Step};
 use history::{History, Outcome};
@@ -39,12 +39,9 @@ pub(super) fn starting_from_null(history: &History) -> Result<Cow<'_, History>, 
     let mut changed = history.clone();
     for operation in &mut changed.operations {
         let is_ok = operation.outcome == Outcome::Ok;
-        let text = history
-            .values
-            .json(if is_ok { operation.output } else { operation.input });
-        let steps: Vec<Step<'_>> = transaction::parse(&text)
-            .collect::<Result<_, _>>()
-            .unwrap_or_default();
+        let value = if is_ok { operation.output } else { operation.input };
+        let steps: Result<Vec<Step<'_>>, _> = transaction::steps(&history.values, value).collect();
+        let steps = steps.unwrap_or_default();
         if steps.iter().any(|step| !step.is_read() && step.value == initial) {
             return Err(CheckError::malformed(operation.invoke, WRITES_INITIAL));
         }
@@ -52,16 +49,11 @@ pub(super) fn starting_from_null(history: &History) -> Result<Cow<'_, History>, 
         if !is_ok || !steps.iter().any(is_swapped) {
             continue;
         }
-        let step_text = |step: &Step<'_>| {
-            let (action, key, value) = (step.action.name(), step.key, step.value);
-            let value = if step.is_read() {
-                swapped(value, &initial)
-            } else {
-                value
-            };
-            format!("[\"{action}\",{key},{value}]")
+        let text = |step: &Step<'_>| match step.is_read() {
+            true => step_text(step, step.key, swapped(step.value, &initial)),
+            false => step_text(step, step.key, step.value),
         };
-        let steps: Vec<String> = steps.iter().map(step_text).collect();
+        let steps: Vec<String> = steps.iter().map(text).collect();
         let output = changed.values.parse(&format!("[{}]", steps.join(",")));
         operation.output = output.expect("the parts are valid JSON");
     }
@@ -85,14 +77,12 @@ pub(super) fn restore_values(history: &History, originals: &Originals, report: &
         restore(&mut anomaly.sentence);
         for edge in &mut anomaly.edges {
             restore(&mut edge.sentence);
-            [&mut edge.key, &mut edge.value]
-                .into_iter()
-                .flatten()
-                .for_each(|json| *json = original(json));
+            for json in [&mut edge.key, &mut edge.value].into_iter().flatten() {
+                *json = original(json);
+            }
         }
     }
-    report
-        .losses
-        .iter_mut()
-        .for_each(|loss| restore(&mut loss.sentence));
+    for loss in &mut report.losses {
+        restore(&mut loss.sentence);
+    }
 }

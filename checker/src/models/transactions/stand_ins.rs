@@ -13,6 +13,11 @@ fn is_plain(json: &str) -> bool {
     json.starts_with('"') || json.parse::<i64>().is_ok()
 }
 
+/// The JSON text of a step with another key and value.
+pub(super) fn step_text(step: &Step<'_>, key: &str, value: &str) -> String {
+    format!("[\"{}\",{key},{value}]", step.action.name())
+}
+
 /// The same transactions with stand-ins. Malformed transactions stay unchanged, and so does a history whose
 /// only other values are lists or objects that reads returned: those responses are malformed.
 pub(super) fn replace<'h>(history: Cow<'h, History>, originals: &mut Originals) -> Cow<'h, History> {
@@ -20,12 +25,9 @@ pub(super) fn replace<'h>(history: Cow<'h, History>, originals: &mut Originals) 
         let is_exempt = step.is_read() && (step.value == "null" || step.value.starts_with(['[', '{']));
         !is_plain(step.key) || !is_plain(step.value) && !is_exempt
     };
-    let mut values = history.operations.iter().flat_map(|it| [it.input, it.output]);
-    if !values.any(|value| {
-        transaction::steps(&history.values, value)
-            .flatten()
-            .any(needs_one)
-    }) {
+    let values = history.operations.iter().flat_map(|it| [it.input, it.output]);
+    let steps = values.flat_map(|value| transaction::steps(&history.values, value));
+    if !steps.flatten().any(needs_one) {
         return history;
     }
     let mut stand_in = |json: &str| {
@@ -41,15 +43,11 @@ pub(super) fn replace<'h>(history: Cow<'h, History>, originals: &mut Originals) 
         let steps = transaction::steps(&history.values, transaction).map(|step| {
             let step = step.ok()?;
             let is_initial = step.is_read() && step.value == "null";
-            let value = if is_initial {
-                "null".to_owned()
-            } else {
-                stand_in(step.value)
-            };
-            Some(format!(
-                "[\"{}\",{},{value}]",
-                step.action.name(),
-                stand_in(step.key)
+            let value = (!is_initial).then(|| stand_in(step.value));
+            Some(step_text(
+                &step,
+                &stand_in(step.key),
+                value.as_deref().unwrap_or("null"),
             ))
         });
         let steps: Vec<String> = steps.collect::<Option<_>>()?;

@@ -14,37 +14,39 @@ pub(crate) fn suggest(
     analysis: &mut AnyAnalysis,
     check: &dyn Fn(&History) -> Option<AnyAnalysis>,
 ) {
-    let is_unwritten = |violation: &Violation| violation.code == kinds::UNWRITTEN_READ.code;
-    if history.values.initial().is_some() {
-        return;
+    if let Some(hint) = hint(history, &analysis.violations, check) {
+        add_hint(
+            analysis.violations.iter_mut().filter(|it| is_unwritten(it)),
+            &hint,
+        );
     }
-    let first = analysis
-        .violations
-        .iter()
-        .find(|violation| is_unwritten(violation));
-    let reader = first.and_then(|violation| violation.core.first());
-    let Some(json) =
-        reader.and_then(|it| unwritten_value(history, &history.operations[it.operation as usize]))
-    else {
-        return;
-    };
-    let (Some(argument), Ok(value)) = (as_argument(&json), serde_json::from_str(&json)) else {
-        return;
-    };
-    let mut changed = history.clone();
-    changed.values.set_initial(&value);
-    let hint = match check(&changed) {
-        Some(second) if second.verdict == Verdict::Valid => valid_hint(&json, &argument),
-        Some(second) if !second.reached_time_limit() && !second.violations.iter().any(is_unwritten) => {
-            format!(
-                "If registers initially hold {}, pass `--initial {argument}` to check the rest of the history.",
-                sentence::value(&json)
-            )
-        }
-        _ => return,
-    };
-    let violations = analysis.violations.iter_mut();
-    add_hint(violations.filter(|violation| is_unwritten(violation)), &hint);
+}
+
+fn is_unwritten(violation: &Violation) -> bool {
+    violation.code == kinds::UNWRITTEN_READ.code
+}
+
+fn hint(
+    history: &History,
+    violations: &[Violation],
+    check: &dyn Fn(&History) -> Option<AnyAnalysis>,
+) -> Option<String> {
+    let first = violations.iter().find(|violation| is_unwritten(violation))?;
+    let reader = first
+        .core
+        .first()
+        .filter(|_| history.values.initial().is_none())?;
+    let json = unwritten_value(history, &history.operations[reader.operation as usize])?;
+    let (argument, mut changed) = (as_argument(&json)?, history.clone());
+    changed.values.set_initial(&serde_json::from_str(&json).ok()?);
+    let second = check(&changed)?;
+    if second.verdict == Verdict::Valid {
+        return Some(valid_hint(&json, &argument));
+    }
+    let value = sentence::value(&json);
+    (!second.reached_time_limit() && !second.violations.iter().any(is_unwritten)).then(|| {
+        format!("If registers initially hold {value}, pass `--initial {argument}` to check the rest of the history.")
+    })
 }
 
 /// A value that `reader` read and that no transaction wrote to any register, as JSON text.

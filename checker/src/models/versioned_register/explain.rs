@@ -4,7 +4,7 @@ use super::definition::kinds;
 use super::relevant::expected_version;
 use super::{Condition, Op, VersionedCall, VersionedRegister, needed_value, shown_version, written_value};
 use crate::Explanation;
-use crate::models::register::definition::kinds as register_kinds;
+use crate::models::register::{WRITTEN_FIRST, definition::kinds as register_kinds};
 use crate::objects::names::upper_first;
 use crate::objects::recorded;
 use crate::proof::format::value_beside;
@@ -126,19 +126,15 @@ impl Case<'_> {
             self.writers(call, value)
                 .filter(|writer| writer.invoke < call.complete)
         };
-        Some(match (writers().next(), writers().any(may_have_effect)) {
-            (None, _) => register_kinds::READ_FROM_NOWHERE.explanation(
-                format!("{found}, but {shown} had not been written."),
-                "A value must be written before it can be read.",
-            ),
-            (Some(_), false) => register_kinds::ABORTED_EFFECT.explanation(
-                format!("{found}, but the write of {shown} failed."),
-                "An operation that failed has no effect.",
-            ),
-            (Some(_), true) => kinds::WRONG_CONDITION.explanation(
-                format!("{found}, but the condition of its write rules that out."),
-                CURRENT_VERSION,
-            ),
+        Some(if writers().any(may_have_effect) {
+            let sentence = format!("{found}, but the condition of its write rules that out.");
+            kinds::WRONG_CONDITION.explanation(sentence, CURRENT_VERSION)
+        } else if writers().next().is_some() {
+            let sentence = format!("{found}, but the write of {shown} failed.");
+            register_kinds::ABORTED_EFFECT.explanation(sentence, "An operation that failed has no effect.")
+        } else {
+            let sentence = format!("{found}, but {shown} had not been written.");
+            register_kinds::READ_FROM_NOWHERE.explanation(sentence, WRITTEN_FIRST)
         })
     }
 
@@ -208,11 +204,8 @@ impl Case<'_> {
             }
             _ => return None,
         };
-        let (client, wait) = (
-            self.client(second),
-            recorded::wait(self.register.history, first, second),
-        );
-        let name = self.name;
+        let (client, name) = (self.client(second), self.name);
+        let wait = recorded::wait(self.register.history, first, second);
         let sentence =
             format!("{client} {verb} version {older} of {name}{wait} after version {newer} had been {done}.");
         Some(kind.explanation(sentence, rule))

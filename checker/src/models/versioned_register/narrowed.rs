@@ -10,6 +10,7 @@
 
 use super::relevant::{expected_version, merge_unobserved};
 use super::{Op, Response, State, VersionedCall, needed_value, shown_version, written_value};
+use crate::objects::indices::{among_all, indices};
 use crate::search::calls::select;
 use crate::{Budget, SearchResult, SequentialSpec, search};
 use history::Value;
@@ -24,21 +25,16 @@ pub fn decide(initial: State, calls: &[VersionedCall], budget: &Budget) -> (&'st
     };
     // Only a condition on a version can need an update whose value is never seen.
     let needs_unobserved = calls.iter().any(has_unknown_version);
-    let is_useful = |index: &u32| {
-        let call = &calls[*index as usize];
-        let is_needed = |value: Value| needs_unobserved || spec.needed.contains(&value);
+    let is_needed = |value: Value| needs_unobserved || spec.needed.contains(&value);
+    let indices = indices(calls, |call| {
         call.is_required() || written_value(call).is_some_and(is_needed)
-    };
-    let indices: Vec<u32> = (0..calls.len() as u32).filter(is_useful).collect();
+    });
     let mut useful = select(calls, &indices);
     merge_unobserved(&mut useful, &spec.needed);
-    let (algorithm, mut result) = search::decide(&spec, &useful, budget);
-    match &mut result {
-        SearchResult::Legal { order } => *order = select(&indices, order),
-        SearchResult::Illegal { suspects } => {
-            *suspects = spec.with_sources(calls, select(&indices, suspects))
-        }
-        SearchResult::Unknown(progress) => progress.open = select(&indices, &progress.open),
+    let (algorithm, result) = search::decide(&spec, &useful, budget);
+    let mut result = among_all(result, &indices);
+    if let SearchResult::Illegal { suspects } = &mut result {
+        spec.add_sources(calls, suspects);
     }
     (algorithm, result)
 }
@@ -97,24 +93,20 @@ impl Narrowed {
     }
 
     /// Adds the later calls whose responses may have made the search fail at these suspects.
-    fn with_sources(&self, calls: &[VersionedCall], mut suspects: Vec<u32>) -> Vec<u32> {
+    fn add_sources(&self, calls: &[VersionedCall], suspects: &mut Vec<u32>) {
         let begun = &calls[..suspects.iter().max().map_or(0, |last| *last as usize + 1)];
+        let is_later = |index: &u32| *index as usize >= begun.len();
         let mut greatest = 0;
         for call in begun {
             let inferred = written_value(call).and_then(|value| self.inferred.get(&value));
-            suspects.extend(
-                inferred
-                    .map(|(_, read)| *read)
-                    .filter(|read| *read as usize >= begun.len()),
-            );
+            suspects.extend(inferred.map(|(_, read)| *read).filter(is_later));
             let shown = shown_version(call).map_or(0, |(_, version)| version);
             greatest = greatest.max(inferred.map_or(shown, |(version, _)| *version));
         }
         let skipped = self.shown.range(..greatest).map(|(_, index)| *index);
-        suspects.extend(skipped.filter(|index| *index as usize >= begun.len()));
+        suspects.extend(skipped.filter(is_later));
         suspects.sort_unstable();
         suspects.dedup();
-        suspects
     }
 
     /// Whether every call that is legal after a step was legal before it.

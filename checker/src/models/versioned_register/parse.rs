@@ -1,7 +1,7 @@
 //! Parses the operations of a versioned register, whose arguments and results are small JSON objects.
 
 use super::{Condition, Op, Response};
-use history::{History, Operation, Outcome, Value, Values};
+use history::{History, Operation, Outcome, Value, Values, functions};
 use rustc_hash::FxHashMap;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -89,20 +89,22 @@ impl<'h> Parser<'h> {
     pub fn op(&self, operation: &Operation) -> Result<Op, &'static str> {
         let argument = operation.input;
         let object = self.objects.get(&argument);
-        Ok(match self.history.function_name(operation) {
-            "write" | "put" => Op::Update(Condition::Always, argument),
-            "delete" if argument.is_null() => Op::Update(Condition::Always, Value::NULL),
-            "delete" => {
-                let expected = object.filter(|it| it.value.is_none_or(Value::is_null));
-                Op::Update(expected.ok_or(DELETE_ARGUMENT)?.condition(), Value::NULL)
-            }
-            "cas" => match (object, self.pairs.get(&argument)) {
-                (Some(object), _) => Op::Update(object.condition(), object.value.ok_or(CAS_ARGUMENT)?),
-                (None, Some((old, new))) => Op::Update(Condition::Value(*old), *new),
-                (None, None) => return Err(CAS_ARGUMENT),
+        Ok(
+            match functions::canonical(self.history.function_name(operation)) {
+                "write" => Op::Update(Condition::Always, argument),
+                "delete" if argument.is_null() => Op::Update(Condition::Always, Value::NULL),
+                "delete" => {
+                    let expected = object.filter(|it| it.value.is_none_or(Value::is_null));
+                    Op::Update(expected.ok_or(DELETE_ARGUMENT)?.condition(), Value::NULL)
+                }
+                "cas" => match (object, self.pairs.get(&argument)) {
+                    (Some(object), _) => Op::Update(object.condition(), object.value.ok_or(CAS_ARGUMENT)?),
+                    (None, Some((old, new))) => Op::Update(Condition::Value(*old), *new),
+                    (None, None) => return Err(CAS_ARGUMENT),
+                },
+                _ => Op::Read,
             },
-            _ => Op::Read,
-        })
+        )
     }
 
     fn read_result(&self, result: Value) -> Option<Response> {
@@ -152,17 +154,17 @@ pub(crate) fn has_version(history: &History, value: Value) -> bool {
 /// Whether a history has the functions of a register, and versions that come from the store. A plain register
 /// can hold objects with a field `version` too, but its clients write them.
 pub(crate) fn is_versioned(history: &History) -> bool {
-    let is_update = |f: &str| matches!(f, "write" | "put" | "cas" | "delete");
-    let functions = || history.functions.iter().map(String::as_str);
-    if !functions().any(is_update) || !functions().all(|f| is_update(f) || history::functions::is_read(f)) {
+    let is_update = |f: &str| matches!(f, "write" | "cas" | "delete");
+    let names = || history.functions.iter().map(|f| functions::canonical(f));
+    if !names().any(is_update) || !names().all(|f| is_update(f) || functions::is_read(f)) {
         return false;
     }
     let mut is_found = false;
     for operation in &history.operations {
         let has_version =
             |value: Value| !value.is_null() && value.as_integer().is_none() && has_version(history, value);
-        let writes_version = match history.function_name(operation) {
-            "write" | "put" => has_version(operation.input),
+        let writes_version = match functions::canonical(history.function_name(operation)) {
+            "write" => has_version(operation.input),
             "cas" if operation.input.as_integer().is_none() => {
                 let argument = history.values.json(operation.input);
                 argument.starts_with('[') && argument.contains("\"version\":")

@@ -5,8 +5,10 @@
 //! by an unknown one, which a condition on the version can then match.
 
 use super::{Condition, Op, VersionedCall, needed_value, shown_version, written_value};
+use crate::models::register::leading_to;
+use crate::objects::indices::first_of_each_kind;
 use history::Value;
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 use std::cmp::Reverse;
 
 /// Updates of one kind are interchangeable for the core.
@@ -47,15 +49,12 @@ pub fn relevant(core: &[&VersionedCall], free: &[&VersionedCall]) -> Vec<usize> 
     let deletes = free.iter().any(|call| written_value(call) == Some(Value::NULL));
     let mut indices: Vec<usize> = (0..free.len()).collect();
     indices.sort_by_key(|index| Reverse(expected_version(free[*index])));
-    let mut counts: FxHashMap<Kind, usize> = FxHashMap::default();
-    indices.retain(|index| {
-        let is_repeatable = deletes && written_value(free[*index]) != Some(Value::NULL);
-        kind(free[*index]).is_some_and(|kind| {
-            let count = counts.entry(kind).or_default();
-            *count += 1;
-            *count <= core.len() * (1 + usize::from(is_repeatable))
-        })
+    let sorted: Vec<&VersionedCall> = indices.iter().map(|index| free[*index]).collect();
+    let kept = first_of_each_kind(&sorted, |call| {
+        let is_repeatable = deletes && written_value(call) != Some(Value::NULL);
+        Some((kind(call)?, core.len() * (1 + usize::from(is_repeatable))))
     });
+    indices = kept.into_iter().map(|position| indices[position]).collect();
     indices.sort_unstable();
     indices
 }
@@ -69,21 +68,12 @@ pub fn expected_version(call: &VersionedCall) -> Option<u64> {
 
 /// Null, the values that the core reads or expects, and the values from which compare-and-sets lead to them.
 fn needed_values(core: &[&VersionedCall], free: &[&VersionedCall]) -> FxHashSet<Value> {
-    let mut sources: FxHashMap<Value, Vec<Value>> = FxHashMap::default();
-    for call in free {
-        if let Op::Update(Condition::Value(old), new) = call.input {
-            sources.entry(new).or_default().push(old);
-        }
-    }
-    let mut needed = FxHashSet::default();
+    let swaps = free.iter().filter_map(|call| match call.input {
+        Op::Update(Condition::Value(old), new) => Some((old, new)),
+        _ => None,
+    });
     let of_core = core.iter().filter_map(|call| needed_value(call));
-    let mut unvisited: Vec<Value> = of_core.chain([Value::NULL]).collect();
-    while let Some(value) = unvisited.pop() {
-        if needed.insert(value) {
-            unvisited.extend(sources.remove(&value).unwrap_or_default());
-        }
-    }
-    needed
+    leading_to(of_core.chain([Value::NULL]), swaps)
 }
 
 /// Makes all optional updates whose values are not `needed` store the same value. Searches then only count

@@ -5,8 +5,8 @@ use super::writes::{self, Writer, Writes};
 use super::{Found, Place, about_change, described, receiver, value};
 use crate::model::anomalies::Anomaly;
 use history::{History, Outcome, Value};
-use rustc_hash::FxHashMap;
-use std::collections::hash_map::Entry;
+use indexmap::IndexMap;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 const RULE: &str = "All clients receive the same change for a revision.";
 
@@ -27,6 +27,13 @@ pub struct Change {
     pub known_ns: u64,
 }
 
+impl Change {
+    /// The key, the new value and the revision.
+    pub fn parts(&self) -> (Value, Value, u64) {
+        (self.key, self.value, self.revision)
+    }
+}
+
 pub struct Changes {
     /// Sorted by revision, then by key within a transaction.
     pub by_number: Vec<Change>,
@@ -39,71 +46,58 @@ pub struct Changes {
 
 impl Changes {
     pub fn new(history: &History, writes: &Writes, counts_by_key: bool, found: &mut Found) -> Changes {
-        let mut all: Vec<Change> = Vec::new();
         let mut created = vec![0; history.operations.len()];
-        let mut known: FxHashMap<(u64, Value), u32> = FxHashMap::default();
+        let mut known: IndexMap<(u64, Value), Change, FxBuildHasher> = IndexMap::default();
         for (number, operation) in (0u32..).zip(&history.operations) {
-            let Some(revision) = history.revisions.get(&number) else {
+            let (Some(revision), Outcome::Ok) = (history.revisions.get(&number), operation.outcome) else {
                 continue;
             };
-            if operation.outcome != Outcome::Ok {
-                continue;
-            }
             for (key, value) in writes::changed(history, operation) {
                 // Deleting an absent key may return the revision of the previous change.
                 if !value.is_null() || !known.contains_key(&(*revision, key)) {
                     created[number as usize] = *revision;
                 }
-                if let Entry::Vacant(entry) = known.entry((*revision, key)) {
-                    entry.insert(all.len() as u32);
-                    all.push(Change {
-                        revision: *revision,
-                        key,
-                        value,
-                        writer: Some(number),
-                        is_acknowledged: true,
-                        first_event: None,
-                        known_ns: operation.end_ns,
-                    });
-                }
+                known.entry((*revision, key)).or_insert(Change {
+                    revision: *revision,
+                    key,
+                    value,
+                    writer: Some(number),
+                    is_acknowledged: true,
+                    first_event: None,
+                    known_ns: operation.end_ns,
+                });
             }
         }
         for (index, event) in (0u32..).zip(&history.watch_events) {
             if !event.kind.is_change() {
                 continue;
             }
-            let entry = match known.entry((event.revision, event.key)) {
-                Entry::Vacant(entry) => {
-                    entry.insert(all.len() as u32);
-                    let writer = match writes.of(event.key, event.value) {
-                        Some(Writer::Only(number)) => Some(number),
-                        _ => None,
-                    };
-                    if let Some(writer) = writer.filter(|writer| created[*writer as usize] == 0) {
-                        created[writer as usize] = event.revision;
-                    }
-                    all.push(Change {
-                        revision: event.revision,
-                        key: event.key,
-                        value: event.value,
-                        writer,
-                        is_acknowledged: false,
-                        first_event: Some(index),
-                        known_ns: event.time_ns,
-                    });
-                    continue;
+            let change = known.entry((event.revision, event.key)).or_insert_with(|| {
+                let writer = match writes.of(event.key, event.value) {
+                    Some(Writer::Only(number)) => Some(number),
+                    _ => None,
+                };
+                if let Some(writer) = writer.filter(|writer| created[*writer as usize] == 0) {
+                    created[writer as usize] = event.revision;
                 }
-                Entry::Occupied(entry) => *entry.get(),
-            };
-            let change = &mut all[entry as usize];
+                Change {
+                    revision: event.revision,
+                    key: event.key,
+                    value: event.value,
+                    writer,
+                    is_acknowledged: false,
+                    first_event: None,
+                    known_ns: event.time_ns,
+                }
+            });
             if change.value != event.value {
-                let change = *change;
-                found.add(kinds::DIFFERENT_EVENTS, || different(history, &change, index));
+                found.add(kinds::DIFFERENT_EVENTS, || different(history, change, index));
                 continue;
             }
             change.first_event = change.first_event.or(Some(index));
             change.known_ns = change.known_ns.min(event.time_ns);
         }
+        let mut all: Vec<Change> = known.into_values().collect();
         all.sort_unstable_by_key(|change| (change.revision, change.key));
         let mut by_key: FxHashMap<Value, Vec<u32>> = FxHashMap::default();
         for (number, change) in (0u32..).zip(&all) {

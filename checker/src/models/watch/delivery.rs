@@ -9,12 +9,11 @@ use super::definition::kinds;
 use super::ranges::{Covered, Ranges};
 use super::writes::{Writer, Writes};
 use super::{Found, Promised, about_change, operation_near};
-use crate::model::anomalies::Anomaly;
 use crate::search::groups::Groups;
 use crate::{Budget, Kind};
 use history::{EventPromise, History, Note, Outcome, Phase, Subscription, Value, WatchEvent, WatchEventKind};
 use rustc_hash::{FxHashMap, FxHashSet};
-use sentences::Sentences;
+use sentences::{OWN_KEYS, PROGRESS_GROWS, Sentences};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -55,6 +54,10 @@ pub fn check(
                 found: &mut *found,
                 number,
                 subscription,
+                sentences: Sentences {
+                    history,
+                    subscription,
+                },
                 keys,
                 from,
                 numbers,
@@ -163,6 +166,7 @@ struct Pass<'a> {
     found: &'a mut Found,
     number: u32,
     subscription: &'a Subscription,
+    sentences: Sentences<'a>,
     keys: Keys<'a>,
     /// The start revision of the subscription, if known.
     from: Option<u64>,
@@ -329,27 +333,20 @@ impl Pass<'_> {
         let has = |promise| self.promised.has(promise);
         // If events may be repeated or reordered, a note is only a lower bound and may lag behind
         // them.
-        let follows_events =
-            has(EventPromise::Unique) && (has(EventPromise::Ordered) || has(EventPromise::OrderedByKey));
+        let follows_events = has(EventPromise::Unique) && self.promised.is_ordered();
         let (earlier, revision) = match note.revision {
             _ if !has(EventPromise::Bookmarkable) => return,
             revision if follows_events && revision < self.last => ("an event", self.last),
             revision if revision < self.progress => ("a note", self.progress),
             _ => return,
         };
-        let (history, subscription) = (self.history, self.subscription);
-        self.found.add(kinds::PROGRESS_WENT_BACK, || {
-            let sentences = Sentences {
-                history,
-                subscription,
-            };
-            let anomaly = Anomaly {
-                kind: kinds::PROGRESS_WENT_BACK,
-                sentence: sentences.progress_back(note, earlier, revision),
-                rule: sentences::PROGRESS_GROWS,
-                operations: vec![operation_near(history, note.event)],
-            };
-            (anomaly, None)
+        let (kind, operation) = (
+            kinds::PROGRESS_WENT_BACK,
+            operation_near(self.history, note.event),
+        );
+        self.found.add(kind, || {
+            let sentence = self.sentences.progress_back(note, earlier, revision);
+            (kind.anomaly(sentence, PROGRESS_GROWS, &[operation]), None)
         });
     }
 
@@ -375,21 +372,14 @@ impl Pass<'_> {
         if before.is_some_and(|before| before.value == event.previous) {
             return;
         }
-        if let Some(known) = known {
-            self.add_with(
-                kinds::OTHER_PREVIOUS,
-                Some(EventPromise::Reliable),
-                event,
-                |sentences| sentences.other_previous(event, known),
-            );
-        } else if self.is_impossible_previous(event, before) {
-            self.add_with(
-                kinds::OTHER_PREVIOUS,
-                Some(EventPromise::Linearizable),
-                event,
-                |sentences| sentences.impossible_previous(event),
-            );
-        }
+        let promise = match known {
+            Some(_) => EventPromise::Reliable,
+            None if self.is_impossible_previous(event, before) => EventPromise::Linearizable,
+            None => return,
+        };
+        self.add_with(kinds::OTHER_PREVIOUS, Some(promise), event, |it| {
+            it.previous(event, known)
+        });
     }
 
     /// Whether no write between `before`, the latest known change, and the event explains the event's
@@ -410,27 +400,24 @@ impl Pass<'_> {
     }
 
     fn report_gaps(&mut self) {
-        let is_ordered =
-            self.promised.has(EventPromise::Ordered) || self.promised.has(EventPromise::OrderedByKey);
         for gap in std::mem::take(&mut self.gaps) {
             let revision = self.changes.get(self.numbers[gap.changes.start]).revision;
             let event = &self.history.watch_events[gap.event as usize];
             let (kind, promise) = match event.kind {
                 WatchEventKind::Progress => (kinds::EARLY_PROGRESS, EventPromise::Bookmarkable),
                 // Without an ordering guarantee, the change might still have arrived later.
-                _ if !is_ordered => continue,
+                _ if !self.promised.is_ordered() => continue,
                 _ if self.from.is_some() && self.first.is_some_and(|first| revision < first) => {
                     (kinds::RESUME_GAP, EventPromise::Resumable)
                 }
                 _ => (kinds::MISSING_EVENT, EventPromise::Reliable),
             };
             if self.promised.has(promise) {
-                let kind = if gap.instead.is_some() {
-                    kinds::DIFFERENT_EVENTS
-                } else {
-                    kind
-                };
-                self.report_gap(&gap, kind, promise);
+                self.report_gap(
+                    &gap,
+                    gap.instead.map_or(kind, |_| kinds::DIFFERENT_EVENTS),
+                    promise,
+                );
             }
         }
     }
@@ -454,37 +441,25 @@ impl Pass<'_> {
                 continue;
             }
             let change = changes.get(numbers[index]);
-            self.add_change(
-                kind,
-                Some(promise),
-                change,
-                event.event,
-                |sentences| match instead {
-                    Some(instead) => sentences.other_change(change, instead),
-                    None => sentences.gap(kind, change, event),
-                },
-            );
+            let sentence = |sentences: Sentences<'_>| match instead {
+                Some(instead) => sentences.other_change(change, instead),
+                None => sentences.gap(kind, change, event),
+            };
+            self.add_change(kind, Some(promise), change, event.event, sentence);
         }
     }
 
     /// Finds changes that missed the delivery deadline before the subscription ended.
     fn check_end(&mut self, due: DeliveryDeadline) {
-        let Subscription {
-            start_ns,
-            end_ns,
-            outcome,
-            ..
-        } = *self.subscription;
-        if outcome != Outcome::Ok || end_ns < due.faults_end_ns.saturating_add(due.within_ns) {
+        let (start_ns, end_ns) = (self.subscription.start_ns, self.subscription.end_ns);
+        if self.subscription.outcome != Outcome::Ok
+            || end_ns < due.faults_end_ns.saturating_add(due.within_ns)
+        {
             return;
         }
+        // If the start revision is unknown, no change is certain to be covered.
+        let Some(next) = self.next else { return };
         let (changes, numbers) = (self.changes, self.numbers);
-        let next = match (self.next, self.from) {
-            (Some(next), _) => next,
-            (None, Some(from)) => changes.since(numbers, from),
-            // The start revision is unknown, so no change is certain to be covered.
-            (None, None) => return,
-        };
         for number in &numbers[next..] {
             let change = changes.get(*number);
             let since_ns = change.known_ns.max(due.faults_end_ns).max(start_ns);
@@ -533,14 +508,10 @@ impl Pass<'_> {
         if promise.is_some_and(|promise| !self.promised.has(promise)) {
             return;
         }
-        let rule = promise.map_or(sentences::OWN_KEYS, EventPromise::rule);
-        let (history, subscription, place) = (self.history, self.subscription, (self.number, event));
+        let rule = promise.map_or(OWN_KEYS, EventPromise::rule);
         self.found.add(kind, || {
-            let sentence = sentence(Sentences {
-                history,
-                subscription,
-            });
-            about_change(history, (kind, rule), change, place, sentence)
+            let sentence = sentence(self.sentences);
+            about_change(self.history, (kind, rule), change, (self.number, event), sentence)
         });
     }
 }

@@ -7,45 +7,28 @@
 use super::changes::Changes;
 use super::definition::kinds;
 use super::writes::{Writer, Writes};
-use super::{Found, described_without_key, key_name, receiver, value};
+use super::{Found, described_to, key_name, receiver, value};
 use crate::Kind;
 use crate::model::anomalies::Anomaly;
 use crate::proof::format::client;
+use history::functions::is_read;
 use history::text::capitalized;
 use history::{EventPromise, History, NEVER, Outcome, Value};
 use rustc_hash::FxHashMap;
 
-/// The evidence that a revision existed.
-#[derive(Clone, Copy)]
-enum Witness {
-    Nothing,
-    /// The response to an operation.
-    Operation(u32),
-    /// An event, as an index in `History::watch_events`.
-    Event(u32),
-}
-
 /// The highest revision that any client has observed.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Known {
     revision: u64,
-    witness: Witness,
-}
-
-impl Known {
-    fn raise(&mut self, revision: u64, witness: Witness) {
-        if revision > self.revision {
-            *self = Known { revision, witness };
-        }
-    }
+    /// The completion or the event that showed the revision.
+    witness: Option<Moment>,
 }
 
 struct Order<'a> {
     history: &'a History,
     writes: &'a Writes,
     changes: &'a Changes,
-    /// See [`Changes::created`].
-    created: &'a [u64],
+
     /// For each change, the next deletion of its key, if any.
     next_deletion: Vec<Option<u32>>,
     /// The first invocation of a deletion with an unknown revision, by key.
@@ -55,33 +38,28 @@ struct Order<'a> {
 pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut Found) {
     let order = Order::new(history, writes, changes);
     // The highest observed revision at the invocation of each operation.
-    let nothing = Known {
-        revision: 0,
-        witness: Witness::Nothing,
-    };
-    let mut before = vec![nothing; history.operations.len()];
-    let mut known = nothing;
+    let mut before = vec![Known::default(); history.operations.len()];
+    let mut known = Known::default();
     for moment in moments(history) {
-        match moment {
-            Moment::Invocation(number) => before[number as usize] = known,
-            Moment::Event(index) => {
-                let revision = history.watch_events[index as usize].revision;
-                known.raise(revision, Witness::Event(index));
+        let revision = match moment {
+            Moment::Invocation(number) => {
+                before[number as usize] = known;
+                continue;
             }
-            Moment::Completion(number) => {
-                let operation = &history.operations[number as usize];
-                if operation.outcome != Outcome::Ok {
-                    continue;
+            Moment::Event(index) => history.watch_events[index as usize].revision,
+            Moment::Completion(number) => match &history.operations[number as usize] {
+                operation if operation.outcome != Outcome::Ok => continue,
+                operation if is_read(history.function_name(operation)) => {
+                    order.read(number, before[number as usize], found)
                 }
-                let revision = match history.function_name(operation) {
-                    "read" => order.read(number, before[number as usize], found),
-                    _ => order.created[number as usize],
-                };
-                known.raise(revision, Witness::Operation(number));
-            }
+                _ => changes.created[number as usize],
+            },
+        };
+        if revision > known.revision {
+            (known.revision, known.witness) = (revision, Some(moment));
         }
     }
-    for (number, (revision, before)) in (0u32..).zip(order.created.iter().zip(&before)) {
+    for (number, (revision, before)) in (0u32..).zip(changes.created.iter().zip(&before)) {
         if *revision > 0 && *revision <= before.revision {
             found.add(kinds::REVISION_ORDER, || {
                 (order.too_early(number, *revision, *before), None)
@@ -92,7 +70,6 @@ pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut 
 
 impl<'a> Order<'a> {
     fn new(history: &'a History, writes: &'a Writes, changes: &'a Changes) -> Order<'a> {
-        let created = &changes.created;
         let mut next_deletion = vec![None; changes.by_number.len()];
         let mut following: FxHashMap<Value, u32> = FxHashMap::default();
         for number in (0..changes.by_number.len() as u32).rev() {
@@ -105,7 +82,7 @@ impl<'a> Order<'a> {
         let mut unplaced_deletions: FxHashMap<Value, u32> = FxHashMap::default();
         for (key, number) in writes.all_deletions() {
             let operation = &history.operations[number as usize];
-            if created[number as usize] == 0 {
+            if changes.created[number as usize] == 0 {
                 unplaced_deletions.entry(key).or_insert(operation.invoke);
             }
         }
@@ -113,7 +90,6 @@ impl<'a> Order<'a> {
             history,
             writes,
             changes,
-            created,
             next_deletion,
             unplaced_deletions,
         }
@@ -128,34 +104,24 @@ impl<'a> Order<'a> {
         // The changes of the key that were known before the read.
         let known = self.changes.since(of_key, before.revision.saturating_add(1));
         let latest = known.checked_sub(1).map(|index| of_key[index]);
-        if operation.output.is_null() {
-            if let Some(latest) = latest
-                && !self.may_be_absent(key, latest, operation.complete)
-            {
-                found.add(kinds::STALE_READ, || (self.stale(number, latest, before), None));
-            }
-            return 0;
-        }
         let may_have_written = |writer: u32| {
             let write = &self.history.operations[writer as usize];
             write.outcome != Outcome::Fail && write.invoke < operation.complete
         };
-        let writer = match self.writes.of(key, operation.output) {
-            Some(Writer::Several) => return 0,
-            Some(Writer::Only(writer)) if may_have_written(writer) => writer,
-            // The value can only be the initial value, which any change replaces.
-            _ => {
-                if let Some(latest) = latest {
-                    found.add(kinds::STALE_READ, || (self.stale(number, latest, before), None));
-                }
-                return 0;
+        let mut revision = 0;
+        let stale = match self.writes.of(key, operation.output) {
+            _ if operation.output.is_null() => {
+                latest.filter(|latest| !self.may_be_absent(key, *latest, operation.complete))
             }
+            Some(Writer::Several) => None,
+            Some(Writer::Only(writer)) if may_have_written(writer) => {
+                revision = self.changes.created[writer as usize];
+                latest.filter(|latest| revision > 0 && revision < self.changes.get(*latest).revision)
+            }
+            // The value can only be the initial value, which any change replaces.
+            _ => latest,
         };
-        let revision = self.created[writer as usize];
-        if let Some(latest) = latest
-            && revision > 0
-            && revision < self.changes.get(latest).revision
-        {
+        if let Some(latest) = stale {
             found.add(kinds::STALE_READ, || (self.stale(number, latest, before), None));
         }
         revision
@@ -188,14 +154,10 @@ impl<'a> Order<'a> {
             "{} {result}, but began after {}, which follows {}.",
             capitalized(&client),
             self.knowledge(before),
-            described_without_key(self.history, latest)
+            described_to(self.history, Some(latest.key), latest.parts())
         );
         let writer = latest.writer.filter(|writer| *writer != number);
-        self.anomaly(
-            kinds::STALE_READ,
-            sentence,
-            [Some(number), writer, operation_of(before)],
-        )
+        anomaly(kinds::STALE_READ, sentence, [Some(number), writer], before)
     }
 
     fn too_early(&self, number: u32, revision: u64, before: Known) -> Anomaly {
@@ -204,46 +166,36 @@ impl<'a> Order<'a> {
             client(self.history, &self.history.operations[number as usize]),
             self.knowledge(before)
         );
-        self.anomaly(
-            kinds::REVISION_ORDER,
-            sentence,
-            [Some(number), operation_of(before), None],
-        )
+        anomaly(kinds::REVISION_ORDER, sentence, [Some(number), None], before)
     }
 
     /// `client 3 had received revision 58`.
     fn knowledge(&self, known: Known) -> String {
         let revision = known.revision;
         match known.witness {
-            Witness::Event(index) => {
+            Some(Moment::Event(index)) => {
                 let client = receiver(self.history, index);
                 format!("client {client} had received revision {revision}")
             }
-            Witness::Operation(number) => {
+            Some(Moment::Completion(number)) => {
                 let client = client(self.history, &self.history.operations[number as usize]);
                 format!("{client} had seen revision {revision}")
             }
-            Witness::Nothing => format!("revision {revision}"),
-        }
-    }
-
-    fn anomaly(&self, kind: Kind, sentence: String, operations: [Option<u32>; 3]) -> Anomaly {
-        Anomaly {
-            kind,
-            sentence,
-            rule: EventPromise::Linearizable.rule(),
-            operations: operations.into_iter().flatten().collect(),
+            _ => format!("revision {revision}"),
         }
     }
 }
 
-fn operation_of(known: Known) -> Option<u32> {
-    match known.witness {
-        Witness::Operation(number) => Some(number),
-        Witness::Event(_) | Witness::Nothing => None,
+/// An anomaly with these operations, and with the operation that showed the `known` revision.
+fn anomaly(kind: Kind, sentence: String, operations: [Option<u32>; 2], known: Known) -> Anomaly {
+    let mut operations: Vec<u32> = operations.into_iter().flatten().collect();
+    if let Some(Moment::Completion(number)) = known.witness {
+        operations.push(number);
     }
+    kind.anomaly(sentence, EventPromise::Linearizable.rule(), &operations)
 }
 
+#[derive(Clone, Copy)]
 enum Moment {
     Invocation(u32),
     Completion(u32),

@@ -35,13 +35,11 @@ impl Writes {
                     }
                     continue;
                 }
-                let writer = writes
-                    .by_value
-                    .entry((key, value))
+                let writer = writes.by_value.entry((key, value));
+                // An operation changes each key only once.
+                writer
+                    .and_modify(|it| *it = Writer::Several)
                     .or_insert(Writer::Only(number));
-                if *writer != Writer::Only(number) {
-                    *writer = Writer::Several;
-                }
             }
         }
         writes

@@ -38,24 +38,15 @@ impl Case<'_> {
         let value = self.operation(response).output;
         let (name, decided) = (&self.subject.name, self.show(value));
         let sentence = format!("{name} was decided as {decided}, whose proposal had failed.");
-        let (kind, rule) = (
-            kinds::FAILED_TOOK_EFFECT,
-            "An operation that failed has no effect.",
-        );
-        let mut violation = self.violation(kind, &sentence, rule, &[failed, response]);
-        let [proposal, reader] = match violation.core[0].operation == failed {
-            true => [0, 1],
-            false => [1, 0],
-        };
+        let rule = "An operation that failed has no effect.";
+        let mut violation = self.violation(kinds::FAILED_TOOK_EFFECT, &sentence, rule, &[failed, response]);
+        let [proposal, reader] = if failed < response { [0, 1] } else { [1, 0] };
         let (a, b) = (letter(proposal), letter(reader));
         let no_effect = format!("{a} failed, so it never took effect");
         let never = format!("{a} cannot come before {b}: {no_effect}.");
+        let only = format!("{b} returned {decided}, which only {a} proposed.");
         violation.reasons = vec![
-            parts::by_value(
-                proposal,
-                reader,
-                &format!("{b} returned {decided}, which only {a} proposed."),
-            ),
+            parts::by_value(proposal, reader, &only),
             parts::reason(reader, proposal, ReasonKind::Value, &never, &no_effect),
         ];
         let why = format!("its only proposal, {a}, failed");
@@ -95,22 +86,16 @@ impl Case<'_> {
         };
         let rule = "A decree is decided once.";
         let mut violation = self.violation(kinds::TWO_DECISIONS, &sentence, rule, &[first, second]);
-        let why = |index: usize, number: u32, own: &str, other: &str| match self.returned_own_value(number) {
-            true => format!(
-                "{} returned its own value, so nothing had been decided.",
-                letter(index)
-            ),
-            false => format!(
-                "{} returned {own}, so {other} had not been decided.",
-                letter(index)
-            ),
+        let why = |call: String, number: u32, own: &str, other: &str| match self.returned_own_value(number) {
+            true => format!("{call} returned its own value, so nothing had been decided."),
+            false => format!("{call} returned {own}, so {other} had not been decided."),
         };
         violation.reasons = vec![
             match in_order {
                 true => parts::by_real_time(&self.subject, (0, first), (1, second)),
-                false => parts::by_value(0, 1, &why(0, first, &first_shown, &second_shown)),
+                false => parts::by_value(0, 1, &why(letter(0), first, &first_shown, &second_shown)),
             },
-            parts::by_value(1, 0, &why(1, second, &second_shown, &first_shown)),
+            parts::by_value(1, 0, &why(letter(1), second, &second_shown, &first_shown)),
         ];
         violation.orders = vec![
             self.wrong_response(&[0, 1], 1, a, b),
@@ -157,13 +142,9 @@ impl Case<'_> {
         let mut violation = parts::violation(key, kind.code, sentence, &core, count);
         violation.weakened.dropped_reads = reads.len();
         violation.weakened.optional_updates = has_taken_effect.count();
-        violation.detail = violation
-            .core
-            .iter()
-            .map(|member| self.describe(member))
-            .collect();
+        let described = violation.core.iter().map(|member| self.describe(member));
         let rule = self.subject.states_rule.then(|| expectation(rule));
-        violation.detail.extend(rule);
+        violation.detail = described.chain(rule).collect();
         violation
     }
 

@@ -60,7 +60,7 @@ impl Backtrack {
 
     /// The number of configurations to keep after `completed` calls: `usual`, unless a dead end is near.
     pub fn width(&self, completed: usize, usual: usize) -> usize {
-        match completed < self.dead_end_at + self.margin() {
+        match self.is_near(completed) {
             true => STEPS[self.attempts - 1].1,
             false => usual,
         }
@@ -69,16 +69,13 @@ impl Backtrack {
     /// Whether calls with an unknown outcome may take effect for any pending call, not only for the completing
     /// call. Some dead ends need this, and no number of configurations passes them otherwise.
     pub fn tries_all_unknown(&self, completed: usize) -> bool {
-        self.attempts == ALL_UNKNOWN_ATTEMPT && completed < self.dead_end_at + self.margin()
+        self.attempts == ALL_UNKNOWN_ATTEMPT && self.is_near(completed)
     }
 
-    /// How far beyond the dead end more configurations are kept.
-    fn margin(&self) -> usize {
-        let step = self
-            .attempts
-            .checked_sub(1)
-            .and_then(|attempts| STEPS.get(attempts));
-        step.map_or(0, |(distance, _)| distance / 2)
+    /// Whether the search is before the last dead end, or so shortly after it that more configurations are kept.
+    fn is_near(&self, completed: usize) -> bool {
+        let step = self.attempts.checked_sub(1).and_then(|index| STEPS.get(index));
+        completed < self.dead_end_at + step.map_or(0, |(distance, _)| distance / 2)
     }
 
     /// Takes a snapshot if one is due.
@@ -91,12 +88,7 @@ impl Backtrack {
     ) {
         let is_due =
             self.is_enabled && completed.is_multiple_of(STRIDE) && frontier.len() <= SNAPSHOT_WIDTH_MAX;
-        if !is_due
-            || self
-                .snapshots
-                .back()
-                .is_some_and(|last| last.completed >= completed)
-        {
+        if !is_due || self.snapshots.back().is_some_and(|it| it.completed >= completed) {
             return;
         }
         self.snapshots.push_back(Snapshot {
@@ -114,7 +106,7 @@ impl Backtrack {
     /// Records a dead end after `completed` calls. Returns the number of consecutive dead ends near that
     /// position.
     pub fn record_dead_end(&mut self, completed: usize) -> usize {
-        match completed < self.dead_end_at + self.margin() {
+        match self.is_near(completed) {
             true => self.attempts += 1,
             false => self.attempts = 1,
         }

@@ -6,6 +6,7 @@ use super::pending::Pending;
 use super::{Attempt, Effort, replay};
 use crate::budget::Account;
 use crate::models::register::op_table::{Action, OpTable};
+use crate::objects::indices::indices;
 use crate::search::Inconclusive;
 use crate::search::trail::Trail;
 use crate::{Budget, Limit};
@@ -188,10 +189,7 @@ impl<'a> Beam<'a> {
         let bit = self.pending.bit_of(completing);
         self.passed.clear();
         self.waiting.clear();
-        let written = match entry.action {
-            Action::Write(value) => Some(value),
-            _ => None,
-        };
+
         self.steps += self.frontier.len();
         for configuration in self.frontier.drain(..) {
             if configuration.done & bit != 0 {
@@ -199,7 +197,7 @@ impl<'a> Beam<'a> {
             } else {
                 // A waived write of the current value takes effect and hides all other pending writes, which
                 // dominates discarding it.
-                if configuration.waived & bit != 0 && written != Some(configuration.value) {
+                if configuration.waived & bit != 0 && entry.action != Action::Write(configuration.value) {
                     self.trail.retain(configuration.by);
                     self.passed.push(configuration.clone());
                 }
@@ -364,9 +362,7 @@ impl<'a> Beam<'a> {
 
 /// The calls that took effect, in the order of their completions.
 fn ends(table: &OpTable) -> Vec<u32> {
-    let mut ends: Vec<u32> = (0..table.entries.len() as u32)
-        .filter(|index| table.entries[*index as usize].is_required())
-        .collect();
+    let mut ends = indices(&table.entries, |entry| entry.is_required());
     ends.sort_unstable_by_key(|index| table.entries[*index as usize].complete);
     ends
 }

@@ -1,8 +1,9 @@
 //! Facts about a register that follow from the whole history. An explanation may claim only these facts.
 
-use super::{Case, RegisterCall};
+use super::{Case, RegisterCall, value_found, value_written};
 use crate::models::register::Op;
 use crate::objects::check::final_phase_start_ns;
+use crate::objects::object::Object;
 use crate::objects::{recorded, rollback};
 use history::{NEVER, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -65,38 +66,33 @@ impl Case<'_> {
     /// Whether `value`, which `call` observed, was rolled back to `older`: no write of `value` was
     /// acknowledged, and all other calls observed `older` until the next acknowledged write.
     pub(super) fn is_rolled_back(&self, call: &RegisterCall, value: Value, older: Value) -> bool {
-        let operations: Vec<&Operation> = self.operations(call).collect();
-        let writes = operations.iter();
-        let writes = writes.filter_map(|write| Some((*write, self.value_written(write)?)));
-        let writes: Vec<(&Operation, Value)> = writes.collect();
-        let tries = writes.iter().filter(|(_, written)| *written == value);
-        let Some(first_try) = tries.map(|(write, _)| write.invoke).min() else {
+        let Some(first_try) = self
+            .operations(call)
+            .find(|it| self.value_written(it) == Some(value))
+        else {
             return false;
         };
-        let found = self.operation(call);
+        let calls = recorded::calls(self.register, self.register.history, call);
         // Acknowledged writes of the value itself, or that may have replaced it.
-        let replacing = writes.iter().filter(|(write, written)| {
-            write.outcome == Outcome::Ok && (*written == value || !write.precedes(found))
-        });
-        let replaced = replacing.map(|(write, _)| write.invoke).min().unwrap_or(NEVER);
-        let mut writers_of_older = self.writers(call, older);
-        writers_of_older.all(|writer| writer.complete < first_try)
-            && rollback::is_rolled_back(&operations, |operation| match self.value_found(operation)? {
-                found if found == value => Some(true),
-                found if found == older && operation.complete < replaced => Some(false),
-                _ => None,
+        let is_replacing = |write: &&RegisterCall| {
+            write.is_required()
+                && value_written(write).is_some_and(|new| new == value || !write.precedes(call))
+        };
+        let replaced = calls.iter().find(is_replacing).map_or(NEVER, |it| it.invoke);
+        self.writers(call, older).all(|writer| writer.precedes(first_try))
+            && rollback::is_rolled_back(self.register.history, &calls, |other| {
+                let found = value_found(other)?;
+                (found == value || found == older && other.complete < replaced).then_some(found == value)
             })
     }
 
     /// The first value other than `value` that was observed after `call`.
     pub(super) fn value_after(&self, call: &RegisterCall, value: Value) -> Option<Value> {
-        let found = self.operation(call);
         let later = self
             .operations(call)
-            .filter(|operation| found.precedes(operation));
-        later
-            .filter_map(|operation| self.value_found(operation))
-            .find(|other| *other != value)
+            .filter(|it| self.operation(call).precedes(it));
+        let mut found = later.filter_map(|operation| self.value_found(operation));
+        found.find(|other| *other != value)
     }
 
     /// Whether a write of the value was pending between the start of `newer` and the end of `last`.
@@ -146,12 +142,8 @@ impl Case<'_> {
     }
 
     pub(super) fn value_found(&self, operation: &Operation) -> Option<Value> {
-        match self.register.op(operation)? {
-            _ if operation.outcome != Outcome::Ok => None,
-            Op::Read => Some(operation.output),
-            Op::Cas(old, _) => Some(old),
-            Op::Write(_) => None,
-        }
+        let needs = self.register.access(operation).needs;
+        needs.filter(|_| operation.outcome == Outcome::Ok)
     }
 
     fn is_read(&self, operation: &Operation) -> bool {

@@ -21,49 +21,39 @@ pub fn explain_order(
         _ => format!("{} replaced {}", letter(index), case.show(found)),
     };
     // A third call of the core may have written the value. Without it the reason would not hold.
-    let source = |value: Value| {
+    let found_first = |value: Value| {
         let mut writers = (0..core.len()).filter(|index| value_written(core[*index]) == Some(value));
-        let writer = writers.find(|index| *index != first && *index != second);
-        writer.map_or_else(String::new, |writer| {
-            format!(", which {} had written", letter(writer))
-        })
+        match writers.find(|index| *index != first && *index != second) {
+            Some(writer) => format!("{}, which {} had written", found(first, value), letter(writer)),
+            None => found(first, value),
+        }
     };
     // If a value may have been written several times, its reads say nothing about the order.
     let is_unique = |value: Value| case.is_unique(core[first], value);
     let (a, b) = (core[first], core[second]);
+    let (one, other) = (letter(first), letter(second));
     match (value_found(a), value_written(a), value_found(b), value_written(b)) {
-        (_, Some(written), Some(read), _) if written == read && is_unique(read) => Some(format!(
-            "{}, which {} had written.",
-            found(second, read),
-            letter(first)
-        )),
-        (Some(read), _, _, Some(written)) if written != read && is_unique(read) => Some(format!(
-            "{}{}, and {} {}.",
-            found(first, read),
-            source(read),
-            letter(second),
-            match register.is_deletion(written) {
+        (_, Some(written), Some(read), _) if written == read && is_unique(read) => {
+            Some(format!("{}, which {one} had written.", found(second, read)))
+        }
+        (Some(read), _, _, Some(written)) if written != read && is_unique(read) => {
+            let change = match register.is_deletion(written) {
                 true => "deleted it".to_owned(),
                 false => format!("replaced it by {}", case.show(written)),
-            }
-        )),
-        (Some(read), _, Some(later), _) if read != later && is_unique(read) => Some(format!(
-            "{}{}, and it was gone once {}.",
-            found(first, read),
-            source(read),
-            found(second, later)
-        )),
-        (_, Some(other), _, Some(written)) if is_unique(written) => {
+            };
+            Some(format!("{}, and {other} {change}.", found_first(read)))
+        }
+        (Some(read), _, Some(later), _) if read != later && is_unique(read) => {
+            let later = found(second, later);
+            Some(format!("{}, and it was gone once {later}.", found_first(read)))
+        }
+        (_, Some(replaced), _, Some(written)) if is_unique(written) => {
             let reader = core.iter().position(|call| value_found(call) == Some(written))?;
-            Some(format!(
-                "{}, which {} had written, {}.",
-                found(reader, written),
-                letter(second),
-                match register.is_deletion(other) {
-                    true => format!("and which {} would have deleted", letter(first)),
-                    false => format!("not the value of {}", letter(first)),
-                }
-            ))
+            let found = format!("{}, which {other} had written", found(reader, written));
+            Some(match register.is_deletion(replaced) {
+                true => format!("{found}, and which {one} would have deleted."),
+                false => format!("{found}, not the value of {one}."),
+            })
         }
         _ => None,
     }

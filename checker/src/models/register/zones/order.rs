@@ -4,7 +4,7 @@
 //! the register changes at known times. A failed compare-and-set is placed within its call, while the
 //! register differs from its expected value.
 
-use super::{Block, NONE, Stop, Zones};
+use super::{Block, NONE, Stop, Zones, began, contradiction};
 use crate::models::register::op_table::{Action, INITIAL};
 use crate::search::groups::Groups;
 
@@ -35,10 +35,7 @@ impl Zones<'_> {
                 order.extend_from_slice(reads.get(*cluster));
             }
         }
-        match entries
-            .iter()
-            .any(|entry| matches!(entry.action, Action::FailedCas(_)))
-        {
+        match entries.iter().any(|it| matches!(it.action, Action::FailedCas(_))) {
             true => self.with_failed_cas(order),
             false => Ok(order),
         }
@@ -110,12 +107,7 @@ impl Zones<'_> {
         let is_certain =
             cluster.earliest.at < entry.invoke + 1 && entry.complete.saturating_add(1) < cluster.latest.at;
         match is_certain {
-            true => Stop::Illegal(
-                [index, cluster.earliest.call, cluster.latest.call]
-                    .into_iter()
-                    .filter(|call| *call != NONE)
-                    .collect(),
-            ),
+            true => contradiction([began(entry.invoke, index), cluster.earliest, cluster.latest]),
             false => Stop::Undecided,
         }
     }

@@ -2,6 +2,7 @@
 
 use super::super::members::Members;
 use super::super::{Op, ReadSet, Response, SetCall};
+use crate::search::trail::Trail;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use smallvec::SmallVec;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub(super) enum Need {
     Nothing,
 }
 
-pub(super) fn need(call: &SetCall<'_>) -> Need {
+pub(super) fn need(call: &SetCall) -> Need {
     match (&call.input, call.output) {
         (Op::Add(element), Some(Response::Bool(true))) => Need::Changes(*element, true),
         (Op::Add(element), Some(Response::Bool(false))) => Need::Observes(*element, true),
@@ -59,12 +60,7 @@ impl Eq for Pending {}
 
 impl Pending {
     pub fn is_empty(&self) -> bool {
-        let is_idle = |direction: usize| {
-            self.must[direction].is_empty()
-                && self.can[direction].is_empty()
-                && self.waits[direction].is_empty()
-        };
-        is_idle(0) && is_idle(1)
+        (0..2).all(|to| self.must[to].is_empty() && self.can[to].is_empty() && self.waits[to].is_empty())
     }
 }
 
@@ -98,33 +94,21 @@ impl Configuration {
     pub fn pending_mut(&mut self, element: u32) -> &mut Pending {
         Arc::make_mut(self.pending.entry(element).or_default())
     }
-}
 
-/// Removes the entry of an element without pending calls.
-pub(super) fn forget_if_idle(configuration: &mut Configuration, element: u32) {
-    if configuration
-        .pending
-        .get(&element)
-        .is_some_and(|pending| pending.is_empty())
-    {
-        configuration.pending.remove(&element);
+    /// Removes the entry of an element without pending calls.
+    pub fn forget_if_idle(&mut self, element: u32) {
+        if self.pending.get(&element).is_some_and(|it| it.is_empty()) {
+            self.pending.remove(&element);
+        }
     }
 }
 
 /// The elements that have to change before a read can return this set.
-pub(super) fn differences(configuration: &Configuration, read_set: &ReadSet) -> Vec<u32> {
-    let missing = read_set
-        .elements
-        .iter()
-        .copied()
-        .filter(|element| !configuration.members.has(*element));
-    let mut differences: Vec<u32> = missing.collect();
-    if configuration.members.len() + differences.len() > read_set.elements.len() {
-        let mut superfluous: Vec<u32> = configuration
-            .members
-            .iter()
-            .filter(|element| !read_set.has(*element))
-            .collect();
+pub(super) fn differences(members: &Members, read_set: &ReadSet) -> Vec<u32> {
+    let missing = read_set.elements.iter().filter(|it| !members.has(**it));
+    let mut differences: Vec<u32> = missing.copied().collect();
+    if members.len() + differences.len() > read_set.elements.len() {
+        let mut superfluous: Vec<u32> = members.iter().filter(|it| !read_set.has(*it)).collect();
         superfluous.sort_unstable();
         differences.extend(superfluous);
     }
@@ -134,32 +118,29 @@ pub(super) fn differences(configuration: &Configuration, read_set: &ReadSet) -> 
 /// A cheap summary of a configuration, which is compared before the full state.
 type Fingerprint = (u64, usize, SmallVec<[(u32, u32); 2]>);
 
-/// Splits configurations into distinct ones and duplicates. The trail that led to a configuration is ignored.
-pub(super) fn distinct(configurations: Vec<Configuration>) -> (Vec<Configuration>, Vec<Configuration>) {
+/// Removes duplicate configurations, and releases their trails. The trail that led to a configuration is
+/// ignored.
+pub(super) fn distinct(
+    configurations: Vec<Configuration>,
+    trail: &mut Trail<(u32, u64)>,
+) -> Vec<Configuration> {
     if configurations.len() < 2 {
-        return (configurations, Vec::new());
+        return configurations;
     }
-    let (mut distinct, mut duplicates): (Vec<Configuration>, Vec<Configuration>) = (Vec::new(), Vec::new());
+    let mut distinct: Vec<Configuration> = Vec::new();
     let mut by_fingerprint: FxHashMap<Fingerprint, Vec<usize>> = FxHashMap::default();
     for configuration in configurations {
-        let candidates = by_fingerprint
-            .entry((
-                configuration.members.fingerprint(),
-                configuration.pending.len(),
-                configuration.reads.clone(),
-            ))
-            .or_default();
-        let is_equal = |index: &usize| {
-            distinct[*index].members == configuration.members
-                && distinct[*index].pending == configuration.pending
-        };
-        match candidates.iter().any(is_equal) {
-            true => duplicates.push(configuration),
-            false => {
-                candidates.push(distinct.len());
-                distinct.push(configuration);
-            }
+        let (members, pending) = (&configuration.members, &configuration.pending);
+        let fingerprint = (members.fingerprint(), pending.len(), configuration.reads.clone());
+        let candidates = by_fingerprint.entry(fingerprint).or_default();
+        let is_equal =
+            |index: &usize| distinct[*index].members == *members && distinct[*index].pending == *pending;
+        if candidates.iter().any(is_equal) {
+            trail.release(configuration.by);
+        } else {
+            candidates.push(distinct.len());
+            distinct.push(configuration);
         }
     }
-    (distinct, duplicates)
+    distinct
 }

@@ -1,7 +1,7 @@
 //! The sentence for each violated event guarantee, with the client, the key and the revision.
 
 use super::super::changes::Change;
-use super::super::{about, described, described_without_key, key_name, receiver, value};
+use super::super::{about, described, described_to, key_name, receiver, value};
 use crate::Kind;
 use crate::models::watch::definition::kinds;
 use crate::proof::format::timestamp;
@@ -28,25 +28,18 @@ impl Sentences<'_> {
 
     /// Describes a change. Omits the key if the subscription is for that key only.
     fn change(self, change: &Change) -> String {
-        match self.subscription.key == Some(change.key) {
-            true => described_without_key(self.history, change),
-            false => described(self.history, change),
-        }
+        described_to(self.history, self.subscription.key, change.parts())
     }
 
     /// Describes an event that should not have arrived, or arrived at the wrong point. `last` is the highest
     /// revision received before it.
     pub fn event(self, kind: Kind, event: &WatchEvent, last: u64) -> String {
         let (about, revision) = (self.about(), event.revision);
-        let change = self.change(&Change {
-            revision,
-            key: event.key,
-            value: event.value,
-            writer: None,
-            is_acknowledged: false,
-            first_event: None,
-            known_ns: event.time_ns,
-        });
+        let change = described_to(
+            self.history,
+            self.subscription.key,
+            (event.key, event.value, revision),
+        );
         match kind {
             kinds::BEFORE_START => format!("{about}, but received {change}."),
             kinds::REPEATED_EVENT => format!("{about} and received {change} twice."),
@@ -106,26 +99,21 @@ impl Sentences<'_> {
         )
     }
 
-    /// Describes the first event of a key if it reports an impossible previous value.
-    pub fn impossible_previous(self, event: &WatchEvent) -> String {
-        format!(
-            "{} and received an event saying that {} was {} before revision {}, but no write explains that.",
-            self.about(),
+    /// Describes an event with an impossible previous value. `known` is the value in the preceding event of
+    /// the key, if there was one.
+    pub fn previous(self, event: &WatchEvent, known: Option<Value>) -> String {
+        let (about, revision) = (self.about(), event.revision);
+        let (key, previous) = (
             key_name(self.history, event.key),
             value(self.history, event.previous),
-            event.revision
-        )
-    }
-
-    /// Describes an event that reports a previous value different from the value in the preceding event.
-    pub fn other_previous(self, event: &WatchEvent, known: Value) -> String {
-        format!(
-            "{}: before revision {}, {} was {}, but the last event was {}.",
-            self.about(),
-            event.revision,
-            key_name(self.history, event.key),
-            value(self.history, event.previous),
-            value(self.history, known)
-        )
+        );
+        match known.map(|known| value(self.history, known)) {
+            Some(known) => format!(
+                "{about}: before revision {revision}, {key} was {previous}, but the last event was {known}."
+            ),
+            None => format!(
+                "{about} and received an event saying that {key} was {previous} before revision {revision}, but no write explains that."
+            ),
+        }
     }
 }
