@@ -6,7 +6,7 @@
 
 use crate::run::client::Exchange;
 use protocols::secret;
-use results::text::{counted, visible};
+use results::text::{counted, visible, wrap};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -14,10 +14,8 @@ use std::time::Duration;
 const SHOWN_BYTES_MAX: usize = 1024;
 /// Maximum number of characters shown of any other line.
 const LINE_CHARS_MAX: usize = 400;
-const WIDTH: usize = 80;
-const INDENT: &str = "    ";
-/// Width of the column with the labels of the evidence.
-const LABEL_WIDTH: usize = 10;
+/// The column where the text after a label of the evidence begins.
+const TEXT_COLUMN: usize = 14;
 
 /// Data that explains a failed check.
 #[derive(Clone, Debug, Default)]
@@ -76,13 +74,9 @@ impl Evidence {
         for Item { label, lines } in &self.items {
             let nothing = ["nothing".to_owned()];
             let lines = if lines.is_empty() { &nothing[..] } else { lines };
-            let lines = lines
-                .iter()
-                .flat_map(|line| wrap(line, WIDTH - INDENT.len() - LABEL_WIDTH));
-            for (index, line) in lines.enumerate() {
+            for (index, line) in lines.iter().enumerate() {
                 let label = if index == 0 { label.as_str() } else { "" };
-                text.push_str(format!("{INDENT}{label:0$} {line}", LABEL_WIDTH - 1).trim_end());
-                text.push('\n');
+                text += &wrapped(&format!("    {label:9} {line}"), TEXT_COLUMN);
             }
         }
         text
@@ -118,29 +112,11 @@ fn escape(bytes: &[u8]) -> Vec<String> {
     lines
 }
 
-/// Breaks a line at spaces. A rule in braces stays on one line if it fits, so that it can be copied.
-fn wrap(line: &str, width: usize) -> Vec<String> {
+/// Breaks a line for stdout, and ends it.
+fn wrapped(line: &str, indent: usize) -> String {
+    let width = crate::ui::text_width(std::io::stdout());
     // A secret that is broken across lines would no longer be recognised.
-    let line: Vec<char> = secret::mask(line).chars().collect();
-    let (mut lines, mut rest) = (Vec::new(), &line[..]);
-    while rest.len() > width {
-        let mut depth = 0_usize;
-        let (mut outside, mut anywhere) = (None, None);
-        for (at, c) in rest[..=width].iter().enumerate().skip_while(|(_, c)| **c == ' ') {
-            match c {
-                '{' => depth += 1,
-                '}' => depth = depth.saturating_sub(1),
-                ' ' if depth == 0 => outside = Some(at),
-                ' ' => anywhere = Some(at),
-                _ => {}
-            }
-        }
-        let (end, next) = outside.or(anywhere).map_or((width, width), |at| (at, at + 1));
-        lines.push(rest[..end].iter().collect());
-        rest = &rest[next..];
-    }
-    lines.push(rest.iter().collect());
-    lines
+    wrap(secret::mask(line).trim_end(), indent, width).join("\n") + "\n"
 }
 
 fn print(text: &str) {
@@ -230,11 +206,12 @@ impl Report {
     }
 
     fn print_line(&self, mark: char, style: &str, line: &str) {
-        let line = wrap(&visible(line, LINE_CHARS_MAX), WIDTH - 2).join("\n  ");
-        print(&match self.color {
-            true => format!("\u{1b}[{style}m{mark}\u{1b}[0m {line}\n"),
-            false => format!("{mark} {line}\n"),
-        });
+        let mark = if self.color {
+            format!("\u{1b}[{style}m{mark}\u{1b}[0m")
+        } else {
+            mark.to_string()
+        };
+        print(&wrapped(&format!("{mark} {}", visible(line, LINE_CHARS_MAX)), 2));
     }
 }
 
@@ -253,17 +230,6 @@ mod tests {
         // A character that is cut in half is shown as bytes.
         let half = [vec![b'x'; SHOWN_BYTES_MAX - 1], "é".into()].concat();
         assert!(escape(&half)[0].ends_with("x\\xc3"));
-    }
-
-    #[test]
-    fn lines_are_broken_between_words_and_outside_rules() {
-        assert_eq!(
-            wrap("add { a = 1, b = 2 } to it", 18),
-            ["add", "{ a = 1, b = 2 }", "to it"]
-        );
-        assert_eq!(wrap("{ a = 1, b = 2 }", 9), ["{ a = 1,", "b = 2 }"]);
-        assert_eq!(wrap("  ééééé", 4), ["  éé", "ééé"]);
-        assert_eq!(wrap("", 4), [""]);
     }
 
     #[test]

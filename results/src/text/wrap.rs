@@ -20,7 +20,8 @@ pub fn columns(text: &str) -> usize {
 /// Breaks a line at spaces into lines of at most `width` columns, and indents the continuation by `indent`.
 ///
 /// A long list without spaces is broken after its commas. Any other word stays whole, so that a path can be
-/// copied: it gets less indentation, or exceeds the width.
+/// copied: it gets less indentation, or exceeds the width. Text in braces, such as a rule for a descriptor, stays
+/// on one line if it fits.
 pub fn wrap(line: &str, indent: usize, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     let mut used = 0;
@@ -55,7 +56,9 @@ fn pieces(line: &str, room: usize) -> Vec<&str> {
             && rest
                 .split_once(')')
                 .is_some_and(|(inner, _)| columns(piece) + columns(inner) < PARENTHESIS_COLUMNS_MAX);
-        if rest.starts_with(' ') || in_parenthesis || (is_number && UNITS.contains(&next)) {
+        let braced = piece.contains('{').then(|| braced(&line[start..]));
+        let in_braces = braced.is_some_and(|it| it.len() > piece.len() && columns(it) <= room);
+        if rest.starts_with(' ') || in_parenthesis || in_braces || (is_number && UNITS.contains(&next)) {
             continue;
         }
         match columns(piece.trim_end()) > room {
@@ -66,6 +69,16 @@ fn pieces(line: &str, room: usize) -> Vec<&str> {
     }
     pieces.retain(|piece| !piece.is_empty());
     pieces
+}
+
+/// The beginning of a text, up to its first space outside braces.
+fn braced(text: &str) -> &str {
+    let mut depth = 0;
+    let end = text.find(|c: char| {
+        depth += i32::from(c == '{') - i32::from(c == '}');
+        c == ' ' && depth <= 0
+    });
+    &text[..end.unwrap_or(text.len())]
 }
 
 /// Writes a shell command after `start`, continued with backslashes so that it can be pasted. A flag stays on
@@ -107,6 +120,14 @@ mod tests {
         assert_eq!(wrap("in  /a/b/c/d", 4, 10), ["in", "  /a/b/c/d"]);
         assert_eq!(wrap("in  /a/b/c/d/e/f", 4, 10), ["in  /a/b/c/d/e/f"]);
         assert_eq!(wrap("r [10,20,30,40]", 2, 10), ["r [10,20,", "  30,40]"]);
+    }
+
+    #[test]
+    fn text_in_braces_stays_on_one_line_if_it_fits() {
+        let rule = "{ a = 1, b = { c = 2 } }";
+        assert_eq!(wrap(&format!("add {rule} to it"), 0, 25), ["add", rule, "to it"]);
+        assert_eq!(wrap("{ a = 1, b = 2 }", 0, 9), ["{ a = 1,", "b = 2 }"]);
+        assert_eq!(wrap("a { b c", 0, 4), ["a {", "b c"]);
     }
 
     #[test]
