@@ -46,7 +46,8 @@ mod violation;
 mod weaker;
 
 pub use advice::{AdviceRow, EditRow};
-pub use context::{AnswerRow, ChangeRow, changes, shown_changes};
+pub(crate) use context::last_update_ms;
+pub use context::{AnswerRow, ChangeRow, changes};
 use crash_points::CrashPoints;
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
@@ -245,7 +246,7 @@ impl Results {
         let late_effects = updates.and_then(UnknownUpdatesRow::sentence);
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];
-        let all = [self.cause_sentence(), self.stepped_sentence(), self.cut_short()]
+        let all = [self.losses_sentence(), self.stepped_sentence(), self.cut_short()]
             .into_iter()
             .chain(of_system)
             .chain(of_run);

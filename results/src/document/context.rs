@@ -4,8 +4,7 @@
 //! Neither is part of the proof, which depends only on the operations of the counterexample.
 
 use super::build::bounded;
-use super::{FaultRow, Results, ViolationRow};
-use checker::Severity;
+use super::{FaultRow, ViolationRow};
 use history::{History, Outcome, Value};
 use rustc_hash::FxHashMap;
 use schemars::JsonSchema;
@@ -14,9 +13,6 @@ use std::collections::BTreeMap;
 
 /// Maximum number of distinct results listed per node.
 const ANSWERS_MAX: usize = 24;
-
-/// Maximum number of fault transitions shown in reports. `results.json` has all of them.
-const SHOWN_MAX: usize = 8;
 
 /// The start or end of a fault that was active during a counterexample.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -39,21 +35,6 @@ pub struct AnswerRow {
     pub value: serde_json::Value,
     /// Number of operations that returned it.
     pub count: usize,
-}
-
-impl ChangeRow {
-    /// Whether the fault was already active when the first operation started.
-    pub fn is_earlier(&self) -> bool {
-        self.after_ms < 0.0
-    }
-
-    /// `+56 ms`, or `−694 ms` for a fault that was already active.
-    pub fn after(&self) -> String {
-        match self.is_earlier() {
-            true => format!("−{:.0} ms", self.after_ms.abs().max(1.0)),
-            false => format!("+{:.0} ms", self.after_ms.abs()),
-        }
-    }
 }
 
 /// The starts and ends of the faults that were active within a time window, in order.
@@ -81,39 +62,6 @@ pub fn changes(faults: &[FaultRow], [from_s, to_s]: [f64; 2]) -> Vec<ChangeRow> 
     }
     changes.sort_by(|a, b| a.after_ms.total_cmp(&b.after_ms));
     changes
-}
-
-/// The fault starts and ends to show for a violation, in order, and the number omitted.
-///
-/// If there are too many, this keeps those closest to the likely cause. Data is lost after it was
-/// acknowledged, and the read that misses it may come much later, so for lost data the focus is the
-/// acknowledgement. For any other violation, the focus is its end.
-pub fn shown_changes(results: &Results, violation: &ViolationRow) -> (Vec<ChangeRow>, usize) {
-    let [from_s, to_s] = violation.window_s;
-    let mut shown = changes(&results.faults, violation.window_s);
-    let all = shown.clone();
-    let focus_ms = match Severity::new(&violation.code) {
-        Severity::DataLost => last_update_ms(violation),
-        _ => (to_s - from_s) * 1000.0,
-    };
-    let has_ended = |fault: u32| {
-        let mut ends = all.iter().filter(|change| change.event == "end");
-        ends.any(|end| end.fault == fault && end.after_ms < focus_ms)
-    };
-    let rank = |change: &ChangeRow| match change.after_ms < focus_ms {
-        true if change.event == "begin" && !has_ended(change.fault) => 0,
-        false => 1,
-        true => 2,
-    };
-    let distance_ms = |change: &ChangeRow| (change.after_ms - focus_ms).abs();
-    shown.sort_by(|a, b| {
-        let by_rank = rank(a).cmp(&rank(b));
-        by_rank.then(distance_ms(a).total_cmp(&distance_ms(b)))
-    });
-    shown.truncate(SHOWN_MAX);
-    shown.sort_by(|a, b| a.after_ms.total_cmp(&b.after_ms));
-    let others = all.len() - shown.len();
-    (shown, others)
 }
 
 /// The end of the last update that completed before the counterexample's last operation started, in
@@ -175,6 +123,7 @@ fn most_frequent(history: &History, counts: FxHashMap<Value, usize>) -> Vec<(Val
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::document::Results;
 
     fn first_results() -> Results {
         let document = include_str!("../../tests/report/golden/results-first.json");
@@ -204,11 +153,7 @@ mod tests {
         (fault.started_s, fault.ended_s) = (Some(2.0), Some(5.0));
         let found = changes(&results.faults[..1], [2.5, 4.5]);
         assert_eq!(found.len(), 1);
-        assert_eq!(
-            (found[0].event.as_str(), found[0].after()),
-            ("begin", "−500 ms".to_owned())
-        );
-        assert_eq!(changes(&results.faults[..1], [2.0002, 4.5])[0].after(), "−1 ms");
+        assert_eq!((found[0].event.as_str(), found[0].after_ms), ("begin", -500.0));
         results.faults[0].ended_s = None;
         assert_eq!(changes(&results.faults[..1], [2.5, 4.5]), found);
         results.faults[0].started_s = None;
@@ -216,38 +161,5 @@ mod tests {
             changes(&results.faults[..1], [2.5, 4.5]).is_empty(),
             "it was only requested"
         );
-    }
-
-    /// The times in seconds of the fault transitions shown for a violation with this code, and the number
-    /// omitted. A writes from 0 to 1 s, and B reads from 99 to 100 s. Each fault lasts half a second.
-    fn shown(code: &str, starts_s: &[f64]) -> (Vec<f64>, usize) {
-        let mut results = first_results();
-        let fault = results.faults[0].clone();
-        let faults = (0u32..).zip(starts_s).map(|(id, start_s)| FaultRow {
-            id,
-            started_s: Some(*start_s),
-            ended_s: Some(start_s + 0.5),
-            ..fault.clone()
-        });
-        results.faults = faults.collect();
-        let mut row = results.violations.swap_remove(0);
-        code.clone_into(&mut row.code);
-        row.window_s = [0.0, 100.0];
-        (row.core[0].start_ns, row.core[0].end_ns) = (0, Some(1_000_000_000));
-        (row.core[1].start_ns, row.core[1].end_ns) = (99_000_000_000, Some(100_000_000_000));
-        row.core[1].input = serde_json::Value::Null;
-        let (changes, others) = shown_changes(&results, &row);
-        let times = changes.iter().map(|change| change.after_ms / 1000.0);
-        (times.collect(), others)
-    }
-
-    #[test]
-    fn the_faults_right_after_a_lost_write_are_shown_and_the_others_counted() {
-        let starts_s = [-0.25, 0.25, 0.75, 2.0, 3.0, 4.0, 90.0, 95.0, 98.0];
-        let after_the_write = vec![0.75, 1.25, 2.0, 2.5, 3.0, 3.5, 4.0, 4.5];
-        assert_eq!(shown("register.lost-write", &starts_s), (after_the_write, 10));
-        let before_the_read = vec![4.0, 4.5, 90.0, 90.5, 95.0, 95.5, 98.0, 98.5];
-        assert_eq!(shown("register.stale-read", &starts_s), (before_the_read, 10));
-        assert_eq!(shown("register.lost-write", &starts_s[5..]).1, 0);
     }
 }

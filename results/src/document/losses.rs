@@ -187,26 +187,4 @@ impl Results {
         let losses = self.losses.as_ref().filter(|losses| losses.count > 1)?;
         Some(text::visible(&losses.sentence, 600))
     }
-
-    /// The sentence about lost data, or else about earlier faults if none was active during the first violation.
-    pub(super) fn cause_sentence(&self) -> Option<String> {
-        let calm = self.violations.first().filter(|row| row.between.is_empty());
-        // The steps of a round are its whole story.
-        let calm = calm.filter(|_| self.stepped_violation().is_none());
-        self.losses_sentence()
-            .or_else(|| self.earlier_faults(calm?.window_s))
-    }
-
-    /// A sentence about the faults that had ended before a violation began. `None` if there were none.
-    pub(crate) fn earlier_faults(&self, window_s: [f64; 2]) -> Option<String> {
-        let last = last_before(&self.faults, window_s[0])?.with_times();
-        let is_earlier = |fault: &&FaultRow| fault.ended_s.is_some_and(|ended_s| ended_s < window_s[0]);
-        Some(match self.faults.iter().filter(is_earlier).count() {
-            1 => format!("An earlier fault may have left damage: {last}."),
-            earlier => format!(
-                "{} earlier faults may have left damage; the last was {last}.",
-                count(earlier)
-            ),
-        })
-    }
 }

@@ -10,7 +10,7 @@ use super::spans::{SpanRow, spans};
 use super::stream::{StreamRow, stream_row};
 use super::weaker::still;
 use super::{AnswerRow, ChangeRow, FaultRow, changes};
-use crate::text::{self, counted};
+use crate::text;
 use checker::{Capability, Kind, ReasonKind, Scope, Violation};
 use history::{History, Operation};
 use schemars::JsonSchema;
@@ -91,13 +91,6 @@ impl ViolationRow {
         rows
     }
 
-    /// The rows of a short summary, which includes an update outside the counterexample only if it failed.
-    pub(crate) fn shown_with_failed_sources(&self) -> Vec<&CoreRow> {
-        let mut rows = self.shown_with_sources();
-        rows.retain(|row| !row.label.is_empty() || row.kind == "fail");
-        rows
-    }
-
     /// The operations to list in reports: all of them, or the last ones of a large counterexample.
     pub fn shown(&self) -> &[CoreRow] {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
@@ -142,18 +135,6 @@ impl ViolationRow {
     /// The violated rule as a sentence: `Expected: a decree is decided once.`
     pub fn expectation(&self) -> Option<String> {
         self.rule().map(|rule| format!("{}{rule}", checker::EXPECTED))
-    }
-
-    /// A sentence that counts the operations that [`ViolationRow::shown`] omits. `None` if all are shown.
-    pub fn hidden(&self) -> Option<String> {
-        match self.core.len() - self.shown().len() {
-            0 => None,
-            hidden => Some(format!(
-                "{} that began earlier {} in results.json.",
-                counted(hidden, "operation"),
-                if hidden == 1 { "is" } else { "are" }
-            )),
-        }
     }
 
     /// Warns that a smaller counterexample may exist, and says why. Returns `None` if the counterexample is

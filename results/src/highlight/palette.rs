@@ -14,34 +14,28 @@ pub struct Palette<'a> {
 }
 
 impl<'a> Palette<'a> {
-    /// Assigns colours to values in order of their first appearance in the counterexample.
+    /// Assigns colours to values in order of their first appearance in the listed operations.
     pub fn new(row: &'a ViolationRow) -> Palette<'a> {
         let mut values = Vec::new();
-        for member in &row.core {
+        for member in row.shown() {
             let value = member.value();
             if !value.is_null() && !values.contains(&value) {
                 values.push(value);
             }
         }
         Palette {
-            core: &row.core,
+            core: row.shown(),
             values,
         }
-    }
-
-    /// The values, in colour order.
-    pub fn values(&self) -> &[&'a Value] {
-        &self.values
     }
 
     /// Each value as it appears in sentences and logs, with its CSS class. A long value has two forms:
     /// truncated at the end, or shortened to the part that differs from the other values.
     pub fn value_texts(&self) -> Vec<(String, String)> {
         const CHARS_MAX: usize = 40;
-        let texts = self.texts();
-        let shown = texts.iter().enumerate().flat_map(|(index, text)| {
-            let forms = [visible(text, CHARS_MAX), beside(text, others(&texts), CHARS_MAX)];
-            forms.map(|form| (form, value_class(index)))
+        let texts = self.texts().into_iter().zip(self.short_texts(CHARS_MAX));
+        let shown = texts.enumerate().flat_map(|(index, (text, short))| {
+            [visible(&text, CHARS_MAX), short].map(|form| (form, value_class(index)))
         });
         let mut shown: Vec<(String, String)> = shown.collect();
         shown.dedup();
@@ -51,31 +45,23 @@ impl<'a> Palette<'a> {
     /// Each value shortened to `chars_max` characters, in a way that keeps the values distinguishable.
     pub fn short_texts(&self, chars_max: usize) -> Vec<String> {
         let texts = self.texts();
-        let short = texts.iter().map(|text| beside(text, others(&texts), chars_max));
+        let short = texts
+            .iter()
+            .map(|text| beside(text, texts.iter().map(String::as_str), chars_max));
         short.collect()
     }
 
-    fn texts(&self) -> Vec<String> {
+    /// The values as JSON, in colour order.
+    pub fn texts(&self) -> Vec<String> {
         self.values.iter().map(ToString::to_string).collect()
-    }
-
-    /// The CSS class of an operation's value.
-    pub fn operation_class(&self, member: &CoreRow) -> String {
-        let value = member.value();
-        let index = self.values.iter().position(|known| *known == value);
-        index.map_or("value-none".to_owned(), value_class)
     }
 
     /// The CSS class of an operation's value, given the operation's letter.
     pub fn label_class(&self, label: &str) -> String {
         let member = self.core.iter().find(|member| member.label == label);
-        member.map_or("value-none".to_owned(), |member| self.operation_class(member))
+        let index = member.and_then(|member| self.values.iter().position(|it| *it == member.value()));
+        index.map_or("value-none".to_owned(), value_class)
     }
-}
-
-/// Iterates over all value texts, which a shortened value must stay distinct from.
-fn others(texts: &[String]) -> impl Iterator<Item = &str> {
-    texts.iter().map(String::as_str)
 }
 
 /// The CSS class of the value at an index of a [`Palette`].

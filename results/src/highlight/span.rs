@@ -71,18 +71,6 @@ pub fn styled(
     }
 }
 
-/// An order of counterexample operations: `A, then B`.
-pub fn order(labels: &[String], palette: &Palette<'_>) -> Vec<StyledSpan> {
-    let mut spans = Vec::new();
-    for label in labels {
-        if !spans.is_empty() {
-            spans.push(StyledSpan::plain(", then "));
-        }
-        spans.push(StyledSpan::operation(label, palette));
-    }
-    spans
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,189 +1,176 @@
-//! The layout of a counterexample: its operations, the proof, the faults during it, and its steps.
+//! The layout of a counterexample: which operations, reasons and faults a reader sees, in which order, and what
+//! is omitted.
 //!
-//! The terminal and Markdown show all [`blocks`](Counterexample::blocks). The bug report and the HTML report
-//! have their own timelines, and take the operations and the proof from here.
+//! The terminal, Markdown, the bug report and the HTML report all render this layout, and select nothing
+//! themselves. All its text is printable, but not escaped for any markup.
+//!
+//! Read next: `operation` and `faults` for the parts, `blocks` for the layout as text.
 
-use super::layout::{Block, OperationLine};
-use crate::document::{ChangeRow, CoreRow, Results, ViolationRow, shown_changes};
-use crate::text::operation::returns_nothing;
-use crate::text::{beside, count, counted, line, listed, transaction, visible};
+mod blocks;
+mod faults;
+mod operation;
+
+pub use faults::{FaultEvent, Faults, Timing};
+pub use operation::{OperationLine, Role};
+
+use crate::document::{EdgeRow, Results, ViolationRow};
+use crate::text::{count, counted, line, listed, seconds, stretch};
 
 /// Maximum number of listed reasons.
 const REASONS_MAX: usize = 40;
 
-/// A violation, and the results that it belongs to.
-#[derive(Clone, Copy)]
+/// A violation as every output shows it.
 pub struct Counterexample<'a> {
-    pub results: &'a Results,
     pub violation: &'a ViolationRow,
+    /// The problem in one sentence. `None` if that is the headline, which only counts several violations.
+    pub sentence: Option<&'a str>,
+    /// The operations, ordered by invocation.
+    pub operations: Vec<OperationLine<'a>>,
+    /// Number of operations of a large counterexample that began before the listed operations.
+    pub omitted_operations: usize,
+    pub reasons: Vec<Reason<'a>>,
+    /// Counts the omitted reasons, states what the counterexample proves, and warns if it may not be the
+    /// smallest.
+    pub conclusion: Vec<String>,
+    /// The violated rule: `Expected: a decree is decided once.`
+    pub rule: Option<String>,
+    pub faults: Faults<'a>,
+}
+
+/// A reason why one operation must come before another.
+pub struct Reason<'a> {
+    /// The number in a circle, by which drawings refer to the reason.
+    pub mark: char,
+    pub edge: &'a EdgeRow,
+    /// The earlier and the later operation, as indices of [`Counterexample::operations`]. `None` if an operation
+    /// contradicts itself, or is omitted.
+    pub ends: Option<[usize; 2]>,
+}
+
+impl Reason<'_> {
+    /// Whether the order follows from times, and not from values.
+    pub fn is_real_time(&self) -> bool {
+        self.edge.kind == "real-time"
+    }
+}
+
+/// An entry of a [`chronology`].
+pub enum Event<'l> {
+    Fault(&'l FaultEvent<'l>),
+    Started(&'l OperationLine<'l>),
+    Completed(&'l OperationLine<'l>),
+}
+
+/// The starts and ends of operations and faults, ordered by their time in seconds.
+pub fn chronology<'l>(operations: &'l [OperationLine<'l>], faults: &'l Faults<'l>) -> Vec<(f64, Event<'l>)> {
+    let faults = faults.earlier.iter().chain(&faults.during);
+    let mut events = Vec::from_iter(faults.map(|event| (event.at_s, Event::Fault(event))));
+    for operation in operations {
+        events.push((seconds(operation.row.start_ns), Event::Started(operation)));
+        let end_s = operation.row.end_ns.map(seconds);
+        events.extend(end_s.map(|end_s| (end_s, Event::Completed(operation))));
+    }
+    events.sort_by(|a, b| a.0.total_cmp(&b.0));
+    events
 }
 
 impl<'a> Counterexample<'a> {
     /// The first violation of a run, which summaries explain.
     pub fn first(results: &'a Results) -> Option<Counterexample<'a>> {
-        let violation = results.violations.first()?;
-        Some(Counterexample { results, violation })
+        Some(Counterexample::new(results, results.violations.first()?))
     }
 
-    pub fn blocks(self) -> Vec<Block<'a>> {
-        let violation = self.violation;
-        // With several violations, the headline only counts them.
-        let sentence = Some(&violation.sentence).filter(|it| **it != self.results.reason.sentence);
-        let operations = violation.shown_with_failed_sources().into_iter();
-        let mut blocks = vec![
-            Block::text(sentence.cloned().into_iter().chain(violation.hidden())),
-            Block::Operations(operations.map(|member| self.operation(member)).collect()),
+    pub fn new(results: &'a Results, violation: &'a ViolationRow) -> Counterexample<'a> {
+        let rows = violation.shown_with_sources().into_iter();
+        let operations = Vec::from_iter(rows.map(|row| OperationLine::new(row, violation)));
+        let position = |label: &str| operations.iter().position(|it| it.row.label == label);
+        let reason = |(mark, edge): (char, &'a EdgeRow)| {
+            let ends = position(&edge.from).zip(position(&edge.to));
+            let ends = ends.filter(|(from, to)| from != to).map(<[usize; 2]>::from);
+            Reason { mark, edge, ends }
+        };
+        let reasons = Vec::from_iter(('①'..).zip(&violation.edges).take(REASONS_MAX).map(reason));
+        let omitted_reasons = omitted(violation.edges.len() - reasons.len(), "more reason", "");
+        let conclusion = [
+            omitted_reasons,
+            Some(claim(results, violation)),
+            violation.caveat(),
         ];
-        blocks.extend(self.proof());
-        blocks.extend([
-            Block::text(violation.expectation()),
-            Block::list("Judging by the results for this object:", "", &violation.still),
-        ]);
-        blocks.extend(self.faults());
-        blocks.extend(self.steps());
-        blocks
-    }
-
-    pub fn operation(self, member: &CoreRow) -> OperationLine {
-        OperationLine {
-            label: visible(&member.label, 10),
-            client: member.client,
-            node: member.node.as_ref().map(|node| visible(node, 40)),
-            when: self.violation.interval(member.start_ns, member.end_ns),
-            call: call(member, self.violation),
+        Counterexample {
+            violation,
+            sentence: (violation.sentence != results.reason.sentence).then_some(violation.sentence.as_str()),
+            operations,
+            omitted_operations: violation.core.len() - violation.shown().len(),
+            reasons,
+            conclusion: conclusion.into_iter().flatten().collect(),
+            rule: violation.expectation().map(|rule| line(&rule)),
+            faults: Faults::new(results, Some(violation), Faults::SUMMARY_EVENTS_MAX),
         }
     }
 
-    /// Why the results contradict each other, and what that proves.
-    pub fn proof(self) -> Vec<Block<'a>> {
-        let edges = &self.violation.edges;
-        let mut blocks = Vec::new();
-        if let Some(stream) = &self.violation.stream {
-            let about = format!("The changes while {}:", stream.about);
-            blocks.extend([Block::text([about]), Block::Stream(stream)]);
-        }
-        let reasons = edges.iter().take(REASONS_MAX).map(|edge| line(&edge.sentence));
-        let more = edges.len().checked_sub(REASONS_MAX).filter(|more| *more > 0);
-        let more = more.map(|more| format!("The report has {}.", counted(more, "more reason")));
-        let conclusion = more.into_iter().chain(self.conclusion());
-        blocks.extend([Block::Reasons(reasons.collect()), Block::text(conclusion)]);
-        blocks
+    /// The listed operations that contradict each other.
+    pub fn members(&self) -> impl Iterator<Item = &OperationLine<'a>> {
+        self.operations.iter().filter(|it| it.role == Role::Member)
     }
 
-    /// What the counterexample proves, and a warning if it may not be the smallest.
-    pub fn conclusion(self) -> Vec<String> {
-        [self.claim()]
-            .into_iter()
-            .chain(self.violation.caveat())
-            .collect()
+    /// Sentences about the operations that a table omits, or has without a letter.
+    pub fn operation_notes(&self) -> Vec<String> {
+        let earlier = omitted(self.omitted_operations, "operation", " that began earlier");
+        let has_sources = self.operations.iter().any(|it| it.role == Role::Source);
+        let sources =
+            has_sources.then(|| "An update without a letter shows where a value came from.".to_owned());
+        earlier.into_iter().chain(sources).collect()
     }
 
-    fn claim(self) -> String {
-        let Counterexample { results, violation } = self;
-        if let Some(possible) = &violation.possible_states {
-            return line(&possible.sentence);
-        }
-        match violation.labels().as_slice() {
-            _ if violation.is_about_events() => {
-                "The revisions order all changes, so nothing else can explain it.".to_owned()
-            }
-            _ if violation.is_about_lasting_state() => {
-                "All updates had ended before the last reads, so nothing else can explain them.".to_owned()
-            }
-            [label] => format!("No other operation can explain {label}."),
-            labels if violation.is_about_isolation() => format!(
-                "No order of {} satisfies {}, whatever the others did.",
-                listed(labels, "and"),
-                results.isolation_level()
-            ),
-            labels if labels.len() > violation.shown().len() => format!(
-                "No order of these {} operations is legal, whatever the others did.",
-                count(labels.len())
-            ),
-            labels => format!(
-                "No order of {} is legal, whatever the other operations did.",
-                listed(labels, "and")
-            ),
+    /// The time since the first operation started: `−694 ms`, `0 ms`, `+0.21 ms`, `+386 ms`.
+    pub fn offset(&self, at_s: f64) -> String {
+        let offset_s = at_s - self.violation.window_s[0];
+        let sign = if offset_s < 0.0 { '−' } else { '+' };
+        match (offset_s.abs() * 1e9).round() as u64 {
+            0 => "0 ms".to_owned(),
+            short_ns @ 1..1_000_000 => format!("{sign}{}", stretch(short_ns)),
+            _ => format!("{sign}{} ms", count((offset_s.abs() * 1e3).round() as u64)),
         }
     }
 
-    /// The faults that were active at the first operation, and the starts and ends of faults after it.
-    fn faults(self) -> [Block<'a>; 3] {
-        let (changes, others) = shown_changes(self.results, self.violation);
-        let first = visible(self.violation.labels().first().unwrap_or(&""), 10);
-        let list = |title: String, is_earlier: bool| {
-            let changes = changes.iter().filter(|change| change.is_earlier() == is_earlier);
-            let item = |change: &ChangeRow| (change.after(), visible(&change.what, 200));
-            Block::List(title, changes.map(item).collect())
-        };
-        [
-            list(format!("Faults active when {first} began:"), true),
-            list(format!("After {first} began:"), false),
-            Block::text(
-                (others > 0).then(|| format!("The report has {}.", counted(others, "more fault event"))),
-            ),
-        ]
-    }
-
-    /// The story of a stepped round that ends in a violation.
-    pub fn steps(self) -> Vec<Block<'a>> {
-        let Some(story) = self.results.story().filter(|story| story.trace.is_violation) else {
-            return Vec::new();
-        };
-        let title = format!("{} ({}):", self.results.story_title(&story), story.size());
-        let notes = Block::text(story.notes());
-        vec![Block::text([title]), Block::Story(Box::new(story)), notes]
+    /// The checker's violation with only the listed operations, around which logs and messages are selected.
+    pub fn listed_part(&self, violation: &checker::Violation) -> checker::Violation {
+        let mut part = violation.clone();
+        part.core.drain(..self.omitted_operations);
+        part
     }
 }
 
-/// Formats an operation of a violation: `propose(42) → 42`. Long values are shortened so that they still
-/// differ from the other operations' values.
-pub fn call(member: &CoreRow, violation: &ViolationRow) -> String {
-    if let Some(call) = transaction_call(member) {
-        return call;
-    }
-    let value = |json: &serde_json::Value| {
-        // Allow more room for objects: a reader needs all account balances to see the total.
-        let chars_max = if json.is_object() { 80 } else { 40 };
-        let text = json.to_string();
-        if text.len() <= chars_max {
-            return visible(&text, chars_max);
-        }
-        let members = violation.shown().iter();
-        let others = members.flat_map(|member| [member.input.to_string(), member.output.to_string()]);
-        let others: Vec<String> = others.collect();
-        beside(&text, others.iter().map(String::as_str), chars_max)
-    };
-    let function = visible(&member.f, 20);
-    let invocation = match member.input.is_null() {
-        true => function,
-        false => format!("{function}({})", value(&member.input)),
-    };
-    let invocation = match &member.key {
-        Some(key) => format!("{invocation} on {}", value(key)),
-        None => invocation,
-    };
-    let result = match member.kind.as_str() {
-        _ if !member.answer_counts => "(any result)".to_owned(),
-        "ok" if member.output.is_null() && returns_nothing(&member.f) => return invocation,
-        "ok" if member.output.is_null() => visible(&violation.nothing, 20),
-        "ok" => value(&member.output),
-        "fail" => match &member.error {
-            Some(error) => format!("failed: {}", visible(error, 140)),
-            None => "failed".to_owned(),
-        },
-        _ => "?".to_owned(),
-    };
-    format!("{invocation} → {result}")
+/// `3 more reasons are in results.json.` `None` if nothing is omitted.
+fn omitted(number: usize, noun: &str, clause: &str) -> Option<String> {
+    let verb = if number == 1 { "is" } else { "are" };
+    (number > 0).then(|| format!("{}{clause} {verb} in results.json.", counted(number, noun)))
 }
 
-/// Formats a transaction: `append x 5, r y [1,2]`. `None` for other operations.
-fn transaction_call(member: &CoreRow) -> Option<String> {
-    let (steps, end) = match member.kind.as_str() {
-        "ok" => (&member.output, ""),
-        "fail" => (&member.input, " → failed"),
-        _ => (&member.input, " → ?"),
-    };
-    let steps = transaction(steps, 80).filter(|_| member.f == "txn")?;
-    Some(format!("{}{end}", visible(&steps, 80)))
+fn claim(results: &Results, violation: &ViolationRow) -> String {
+    if let Some(possible) = &violation.possible_states {
+        return line(&possible.sentence);
+    }
+    match violation.labels().as_slice() {
+        _ if violation.is_about_events() => {
+            "The revisions order all changes, so nothing else can explain it.".to_owned()
+        }
+        _ if violation.is_about_lasting_state() => {
+            "All updates had ended before the last reads, so nothing else can explain them.".to_owned()
+        }
+        [label] => format!("No other operation can explain {label}."),
+        labels if violation.is_about_isolation() => format!(
+            "No order of {} satisfies {}, whatever the others did.",
+            listed(labels, "and"),
+            results.isolation_level()
+        ),
+        labels if labels.len() > violation.shown().len() => format!(
+            "No order of these {} operations is legal, whatever the others did.",
+            count(labels.len())
+        ),
+        labels => format!(
+            "No order of {} is legal, whatever the other operations did.",
+            listed(labels, "and")
+        ),
+    }
 }

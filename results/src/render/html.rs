@@ -18,7 +18,6 @@ mod standalone;
 mod stepped;
 pub mod svg;
 mod timeline;
-mod visible_ops;
 
 pub use page::report_html;
 pub use standalone::counterexample_svg;

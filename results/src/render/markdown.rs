@@ -6,7 +6,8 @@
 //!
 //! Read next: [`mod@crate::render::annotation`] for the message beside a commit.
 
-use super::layout::{Block, OperationLine};
+use super::block::Block;
+use super::counterexample::OperationLine;
 use super::summary;
 use crate::document::{Outcome, Results, STREAM_TITLES, StreamRow, verdicts};
 use crate::text::{command, count, counted, line, visible};
@@ -106,15 +107,12 @@ fn block(block: Block<'_>) -> Vec<String> {
             vec![reasons.collect::<Vec<_>>().join("\n")]
         }
         Block::Operations(operations) => {
-            let row = |OperationLine {
-                           label,
-                           client,
-                           node,
-                           when,
-                           call,
-                       }| {
-                let node = cell(&node.unwrap_or_default());
-                format!("| {label} | {client} | {node} | {when} | {} |", cell(&call))
+            let row = |it: OperationLine<'_>| {
+                let (node, call) = (cell(&it.node.unwrap_or_default()), cell(&it.call));
+                format!(
+                    "| {} | {} | {node} | {} | {call} |",
+                    it.label, it.row.client, it.when
+                )
             };
             vec![table(
                 "| | client | node | when | operation |",

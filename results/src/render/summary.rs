@@ -4,8 +4,8 @@
 //! The summary of a valid run is short. It has what was tested and what limits the verdict, and leaves the
 //! statistics to the report.
 
+use super::block::Block;
 use super::counterexample::Counterexample;
-use super::layout::Block;
 use crate::document::{FaultRow, Outcome, Results, UnknownRow, as_sentence};
 use crate::text::{count, fault, line, stretch, visible};
 use checker::AnyModel;
@@ -23,7 +23,10 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
     match (results.verdict, Counterexample::first(results), &results.unknown) {
         // The details continue the headline, so nothing may come between them.
         (Outcome::Error, ..) => blocks.insert(0, detail),
-        (Outcome::Invalid, Some(counterexample), _) => blocks.extend(counterexample.blocks()),
+        (Outcome::Invalid, Some(counterexample), _) => {
+            blocks.extend(counterexample.blocks());
+            blocks.extend(steps(results));
+        }
         (Outcome::Unknown, _, Some(unknown)) => blocks.extend(checker_limit(results, unknown)),
         (Outcome::Unknown, _, None) => blocks.extend(missing_evidence(results)),
         (Outcome::Valid, ..) if !results.is_step_replay() => {}
@@ -31,6 +34,16 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
         (Outcome::Valid | Outcome::Invalid, ..) => blocks.push(detail),
     }
     blocks
+}
+
+/// The story of a stepped round that ends in a violation.
+pub fn steps(results: &Results) -> Vec<Block<'_>> {
+    let Some(story) = results.story().filter(|story| story.trace.is_violation) else {
+        return Vec::new();
+    };
+    let title = format!("{} ({}):", results.story_title(&story), story.size());
+    let notes = Block::text(story.notes());
+    vec![Block::text([title]), Block::Story(Box::new(story)), notes]
 }
 
 /// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and

@@ -2,7 +2,8 @@
 //!
 //! Lines are broken between words, and commands stay ready to paste. `summary` has the content.
 
-use super::layout::{Block, OperationLine};
+use super::block::Block;
+use super::counterexample::OperationLine;
 use super::summary;
 use crate::document::{Outcome, Results, STEPS_FILE, STREAM_TITLES, StreamRow};
 use crate::text::{columns, line, visible, wrap, wrap_command};
@@ -134,10 +135,10 @@ impl Screen {
         }
     }
 
-    fn operations(&mut self, operations: &[OperationLine]) {
-        let row = |operation: &OperationLine| {
+    fn operations(&mut self, operations: &[OperationLine<'_>]) {
+        let row = |operation: &OperationLine<'_>| {
             let node = operation.node.as_ref().map(|node| format!(" → {node}"));
-            let (label, client) = (&operation.label, operation.client);
+            let (label, client) = (&operation.label, operation.row.client);
             let caller = format!("{label:1}  client {client}{}", node.unwrap_or_default());
             vec![caller, operation.when.clone(), operation.call.clone()]
         };

@@ -15,6 +15,7 @@ mod golden;
 mod hostile;
 mod interrupted;
 mod large;
+mod layout;
 mod logs;
 mod losses;
 mod messages;

@@ -137,9 +137,9 @@ fn a_fault_that_spans_the_violation_is_listed_in_every_format() {
     assert!(summary.contains(section), "{summary}");
     for words in [
         "throughout",
-        "partition between n1 n2 and n3 n4 n5",
+        "cut between n1 n2 and n3 n4 n5 (halves)",
         "−200 ms",
-        "n3 restarted",
+        "start n3",
     ] {
         assert!(page.contains(words), "{words}");
     }

@@ -11,9 +11,11 @@ use super::Run;
 use crate::document::{Outcome, Results, ViolationRow};
 use crate::excerpts;
 use crate::redaction::Redaction;
-use crate::render::counterexample::Counterexample;
+use crate::render::counterexample::{Counterexample, Faults};
 use crate::render::markdown::{blocks, bounded, cell, code_block, prose, table};
+use crate::render::summary::{crashes, steps};
 use crate::text::{capitalized, line, listed, visible};
+use indexmap::IndexSet;
 use regex::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -25,6 +27,8 @@ const CUT: &str = "The rest was too long for this report.";
 const LOGS_MAX: usize = 3;
 const LINES_MAX: usize = 15;
 const LINE_CHARS_MAX: usize = 300;
+/// Maximum number of fault events during the operations. The reader has no other source for them.
+const FAULT_EVENTS_MAX: usize = 24;
 /// The class of the log lines that mention the violated object.
 const MARKED: &str = "marked";
 /// Evidence rules that fail because the system stopped working. Their runs are UNKNOWN, but worth a report.
@@ -83,29 +87,36 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     let add_passwords = |redaction: Redaction, text: &String| redaction.with_passwords_in(text);
     let redaction = repetition.texts().fold(run.redaction.clone(), add_passwords);
     let violation = results.violations.first();
-    let mut sections = vec![format!("# {}", title(results))];
+    let counterexample = Counterexample::first(results);
+    let faults = Faults::new(results, violation, FAULT_EVENTS_MAX);
+    let mut sections = vec![format!("# {}", title(results, &faults))];
     sections.extend(summary(results, violation));
     sections.push(configuration(results, repetition, &redaction));
-    sections.extend(timeline::sections(results, repetition));
-    if let Some(counterexample) = Counterexample::first(results) {
+    sections.extend(timeline::sections(counterexample.as_ref(), &faults, repetition));
+    if let Some(counterexample) = &counterexample {
         sections.extend(blocks(counterexample.proof()));
-        if results.has_violating_steps() {
-            sections.push("## Steps".to_owned());
-            sections.extend(blocks(counterexample.steps()));
-        }
+        sections.extend(blocks([counterexample.weaker_models()]));
+        sections.extend(headed("Steps", blocks(steps(results))));
         // The steps have the log lines of their round.
         if results.stepped_violation().is_none() {
-            sections.extend(node_logs(run, counterexample.violation));
+            sections.extend(headed("Logs", node_logs(run, counterexample)));
         }
     }
-    let crashes = blocks(crate::render::summary::crashes(results));
-    if !crashes.is_empty() {
-        sections.push("## Crashes".to_owned());
-        sections.extend(crashes);
-    }
-    sections.extend(reproduce::sections(results, repetition, &redaction));
+    sections.extend(headed("Crashes", blocks(crashes(results))));
+    sections.extend(headed(
+        "How to reproduce",
+        reproduce::sections(results, repetition, &redaction),
+    ));
     sections.iter_mut().for_each(|section| redaction.text(section));
     Some(bounded(&sections, CUT))
+}
+
+/// Puts a heading before sections, if there are any.
+fn headed(heading: &str, mut sections: Vec<String>) -> Vec<String> {
+    if !sections.is_empty() {
+        sections.insert(0, format!("## {heading}"));
+    }
+    sections
 }
 
 /// The findings of the failed [`LIVENESS_RULES`], in an UNKNOWN run.
@@ -117,7 +128,7 @@ fn liveness_failures(results: &Results) -> Vec<&str> {
 }
 
 /// `etcd 3.4.23: stale read after a network partition`
-fn title(results: &Results) -> String {
+fn title(results: &Results, faults: &Faults<'_>) -> String {
     let code = match (results.violations.first(), results.crashes.is_empty()) {
         (Some(violation), _) => violation.code.as_str(),
         (None, true) => "unavailable",
@@ -125,35 +136,29 @@ fn title(results: &Results) -> String {
     };
     let title = checker::Kind::of(code).and_then(|kind| kind.title);
     let problem = title.map_or_else(|| checker::kind_name(code), str::to_owned);
-    let mut faults: Vec<&str> = Vec::new();
-    for fault in timeline::shown_faults(results).0 {
-        let noun = match (fault.kind.as_str(), fault.power) {
-            ("partition", _) => "a network partition",
-            ("kill", true) => "a power failure",
-            ("kill", false) => "a kill -9",
-            ("pause", _) => "a pause (SIGSTOP)",
-            ("packet", _) => "a network fault",
-            ("disk", _) => "a disk fault",
-            ("clock", _) => "clock skew",
-            ("upgrade", _) => "an upgrade",
-            ("member", _) => "a membership change",
-            ("client-pause" | "client-kill", _) => "a client failure",
-            _ => "a restart",
-        };
-        if !faults.contains(&noun) {
-            faults.push(noun);
-        }
-    }
+    let events = faults.earlier.iter().chain(&faults.during);
+    let nouns = events.map(|event| match (event.fault.kind.as_str(), event.fault.power) {
+        ("partition", _) => "a network partition",
+        ("kill", true) => "a power failure",
+        ("kill", false) => "a kill -9",
+        ("pause", _) => "a pause (SIGSTOP)",
+        ("packet", _) => "a network fault",
+        ("disk", _) => "a disk fault",
+        ("clock", _) => "clock skew",
+        ("upgrade", _) => "an upgrade",
+        ("member", _) => "a membership change",
+        ("client-pause" | "client-kill", _) => "a client failure",
+        _ => "a restart",
+    });
+    let mut nouns: IndexSet<&str> = nouns.collect();
     let story = results.stepped_violation().and_then(|_| results.story());
-    faults.extend(story.and_then(|story| story.crash()).map(|kind| match kind {
+    nouns.extend(story.and_then(|story| story.crash()).map(|kind| match kind {
         Crash::Kill => "a kill -9",
         Crash::PowerFailure => "a power failure",
     }));
-    let after = match faults.is_empty() {
-        true => String::new(),
-        false => format!(" after {}", listed(&faults, "and")),
-    };
-    prose(&with_system(results, &format!("{problem}{after}")))
+    let after = if nouns.is_empty() { "" } else { " after " };
+    let nouns = listed(&Vec::from_iter(nouns), "and");
+    prose(&with_system(results, &format!("{problem}{after}{nouns}")))
 }
 
 /// Puts `etcd 3.4.23: ` before a title, or capitalises the title if the history names no system.
@@ -224,11 +229,15 @@ fn configuration(results: &Results, repetition: &Repetition, redaction: &Redacti
 }
 
 /// Excerpts of the nodes' logs from the time of the violation.
-fn node_logs(run: &Run<'_>, row: &ViolationRow) -> Vec<String> {
+fn node_logs(run: &Run<'_>, counterexample: &Counterexample<'_>) -> Vec<String> {
     let Some(violation) = run.analysis.and_then(|analysis| analysis.violations.first()) else {
         return Vec::new();
     };
-    let logs = excerpts::around(run, violation, row);
+    let logs = excerpts::around(
+        run,
+        &counterexample.listed_part(violation),
+        counterexample.violation,
+    );
     let mut sections = Vec::new();
     for log in logs.shown.into_iter().take(LOGS_MAX) {
         // Lines that mention the object are the most useful.
@@ -251,9 +260,6 @@ fn node_logs(run: &Run<'_>, row: &ViolationRow) -> Vec<String> {
             let node = prose(&visible(&name, 80));
             sections.push(format!("{node}:\n\n{}", code_block("", &lines.join("\n"))));
         }
-    }
-    if !sections.is_empty() {
-        sections.insert(0, "## Logs".to_owned());
     }
     sections
 }

@@ -1,7 +1,10 @@
-//! A time axis with breaks: linear, except for long gaps without relevant events.
+//! The time axis of a drawing: linear, except for optional breaks in long gaps without relevant events.
 //!
 //! Each break has a separate scale. A break is narrow if it is empty, and wider if faults began or ended in
 //! it. The caller draws its edges and its duration.
+
+use super::svg::Svg;
+use evidence::coverage::Coverage;
 
 /// To become a break, a gap must be more than this many times as long as the median gap.
 const BREAK_FACTOR: u64 = 20;
@@ -17,20 +20,18 @@ const FAULT_BREAK_WIDTH_MAX: f64 = 190.0;
 /// A mapping from nanoseconds to pixels.
 #[derive(Clone, Debug)]
 pub struct Axis {
-    /// The linear parts, in order. They share one scale and are separated by breaks.
-    segments: Vec<Segment>,
-}
-
-/// A range of time and the pixels that it covers.
-#[derive(Clone, Copy, Debug)]
-struct Segment {
-    start_ns: u64,
-    end_ns: u64,
-    left: f64,
-    right: f64,
+    /// Times and their x. The linear parts, which share one scale, lie between the points 0 and 1, 2 and 3, and
+    /// so on. The breaks lie between those parts.
+    points: Vec<(u64, f64)>,
 }
 
 impl Axis {
+    /// An axis without breaks.
+    pub fn linear((start_ns, end_ns): (u64, u64), left: f64, right: f64) -> Axis {
+        let points = vec![(start_ns, left), (end_ns, right)];
+        Axis { points }
+    }
+
     /// An axis that covers `moments`, from pixel `left` to pixel `right`. Breaks that contain one of
     /// `changes` are wider.
     pub fn new(mut moments: Vec<u64>, changes: &[u64], left: f64, right: f64) -> Axis {
@@ -60,78 +61,99 @@ impl Axis {
         let total = covered as f64 + 2.0 * padding as f64 * starts.len() as f64;
         let per_ns = (right - left - widths.iter().sum::<f64>()) / total;
         let mut x = left;
-        let mut segments = Vec::new();
+        let mut points = Vec::new();
         for (index, (start, end)) in starts.iter().zip(&ends).enumerate() {
             let (start_ns, end_ns) = (start.saturating_sub(padding), end.saturating_add(padding));
             let width = (end_ns - start_ns) as f64 * per_ns;
-            segments.push(Segment {
-                start_ns,
-                end_ns,
-                left: x,
-                right: x + width,
-            });
+            points.extend([(start_ns, x), (end_ns, x + width)]);
             x += width + widths.get(index).copied().unwrap_or(0.0);
         }
-        Axis { segments }
+        Axis { points }
     }
 
     /// The x coordinate of a time. Times outside the axis are clamped to its edges.
     pub fn x(&self, time_ns: u64) -> f64 {
-        let mut before: Option<&Segment> = None;
-        for segment in &self.segments {
-            if time_ns < segment.start_ns {
-                let Some(before) = before else {
-                    return segment.left;
-                };
-                let share = time_ns.saturating_sub(before.end_ns) as f64
-                    / segment.start_ns.saturating_sub(before.end_ns).max(1) as f64;
-                return before.right + (segment.left - before.right) * share;
+        match self.points.iter().position(|(at_ns, _)| time_ns <= *at_ns) {
+            None => self.points[self.points.len() - 1].1,
+            Some(0) => self.points[0].1,
+            Some(next) => {
+                let ((from_ns, left), (to_ns, right)) = (self.points[next - 1], self.points[next]);
+                left + (right - left) * ((time_ns - from_ns) as f64 / (to_ns - from_ns) as f64)
             }
-            if time_ns <= segment.end_ns {
-                let share =
-                    (time_ns - segment.start_ns) as f64 / (segment.end_ns - segment.start_ns).max(1) as f64;
-                return segment.left + (segment.right - segment.left) * share;
-            }
-            before = Some(segment);
         }
-        before.map_or(0.0, |last| last.right)
+    }
+
+    /// The left edge and the width of a period, which is at least `width_min` wide.
+    pub fn extent(&self, (start_ns, end_ns): (u64, u64), width_min: f64) -> (f64, f64) {
+        let left = self.x(start_ns);
+        (left, (self.x(end_ns) - left).max(width_min))
     }
 
     /// The breaks as (left, right, duration in nanoseconds).
     pub fn breaks(&self) -> Vec<(f64, f64, u64)> {
-        let pairs = self.segments.windows(2);
+        let pairs = self.points.windows(2).skip(1).step_by(2);
         pairs
-            .map(|pair| {
-                let duration_ns = pair[1].start_ns.saturating_sub(pair[0].end_ns);
-                (pair[0].right, pair[1].left, duration_ns)
-            })
+            .map(|pair| (pair[0].1, pair[1].1, pair[1].0.saturating_sub(pair[0].0)))
             .collect()
     }
 
     /// The first and the last moment on the axis.
     pub fn range(&self) -> (u64, u64) {
-        let last = self.segments[self.segments.len() - 1];
-        (self.segments[0].start_ns, last.end_ns)
+        (self.points[0].0, self.points[self.points.len() - 1].0)
     }
 
-    /// Round times to label, about `spacing` pixels apart and clear of the break labels.
-    pub fn ticks(&self, spacing: f64) -> Vec<u64> {
-        let mut ticks = Vec::new();
-        let breaks = self.breaks();
-        let is_clear = |tick: &u64| {
-            let x = self.x(*tick);
-            breaks
-                .iter()
-                .all(|(left, right, _)| (x - (left + right) / 2.0).abs() > 64.0)
-        };
-        for segment in &self.segments {
-            let wanted = ((segment.right - segment.left) / spacing).max(1.0);
-            let raw = (segment.end_ns - segment.start_ns) as f64 / wanted;
-            let step = (round_step(raw) as u64).max(1);
-            let round = (segment.start_ns.div_ceil(step)..=segment.end_ns / step).map(|n| n * step);
-            ticks.extend(round.filter(is_clear));
+    /// Round times, about `spacing` pixels apart and clear of the break labels, and their labels: `1.25 s`.
+    pub fn ticks(&self, spacing: f64) -> Vec<(u64, String)> {
+        let mut ticks: Vec<u64> = Vec::new();
+        for part in self.points.chunks(2) {
+            let ((start_ns, left), (end_ns, right)) = (part[0], part[1]);
+            let wanted = ((right - left) / spacing).max(1.0);
+            let step = (round_step((end_ns - start_ns) as f64 / wanted) as u64).max(1);
+            ticks.extend((start_ns.div_ceil(step)..=end_ns / step).map(|n| n * step));
         }
-        ticks
+        for (left, right, _) in self.breaks() {
+            ticks.retain(|tick| (self.x(*tick) - (left + right) / 2.0).abs() > 64.0);
+        }
+        let is_exact = |digits: &u32| ticks.iter().all(|tick| tick % 10u64.pow(9 - digits) == 0);
+        let digits = (0..9).find(is_exact).unwrap_or(9) as usize;
+        let labelled = |tick: &u64| (*tick, format!("{:.digits$} s", *tick as f64 / 1e9));
+        ticks.iter().map(labelled).collect()
+    }
+
+    /// Draws the ticks below a plot.
+    pub fn draw_ticks(&self, svg: &mut Svg, bottom: f64) {
+        for (tick, label) in self.ticks(82.0) {
+            let x = self.x(tick);
+            svg.line("tick-mark", [x, bottom, x, bottom + 4.0]);
+            // The last label stays within the drawing.
+            let anchor = if x > svg.width() - 24.0 { "end" } else { "middle" };
+            svg.text("tick", anchor, [x, bottom + 17.0], &label);
+        }
+    }
+
+    /// Shades the times without a connected majority of running nodes.
+    pub fn shade_lost_quorum(&self, svg: &mut Svg, coverage: &Coverage, top: f64, bottom: f64) {
+        let (from_ns, to_ns) = self.range();
+        for (periods, class, title) in [
+            (
+                &coverage.no_quorum,
+                "no-quorum",
+                "no connected majority of running nodes",
+            ),
+            (
+                &coverage.quorum_on_and_off,
+                "on-and-off",
+                "a connected majority on and off",
+            ),
+        ] {
+            for period in periods
+                .iter()
+                .filter(|(start, end)| *end > from_ns && *start < to_ns)
+            {
+                let (left, width) = self.extent(*period, 1.0);
+                svg.rect(class, [left, top, width, bottom - top], title);
+            }
+        }
     }
 }
 

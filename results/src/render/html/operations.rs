@@ -15,9 +15,10 @@ mod selection;
 mod strings;
 
 use super::overview::lanes::LaneSpan;
-use crate::text::encoded;
-use crate::text::visible;
+use crate::document::CoreRow;
+use crate::text::{encoded, visible};
 use base64::Engine;
+use evidence::coverage::Coverage;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use history::History;
@@ -25,24 +26,19 @@ use std::io::Write;
 
 /// The context that the interactive view shows alongside the operations.
 pub struct ViewContext<'a> {
-    /// The faults on each node, in the order of [`History::nodes`].
-    pub lanes: &'a [Vec<LaneSpan>],
-    /// Periods without a connected majority of running nodes, in nanoseconds.
-    pub no_quorum: &'a [(u64, u64)],
-    /// Periods with an intermittent quorum.
-    pub on_and_off: &'a [(u64, u64)],
+    pub coverage: &'a Coverage,
+    pub faults: &'a [LaneSpan],
     /// The explained violations, in page order.
-    pub violations: &'a [EmbeddedViolation],
+    pub violations: &'a [EmbeddedViolation<'a>],
 }
 
 /// A violation as the interactive view shows it.
-pub struct EmbeddedViolation {
+pub struct EmbeddedViolation<'a> {
     /// The object, as an index of [`History::keys`].
     pub key: u32,
     /// The violation's time range, in nanoseconds.
     pub span: (u64, u64),
-    /// The letter and the index of each operation of the counterexample.
-    pub core: Vec<(String, u32)>,
+    pub members: &'a [CoreRow],
 }
 
 pub struct EmbeddedOps {
@@ -56,7 +52,7 @@ pub struct EmbeddedOps {
 /// the operations around the violations.
 pub fn embed(history: &History, view_context: &ViewContext<'_>, ops_max: Option<usize>) -> EmbeddedOps {
     let ops_max = ops_max.unwrap_or(selection::OPERATIONS_MAX);
-    let selection = selection::select(history, view_context, ops_max);
+    let selection = selection::select(history, view_context.violations, ops_max);
     let lines = lines::lines(history, &selection.numbers);
     let mut strings = strings::StringTable::default();
     let columns = columns::columns(history, &selection.numbers, &lines.line_of, &mut strings);
@@ -87,39 +83,15 @@ pub fn search_for_key(history: &History, key: u32) -> String {
     }
 }
 
-/// A link to the operations on an object in the interactive view. Empty if they cannot be searched
-/// for.
-pub fn link_to_key(history: &History, key: u32) -> String {
-    match search_parameters(history, key) {
-        parameters if parameters.is_empty() => parameters,
-        parameters => format!("#{parameters}"),
-    }
-}
-
-/// A link to a violation, given its index on the page.
-pub fn link_to_violation(history: &History, index: usize, key: u32) -> String {
-    link(&format!("violation={}", index + 1), history, key)
-}
-
-/// A link to a time range.
-pub fn link_to_time(history: &History, (from, to): (u64, u64), key: u32) -> String {
-    let time = format!("t={:.6},{:.6}", from as f64 / 1e9, to as f64 / 1e9);
-    link(&time, history, key)
-}
-
-/// A link that also searches for the operations on an object.
-fn link(target: &str, history: &History, key: u32) -> String {
-    match search_parameters(history, key) {
-        parameters if parameters.is_empty() => format!("#{target}"),
-        parameters => format!("#{target}&{parameters}"),
-    }
-}
-
-fn search_parameters(history: &History, key: u32) -> String {
-    let escaped = encoded(&search_for_key(history, key)).replace("%3A", ":");
-    match escaped.is_empty() {
-        true => escaped,
-        false => format!("q={escaped}&colour=value"),
+/// A link to the operations on an object in the interactive view. `target` is a further parameter, such as
+/// `violation=2`, or empty. The link is empty if it has no target, and the object cannot be searched for.
+pub fn link(history: &History, key: u32, target: &str) -> String {
+    let query = encoded(&search_for_key(history, key)).replace("%3A", ":");
+    match (target, query.as_str()) {
+        ("", "") => String::new(),
+        (_, "") => format!("#{target}"),
+        ("", _) => format!("#q={query}&colour=value"),
+        _ => format!("#{target}&q={query}&colour=value"),
     }
 }
 

@@ -4,18 +4,18 @@
 //! This drawing needs no JavaScript. In the browser, `templates/run/overview.js` marks on it the range that
 //! the interactive view shows. Individual operations are not drawn here ([`super::operations`]).
 //!
-//! Read next: [`lanes`] for the faults, `versions` for upgrades, `legend` for the legend of both.
+//! Read next: [`lanes`] for the faults, primaries and versions, `legend` for their legend.
 
 pub mod lanes;
 mod legend;
-mod versions;
 
+use super::axis::Axis;
 use super::svg::Svg;
-use crate::text::count;
+use crate::document::CoreRow;
+use crate::text::{count, visible};
 use evidence::coverage::Coverage;
 use history::{History, Outcome};
 use lanes::LaneSpan;
-use versions::Versions;
 
 const WIDTH: f64 = 1240.0;
 const LEFT: f64 = 64.0;
@@ -37,20 +37,6 @@ pub struct Overview {
     pub svg: String,
     /// Says what the drawing omits or clips.
     pub caption: String,
-}
-
-/// Maps moments to the common x axis.
-#[derive(Clone, Copy)]
-struct TimeScale {
-    start_ns: u64,
-    end_ns: u64,
-}
-
-impl TimeScale {
-    fn x(self, time_ns: u64) -> f64 {
-        let share = time_ns.saturating_sub(self.start_ns) as f64 / (self.end_ns - self.start_ns) as f64;
-        LEFT + (RIGHT - LEFT) * share.min(1.0)
-    }
 }
 
 /// Operations binned by completion time.
@@ -107,16 +93,15 @@ pub fn time_range(history: &History) -> (u64, u64) {
     )
 }
 
-/// Draws the run. For each violation that the page explains, `violations` has the time ranges of its
-/// counterexample's operations.
+/// Draws the run. `violations` has the listed operations of each violation that the page explains.
 pub fn draw(
     history: &History,
     coverage: &Coverage,
-    lanes: &[Vec<LaneSpan>],
-    violations: &[Vec<(u64, u64)>],
+    faults: &[LaneSpan],
+    violations: &[&[CoreRow]],
 ) -> Overview {
     let (start_ns, end_ns) = time_range(history);
-    let scale = TimeScale { start_ns, end_ns };
+    let axis = &Axis::linear((start_ns, end_ns), LEFT, RIGHT);
     let bins = Bins::new(history, start_ns, end_ns);
     let nodes = history.nodes.len().max(1) as f64;
     // Violation tags need an extra row under the legend.
@@ -125,39 +110,42 @@ pub fn draw(
     let latency_top = throughput_top + THROUGHPUT + GAP;
     let bottom = latency_top + LATENCY;
     let mut svg = Svg::new(WIDTH, bottom + 26.0);
-    for (start, end) in violations.iter().flatten() {
-        let (left, right) = (scale.x(*start), scale.x(*end).max(scale.x(*start) + 3.0));
-        svg.rect(
-            "violation-band",
-            [left - 1.0, TAGS, right - left + 2.0, bottom - TAGS],
-            "an operation of the counterexample",
-        );
+    for member in violations.iter().flat_map(|members| members.chunks(1)) {
+        let (left, width) = axis.extent(whole_period(member), 3.0);
+        let area = [left - 1.0, TAGS, width + 2.0, bottom - TAGS];
+        svg.rect("violation-band", area, "an operation of the counterexample");
     }
-    lanes::draw(&mut svg, history, lanes, scale, lanes_top);
-    lanes::draw_stepped_phases(&mut svg, history, scale, lanes_top);
-    let versions = Versions::new(history, coverage, end_ns);
-    versions.draw(&mut svg, history, scale, lanes_top);
-    let primary = history::timeline::primary_claims(history);
-    lanes::draw_primary(&mut svg, history, &primary, scale, lanes_top);
-    let main_end = coverage.main_ns.1;
-    let has_main_end = main_end < end_ns && history.header.is_some();
-    let extras = legend::Extras {
-        no_quorum: !coverage.no_quorum.is_empty(),
-        on_and_off: !coverage.quorum_on_and_off.is_empty(),
-        main_end: has_main_end,
-        primary: !primary.is_empty(),
-        versions: versions.legend(),
-    };
-    legend::draw(&mut svg, lanes, &extras);
-    quorum(&mut svg, coverage, scale, throughput_top, bottom);
-    let clipped = throughput(&mut svg, &bins, coverage.main_ns, scale, throughput_top);
-    let point_step = latency(&mut svg, history, &bins, scale, latency_top);
-    time_axis(&mut svg, scale, bottom);
-    if has_main_end {
-        let x = scale.x(main_end);
+    let (versions, version_names) = lanes::versions(history, coverage, end_ns);
+    let primaries = lanes::primaries(history);
+    lanes::draw_background(&mut svg, history, lanes_top);
+    lanes::draw(&mut svg, faults, axis, lanes_top);
+    lanes::draw_stepped_phases(&mut svg, history, axis, lanes_top);
+    lanes::draw(&mut svg, &versions, axis, lanes_top);
+    lanes::draw(&mut svg, &primaries, axis, lanes_top);
+    let main_end = Some(coverage.main_ns.1).filter(|at_ns| *at_ns < end_ns && history.header.is_some());
+    let mut entries = legend::of_faults(faults);
+    for (occurred, class, text) in [
+        (!coverage.no_quorum.is_empty(), "no-quorum", "no quorum"),
+        (
+            !coverage.quorum_on_and_off.is_empty(),
+            "on-and-off",
+            "quorum on and off",
+        ),
+        (main_end.is_some(), "phase", "main phase ends"),
+        // Listed last, because there may be no space left if all other entries are present.
+        (!primaries.is_empty(), "primary", "primary"),
+    ] {
+        entries.extend(occurred.then(|| (vec![class], text.to_owned())));
+    }
+    legend::draw(&mut svg, &[entries, version_names].concat());
+    axis.shade_lost_quorum(&mut svg, coverage, throughput_top, bottom);
+    let clipped = throughput(&mut svg, &bins, coverage.main_ns, axis, throughput_top);
+    let point_step = latency(&mut svg, history, &bins, axis, latency_top);
+    axis.draw_ticks(&mut svg, bottom);
+    if let Some(x) = main_end.map(|at_ns| axis.x(at_ns)) {
         svg.line("phase", [x, lanes_top, x, bottom]);
     }
-    tags(&mut svg, violations, scale);
+    tags(&mut svg, violations, axis);
     let description = format!(
         "{} operations over {:.1} seconds, {} faults, {:.1} seconds without quorum.",
         count(history.operations.len()),
@@ -192,51 +180,42 @@ fn caption(operations: usize, point_step: usize, bin_ns: u64, clipped: Option<f6
 
 /// Tags the operations of a single violation with their letters, or several violations with their numbers. If
 /// the tags would overlap, draws one word instead.
-fn tags(svg: &mut Svg, violations: &[Vec<(u64, u64)>], scale: TimeScale) {
-    let center = |spans: &[(u64, u64)]| {
-        let (from, to) = spans.iter().fold((RIGHT, LEFT), |(low, high), (start, end)| {
-            (low.min(scale.x(*start)), high.max(scale.x(*end)))
-        });
-        (from + to) / 2.0
+fn tags(svg: &mut Svg, violations: &[&[CoreRow]], axis: &Axis) {
+    let centre = |members: &[CoreRow]| {
+        let (left, width) = axis.extent(whole_period(members), 0.0);
+        left + width / 2.0
     };
-    let mut tags: Vec<(f64, String)> = Vec::new();
-    let word = match violations {
-        [] => return,
-        [one] => {
-            for (span, letter) in one.iter().zip('A'..) {
-                tags.push((center(&[*span]), letter.to_string()));
-            }
-            "violation"
-        }
-        several => {
-            for (spans, number) in several.iter().zip(1..) {
-                tags.push((center(spans), number.to_string()));
-            }
-            "violations"
-        }
+    let (mut tags, word): (Vec<(f64, String)>, _) = match violations {
+        [one] => (
+            one.chunks(1)
+                .map(|it| (centre(it), visible(&it[0].label, 10)))
+                .collect(),
+            "violation",
+        ),
+        _ => (
+            violations
+                .iter()
+                .zip(1u32..)
+                .map(|(it, number)| (centre(it), number.to_string()))
+                .collect(),
+            "violations",
+        ),
     };
     tags.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let is_crowded = tags.windows(2).any(|pair| pair[1].0 - pair[0].0 < TAG_SPACING);
-    if is_crowded || tags.len() == 1 {
-        let (first, last) = (tags[0].0, tags[tags.len() - 1].0);
-        let x = ((first + last) / 2.0).max(LEFT + 34.0);
-        svg.pill("pill-violation", [x, TAGS], word);
-        return;
+    if tags.len() == 1 || tags.windows(2).any(|pair| pair[1].0 - pair[0].0 < TAG_SPACING) {
+        let x = (tags[0].0 + tags[tags.len() - 1].0) / 2.0;
+        tags = vec![(x.max(LEFT + 34.0), word.to_owned())];
     }
     for (x, tag) in &tags {
         svg.pill("pill-violation", [*x, TAGS], tag);
     }
 }
 
-fn quorum(svg: &mut Svg, coverage: &Coverage, scale: TimeScale, top: f64, bottom: f64) {
-    let none = coverage.no_quorum.iter();
-    let none = none.map(|span| (span, "no-quorum", "no connected majority of running nodes"));
-    let intermittent = coverage.quorum_on_and_off.iter();
-    let intermittent = intermittent.map(|span| (span, "on-and-off", "a connected majority on and off"));
-    for ((start, end), class, title) in none.chain(intermittent) {
-        let width = (scale.x(*end) - scale.x(*start)).max(1.0);
-        svg.rect(class, [scale.x(*start), top, width, bottom - top], title);
-    }
+/// The time from the first start of these operations to their last known end, in nanoseconds.
+pub fn whole_period(members: &[CoreRow]) -> (u64, u64) {
+    let start_ns = members.iter().map(|it| it.start_ns).min();
+    let end_ns = members.iter().map(|it| it.end_ns.unwrap_or(it.start_ns)).max();
+    (start_ns.unwrap_or(0), end_ns.unwrap_or(0))
 }
 
 fn plot_title(svg: &mut Svg, title: &str, note: &str, top: f64) {
@@ -246,31 +225,23 @@ fn plot_title(svg: &mut Svg, title: &str, note: &str, top: f64) {
 
 /// Draws the throughput, scaled to the main phase. Returns the highest rate per second if it was
 /// clipped.
-fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), scale: TimeScale, top: f64) -> Option<f64> {
+fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), axis: &Axis, top: f64) -> Option<f64> {
     let note = "completed operations per second, stacked: ok, failed, unknown";
     plot_title(svg, "Throughput", note, top);
     let totals = || bins.counts.iter().map(|counts| counts.iter().sum::<usize>());
-    let is_main = |index: usize| {
-        let start = bins.start_of(index);
-        start >= main_ns.0 && bins.start_of(index + 1) <= main_ns.1
-    };
+    let is_main = |index: usize| bins.start_of(index) >= main_ns.0 && bins.start_of(index + 1) <= main_ns.1;
     let highest = totals().max().unwrap_or(0).max(1);
-    let main_highest = totals()
-        .enumerate()
-        .filter(|(index, _)| is_main(*index))
-        .map(|(_, total)| total)
-        .max();
+    let in_main = totals().enumerate().filter(|(index, _)| is_main(*index));
+    let main_highest = in_main.map(|(_, total)| total).max();
     let limit = main_highest.filter(|highest| *highest > 0).unwrap_or(highest);
     let per_s = |number: usize| number as f64 * 1e9 / bins.width_ns as f64;
     let height_of = |number: usize| (THROUGHPUT * number as f64 / limit as f64).min(THROUGHPUT + 6.0);
     for (label, y) in [(0, top + THROUGHPUT), (limit, top)] {
-        svg.line("grid", [LEFT, y, RIGHT, y]);
-        let text = count(per_s(label).round() as u64);
-        svg.text("tick", "end", [LEFT - 8.0, y + 4.0], &text);
+        svg.grid_line([LEFT, RIGHT], y, &count(per_s(label).round() as u64));
     }
     for (index, counts) in bins.counts.iter().enumerate() {
-        let left = scale.x(bins.start_of(index));
-        let right = scale.x(bins.start_of(index + 1));
+        let left = axis.x(bins.start_of(index));
+        let right = axis.x(bins.start_of(index + 1));
         let mut y = top + THROUGHPUT;
         for (class, number) in ["bar-ok", "bar-failed", "bar-unknown"].into_iter().zip(counts) {
             let height = height_of(*number).min(y - top + 6.0);
@@ -284,22 +255,17 @@ fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), scale: TimeScale,
 }
 
 /// Draws the latencies on a log scale. Returns n if every nth operation is a point.
-fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top: f64) -> usize {
+fn latency(svg: &mut Svg, history: &History, bins: &Bins, axis: &Axis, top: f64) -> usize {
     let note =
         "ok operations, log scale; thick line: median, thin line: 99th percentile; top: unknown outcomes";
     plot_title(svg, "Latency", note, top);
-    let longest = bins
+    let longest_ns = bins
         .latencies_ns
         .iter()
-        .filter_map(|latencies| latencies.last())
-        .max()
-        .copied()
-        .unwrap_or(1);
-    let timeout = history
-        .header
-        .as_ref()
-        .map_or(0, |header| header.client_timeout_ns);
-    let (low, high) = (5.0, (longest.max(timeout).max(1_000_000) as f64).log10() + 0.1);
+        .filter_map(|sorted| sorted.last().copied());
+    let timeout_ns = history.header.as_ref().map(|header| header.client_timeout_ns);
+    let highest_ns = longest_ns.chain(timeout_ns).fold(1_000_000, u64::max);
+    let (low, high) = (5.0, (highest_ns as f64).log10() + 0.1);
     let y = |time_ns: f64| {
         let share = (time_ns.max(1.0).log10().max(low) - low) / (high - low);
         top + LATENCY - (LATENCY - 14.0) * share.min(1.0)
@@ -313,8 +279,7 @@ fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top:
         (1e10, "10 s"),
     ] {
         if time_ns.log10() <= high {
-            svg.line("grid", [LEFT, y(time_ns), RIGHT, y(time_ns)]);
-            svg.text("tick", "end", [LEFT - 8.0, y(time_ns) + 4.0], label);
+            svg.grid_line([LEFT, RIGHT], y(time_ns), label);
         }
     }
     let step = history.operations.len().div_ceil(POINTS_MAX).max(1);
@@ -322,17 +287,17 @@ fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top:
         match operation.outcome {
             Outcome::Ok => {
                 let latency_ns = operation.end_ns.saturating_sub(operation.start_ns);
-                let point = [scale.x(operation.end_ns), y(latency_ns as f64), 0.9];
+                let point = [axis.x(operation.end_ns), y(latency_ns as f64), 0.9];
                 svg.circle("point", point);
             }
             Outcome::Info => {
-                svg.circle("point-unknown", [scale.x(operation.start_ns), top + 4.0, 1.5]);
+                svg.circle("point-unknown", [axis.x(operation.start_ns), top + 4.0, 1.5]);
             }
             Outcome::Fail => {}
         }
     }
-    let p99 = percentile(svg, "line-p99", bins, 0.99, scale, &y);
-    let p50 = percentile(svg, "line-p50", bins, 0.5, scale, &y);
+    let p99 = percentile(svg, "line-p99", bins, 0.99, axis, &y);
+    let p50 = percentile(svg, "line-p50", bins, 0.5, axis, &y);
     // If the lines end close together, stack their labels.
     if let (Some(p99), Some(p50)) = (p99, p50) {
         let p99 = p99.min(p50 - LINE_NAMES_SPACING);
@@ -349,7 +314,7 @@ fn percentile(
     class: &str,
     bins: &Bins,
     share: f64,
-    scale: TimeScale,
+    axis: &Axis,
     y: &dyn Fn(f64) -> f64,
 ) -> Option<f64> {
     let mut d = String::new();
@@ -361,7 +326,7 @@ fn percentile(
             continue;
         };
         let value = latencies[(last as f64 * share).round() as usize];
-        let center = scale.x(bins.start_of(index).saturating_add(bins.width_ns / 2));
+        let center = axis.x(bins.start_of(index).saturating_add(bins.width_ns / 2));
         let command = if pen_down { "L" } else { "M" };
         d += &format!("{command}{center:.1} {:.1}", y(value as f64));
         pen_down = true;
@@ -369,25 +334,4 @@ fn percentile(
     }
     svg.path(class, &d);
     last_y
-}
-
-fn time_axis(svg: &mut Svg, scale: TimeScale, bottom: f64) {
-    let (start_s, end_s) = (scale.start_ns as f64 / 1e9, scale.end_ns as f64 / 1e9);
-    let duration_s = (scale.end_ns - scale.start_ns) as f64 / 1e9;
-    let steps = [
-        0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0, 3600.0,
-    ];
-    let step = steps
-        .into_iter()
-        .find(|step| duration_s / step <= 14.0)
-        .unwrap_or((duration_s / 14.0).ceil());
-    let digits = usize::from(step < 1.0);
-    let mut tick = (start_s / step).ceil();
-    while tick * step <= end_s {
-        let x = scale.x((tick * step * 1e9) as u64);
-        svg.line("tick-mark", [x, bottom, x, bottom + 4.0]);
-        let text = format!("{:.digits$} s", tick * step);
-        svg.text("tick", "middle", [x, bottom + 17.0], &text);
-        tick += 1.0;
-    }
 }

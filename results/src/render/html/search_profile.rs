@@ -1,9 +1,10 @@
 //! The profile of a search that reached a limit: its memory, states and progress against time.
 
-use super::axis::round_step;
+use super::axis::{Axis, round_step};
 use super::svg::{Svg, text_width};
 use crate::document::{LimitsRow, SampleRow, UndecidedRow};
 use crate::text::{binary, count};
+use std::collections::BTreeSet;
 
 const WIDTH: f64 = 400.0;
 const HEIGHT: f64 = 176.0;
@@ -75,7 +76,8 @@ fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> St
     let end = curve.end.filter(|(end, _)| *end <= highest.saturating_mul(4));
     let top = highest.max(end.map_or(0, |(end, _)| end)).max(1) as f64 * 1.06;
     let until_s = last.at_s.max(time_max_s.unwrap_or(0.0)).max(1e-6) * 1.02;
-    let x = |at_s: f64| LEFT + (RIGHT - LEFT) * (at_s / until_s).min(1.0);
+    let axis = Axis::linear((0, (until_s * 1e9) as u64), LEFT, RIGHT);
+    let x = |at_s: f64| axis.x((at_s * 1e9) as u64);
     let y = |value: usize| BOTTOM - (BOTTOM - TOP) * value as f64 / top;
     let mut svg = Svg::new(WIDTH, HEIGHT);
     svg.text("plot-title", "start", [0.0, 14.0], curve.title);
@@ -87,14 +89,16 @@ fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> St
         .map(|line| line * step)
         .take_while(|value| (*value as f64) < top);
     for value in grid {
-        svg.line("grid", [LEFT, y(value), RIGHT, y(value)]);
-        let is_near_end = end.is_some_and(|(end, _)| (y(end) - y(value)).abs() < 12.0);
-        if !is_near_end || value == 0 {
-            let label = (curve.format)(value);
-            svg.text("tick", "end", [LEFT - 8.0, y(value) + 4.0], &label);
-        }
+        let is_near_end = value > 0 && end.is_some_and(|(end, _)| (y(end) - y(value)).abs() < 12.0);
+        let label = if is_near_end {
+            String::new()
+        } else {
+            (curve.format)(value)
+        };
+        svg.grid_line([LEFT, RIGHT], y(value), &label);
     }
-    time_axis(&mut svg, until_s, &x);
+    svg.line("tick-mark", [LEFT, BOTTOM, RIGHT, BOTTOM]);
+    axis.draw_ticks(&mut svg, BOTTOM);
     if let Some(at_s) = time_max_s {
         svg.line("course-limit", [x(at_s), TOP - 6.0, x(at_s), BOTTOM]);
         svg.text("tick limit", "end", [x(at_s), TOP - 10.0], "time limit");
@@ -122,48 +126,25 @@ fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> St
 
 /// A text description of a curve: its first, middle and last sample.
 fn description(curve: &Curve<'_>, samples: &[SampleRow]) -> String {
-    let text = |sample: &SampleRow| {
+    let text = |index: usize| {
+        let sample = &samples[index];
         format!(
             "{} at {:.3} s",
             (curve.format)((curve.value)(sample)),
             sample.at_s
         )
     };
-    let last = &samples[samples.len() - 1];
-    let mut texts = vec![text(&samples[0])];
-    if samples.len() > 2 {
-        texts.push(text(&samples[samples.len() / 2]));
-    }
-    if samples.len() > 1 {
-        texts.push(text(last));
-    }
-    let limit = curve.end.map_or_else(String::new, |(end, name)| {
-        format!("; {name}: {}", (curve.format)(end))
-    });
+    let indices = BTreeSet::from([0, samples.len() / 2, samples.len() - 1]);
+    let texts = Vec::from_iter(indices.into_iter().map(text)).join(", then ");
+    let limit = curve
+        .end
+        .map(|(end, name)| format!("; {name}: {}", (curve.format)(end)));
     format!(
-        "{}, {}: {}{limit}.",
+        "{}, {}: {texts}{}.",
         curve.title,
         curve.note,
-        texts.join(", then ")
+        limit.unwrap_or_default()
     )
-}
-
-fn time_axis(svg: &mut Svg, until_s: f64, x: &dyn Fn(f64) -> f64) {
-    svg.line("tick-mark", [LEFT, BOTTOM, RIGHT, BOTTOM]);
-    let (unit, per_s) = if until_s < 0.1 { ("ms", 1e3) } else { ("s", 1.0) };
-    let step = round_step(until_s * per_s / 4.0);
-    let digits = (-step.log10().floor()).max(0.0) as usize;
-    let mut tick = 0.0;
-    while tick * step <= until_s * per_s {
-        let time = tick * step;
-        let x = x(time / per_s);
-        svg.line("tick-mark", [x, BOTTOM, x, BOTTOM + 4.0]);
-        let label = format!("{time:.digits$} {unit}");
-        // The last label stays within the drawing.
-        let anchor = if x > RIGHT - 14.0 { "end" } else { "middle" };
-        svg.text("tick", anchor, [x, BOTTOM + 18.0], &label);
-        tick += 1.0;
-    }
 }
 
 /// The distance between grid lines.

@@ -4,9 +4,9 @@
 //! colours, because not every SVG viewer supports them. The drawing follows the viewer's dark mode.
 
 use crate::document::Results;
+use crate::render::counterexample::Counterexample;
 use crate::render::html::svg::theme::{Theme, with_colours};
 use crate::render::html::timeline::{self, Context};
-use crate::render::html::visible_ops::VisibleOps;
 use checker::AnyAnalysis;
 use evidence::coverage::Coverage;
 use history::History;
@@ -22,10 +22,8 @@ pub fn counterexample_svg(
 ) -> Option<String> {
     let redaction = results.redaction();
     let (history, analysis) = (&redaction.history(history), &redaction.analysis(analysis));
-    let violation = analysis.violations.first()?;
-    let row = results.violations.first()?;
-    let ops = VisibleOps::new(violation, row);
-    let timeline = timeline::draw(history, coverage, &ops, Context::Nearby);
+    let (counterexample, violation) = (Counterexample::first(results)?, analysis.violations.first()?);
+    let timeline = timeline::draw(history, coverage, &counterexample, violation, Context::Nearby);
     Some(with_style(&timeline.drawing))
 }
 

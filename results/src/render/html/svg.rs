@@ -7,7 +7,6 @@ pub(super) mod theme;
 
 use crate::highlight::span::StyledSpan;
 use attributes::with_attributes;
-use std::fmt::Write;
 use std::sync::LazyLock;
 
 /// An SVG document under construction.
@@ -28,22 +27,20 @@ impl Svg {
         }
     }
 
+    pub fn width(&self) -> f64 {
+        self.width
+    }
+
     /// Adds a rectangle. `title` is shown on hover, unless it is empty.
     pub fn rect(&mut self, class: &str, [x, y, width, height]: [f64; 4], title: &str) {
         let (width, height) = (width.max(0.0), height.max(0.0));
-        let shape = format!(
-            r#"<rect class="{}" x="{x:.1}" y="{y:.1}" width="{width:.1}" height="{height:.1}""#,
-            escaped(class)
-        );
-        self.write_titled(&shape, "rect", title);
+        let place = format!(r#" x="{x:.1}" y="{y:.1}" width="{width:.1}" height="{height:.1}""#);
+        self.element("rect", class, &place, &tooltip(title));
     }
 
-    /// Adds a line.
     pub fn line(&mut self, class: &str, [x1, y1, x2, y2]: [f64; 4]) {
-        self.write(format_args!(
-            r#"<line class="{}" x1="{x1:.1}" y1="{y1:.1}" x2="{x2:.1}" y2="{y2:.1}"/>"#,
-            escaped(class)
-        ));
+        let ends = format!(r#" x1="{x1:.1}" y1="{y1:.1}" x2="{x2:.1}" y2="{y2:.1}""#);
+        self.element("line", class, &ends, "");
     }
 
     /// Adds a path with the commands `d`.
@@ -53,144 +50,113 @@ impl Svg {
 
     /// Adds a path with a title that is shown on hover.
     pub fn path_titled(&mut self, class: &str, d: &str, title: &str) {
-        let shape = format!(r#"<path class="{}" d="{}""#, escaped(class), escaped(d));
-        self.write_titled(&shape, "path", title);
+        self.element("path", class, &format!(r#" d="{}""#, escaped(d)), &tooltip(title));
     }
 
-    /// Adds monospace text in the largest font size between `size_min` and `size_max` that fits into `width`.
-    /// Text that does not fit at the smallest size is truncated.
-    pub fn text_within(
-        &mut self,
-        class: &str,
-        [x, y]: [f64; 2],
-        text: &str,
-        (width, size_max, size_min): (f64, f64, f64),
-    ) {
-        let fits = width / mono_width("x", 1.0);
-        let size = (fits / text.chars().count().max(1) as f64).clamp(size_min, size_max);
-        let text = crate::text::visible(text, (fits / size + 0.01).max(2.0) as usize);
-        self.write(format_args!(
-            r#"<text class="{}" x="{x:.1}" y="{y:.1}" font-size="{size:.2}">{}</text>"#,
-            escaped(class),
-            escaped(&text)
-        ));
-    }
-
-    /// Adds another drawing of the same size on top.
-    pub fn append(&mut self, other: Svg) {
-        self.body.push_str(&other.body);
-    }
-
-    /// Adds a circle.
     pub fn circle(&mut self, class: &str, [x, y, radius]: [f64; 3]) {
-        self.write(format_args!(
-            r#"<circle class="{}" cx="{x:.1}" cy="{y:.1}" r="{radius:.1}"/>"#,
-            escaped(class)
-        ));
+        self.element(
+            "circle",
+            class,
+            &format!(r#" cx="{x:.1}" cy="{y:.1}" r="{radius:.1}""#),
+            "",
+        );
     }
 
     /// Adds a text. `anchor` is `start`, `middle` or `end`.
     pub fn text(&mut self, class: &str, anchor: &str, [x, y]: [f64; 2], text: &str) {
-        self.write(format_args!(
-            r#"<text class="{}" text-anchor="{anchor}" x="{x:.1}" y="{y:.1}">{}</text>"#,
-            escaped(class),
-            escaped(text)
-        ));
+        let place = format!(r#" text-anchor="{anchor}" x="{x:.1}" y="{y:.1}""#);
+        self.element("text", class, &place, &escaped(text));
     }
 
     /// Adds a text whose parts have their own classes. It starts at `x`.
     pub(super) fn spans(&mut self, class: &str, [x, y]: [f64; 2], size: f64, spans: &[StyledSpan]) {
-        self.write(format_args!(
-            r#"<text class="{}" x="{x:.1}" y="{y:.1}" font-size="{size}">"#,
-            escaped(class)
-        ));
-        for span in spans {
-            let (class, text) = (escaped(&span.class), escaped(&span.text));
-            match class.is_empty() {
-                true => self.body.push_str(&text),
-                false => self.write(format_args!(r#"<tspan class="{class}">{text}</tspan>"#)),
-            }
-        }
-        self.body.push_str("</text>");
+        let markup = |span: &StyledSpan| match span.class.as_str() {
+            "" => escaped(&span.text),
+            class => element("tspan", class, "", &escaped(&span.text)),
+        };
+        let place = format!(r#" x="{x:.1}" y="{y:.1}" font-size="{size}""#);
+        self.element(
+            "text",
+            class,
+            &place,
+            &spans.iter().map(markup).collect::<String>(),
+        );
     }
 
     /// Groups the shapes that `draw` adds. `title` is shown on hover, unless it is empty.
     pub fn group(&mut self, class: &str, title: &str, draw: impl FnOnce(&mut Svg)) {
-        self.write(format_args!(r#"<g class="{}">"#, escaped(class)));
-        if !title.is_empty() {
-            self.write(format_args!("<title>{}</title>", escaped(title)));
-        }
+        self.body += &format!(r#"<g class="{}">{}"#, escaped(class), tooltip(title));
         draw(self);
-        self.body.push_str("</g>");
+        self.body += "</g>";
     }
 
     /// Moves the shapes that `draw` adds upwards.
     pub fn shifted_up(&mut self, distance: f64, draw: impl FnOnce(&mut Svg)) {
-        self.write(format_args!(r#"<g transform="translate(0 -{distance:.1})">"#));
+        self.body += &format!(r#"<g transform="translate(0 -{distance:.1})">"#);
         draw(self);
-        self.body.push_str("</g>");
+        self.body += "</g>";
     }
 
-    /// Adds a text in a rounded box around a centre.
+    /// Adds a text in a rounded box around a centre, within the drawing.
     pub fn pill(&mut self, class: &str, [x, y]: [f64; 2], text: &str) {
         let width = pill_width(text);
-        // Keep the box within the drawing.
-        let margin = width / 2.0 + 1.0;
-        let x = x.clamp(margin, (self.width - width / 2.0 - 1.0).max(margin));
-        self.write(format_args!(
-            r#"<rect class="pill {}" x="{:.1}" y="{:.1}" width="{width:.1}" height="18" rx="9"/>"#,
-            escaped(class),
-            x - width / 2.0,
-            y - 9.0
-        ));
+        let x = x.min(self.width - width / 2.0 - 1.0).max(width / 2.0 + 1.0);
+        let (left, top) = (x - width / 2.0, y - 9.0);
+        let place = format!(r#" x="{left:.1}" y="{top:.1}" width="{width:.1}" height="18" rx="9""#);
+        self.element("rect", &format!("pill {class}"), &place, "");
         self.text(&format!("pilltext {class}"), "middle", [x, y + 3.8], text);
+    }
+
+    /// Adds a horizontal grid line of a plot, with its value on the left.
+    pub fn grid_line(&mut self, [left, right]: [f64; 2], y: f64, value: &str) {
+        self.line("grid", [left, y, right, y]);
+        self.text("tick", "end", [left - 8.0, y + 4.0], value);
     }
 
     /// Returns the finished drawing. Title and description are for screen readers.
     pub fn finish(self, class: &str, title: &str, description: &str) -> String {
-        let drawing = format!(
-            r#"<svg class="{}" viewBox="0 0 {:.0} {:.0}" width="{:.0}" height="{:.0}" role="img" xmlns="http://www.w3.org/2000/svg"><title>{}</title><desc>{}</desc>{SHARED}{}</svg>"#,
-            escaped(class),
-            self.width,
-            self.height,
-            self.width,
-            self.height,
-            escaped(title),
-            escaped(description),
-            self.body
+        let size = format!(
+            r#"width="{:.0}" height="{:.0}" role="img""#,
+            self.width, self.height
         );
-        with_attributes(&drawing)
+        let head = format!("{}<desc>{}</desc>{SHARED}", tooltip(title), escaped(description));
+        self.document(class, &size, &head)
     }
 
     /// Returns a drawing that repeats part of another drawing. It is hidden from screen readers, and
     /// invisible without a style sheet.
     pub fn finish_duplicate(self, class: &str) -> String {
-        let drawing = format!(
-            r#"<svg class="{}" viewBox="0 0 {:.0} {:.0}" display="none" aria-hidden="true" xmlns="http://www.w3.org/2000/svg">{}</svg>"#,
-            escaped(class),
-            self.width,
-            self.height,
-            self.body
-        );
-        with_attributes(&drawing)
+        self.document(class, r#"display="none" aria-hidden="true""#, "")
     }
 
-    fn write_titled(&mut self, shape: &str, element: &str, title: &str) {
-        if title.is_empty() {
-            self.write(format_args!("{shape}/>"));
-        } else {
-            self.write(format_args!(
-                "{shape}><title>{}</title></{element}>",
-                escaped(title)
-            ));
-        }
+    fn document(self, class: &str, attributes: &str, head: &str) -> String {
+        let Svg { body, width, height } = self;
+        let attributes = format!(r#" viewBox="0 0 {width:.0} {height:.0}" {attributes} xmlns="{NAMESPACE}""#);
+        with_attributes(&element("svg", class, &attributes, &format!("{head}{body}")))
     }
 
-    fn write(&mut self, markup: std::fmt::Arguments<'_>) {
-        // Writing to memory cannot fail.
-        let _ = self.body.write_fmt(markup);
+    fn element(&mut self, name: &str, class: &str, attributes: &str, content: &str) {
+        self.body += &element(name, class, attributes, content);
     }
 }
+
+/// The markup of an element. `attributes` and `content` are markup already.
+fn element(name: &str, class: &str, attributes: &str, content: &str) -> String {
+    let class = escaped(class);
+    match content {
+        "" => format!(r#"<{name} class="{class}"{attributes}/>"#),
+        _ => format!(r#"<{name} class="{class}"{attributes}>{content}</{name}>"#),
+    }
+}
+
+fn tooltip(title: &str) -> String {
+    match title {
+        "" => String::new(),
+        _ => format!("<title>{}</title>", escaped(title)),
+    }
+}
+
+const NAMESPACE: &str = "http://www.w3.org/2000/svg";
 
 /// Patterns and arrow heads that all drawings use.
 pub static DEFINITIONS: LazyLock<String> = LazyLock::new(|| with_attributes(SHARED));

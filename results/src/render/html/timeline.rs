@@ -1,27 +1,27 @@
 //! The drawing of a counterexample: nodes are lanes, clients are rows, and operations are bars.
 //!
-//! The operations of the counterexample (the *core*) are solid bars, and nearby operations on the same object
-//! are outlines. Faults are drawn behind them, and ordering constraints are numbered arrows. Bars are to
-//! scale, so operations look concurrent only if they were.
+//! The members of the counterexample are solid bars, and other operations on the same object are outlines.
+//! Faults are drawn behind them, and reasons are numbered arrows. Bars are to scale, so operations look
+//! concurrent only if they were.
 //!
-//! Read next: `faults`, `holds`, `bars` and `arrows` for the layers, `label_space` for text placement.
+//! Read next: `faults`, `holds`, `bars` and `arrows` for the layers, `labels` for text placement.
 
 mod arrows;
 mod bars;
 mod faults;
 mod holds;
-mod label_space;
+mod labels;
 
 use super::axis::Axis;
 use super::svg::Svg;
-use super::visible_ops::VisibleOps;
-use crate::document::core_operations;
+use crate::render::counterexample::{Counterexample, OperationLine};
 use crate::text::{stretch, visible};
-use checker::{ReasonKind, Violation};
+use checker::Violation;
 use evidence::coverage::Coverage;
-use history::holds::HoldEnd;
-use history::{History, NEVER, Operation, Outcome, Value};
-use label_space::{Area, LabelSpace};
+use history::holds::{Hold, HoldEnd};
+use history::{History, NEVER, Operation};
+use labels::{Area, LabelSpace};
+use std::collections::BTreeSet;
 
 const WIDTH: f64 = 860.0;
 const LEFT: f64 = 108.0;
@@ -36,51 +36,41 @@ const ROW_MAX: f64 = 56.0;
 const LANES_HEIGHT: f64 = 420.0;
 /// Maximum number of nearby operations.
 const NEARBY_MAX: usize = 9;
-/// Maximum distance of a nearby operation from the core, as a multiple of the core operations' total
-/// duration.
+/// Maximum distance of a nearby operation from the members, as a multiple of their total duration.
 const NEARBY_REACH: u64 = 2;
 /// Maximum number of context operations in the "all operations" drawing; more would be unreadable.
 const ALL_MAX: usize = 60;
 /// The synthetic time per event, for drawing a history without times.
 const EVENT_NS: u64 = 1_000_000;
 
-/// Which operations on the same object to draw beside the core.
+/// Which operations on the same object to draw beside the members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Context {
-    /// A few nearby operations. Distant operations, such as the final reads, would squeeze the core.
+    /// A few nearby operations. Distant operations, such as the final reads, would squeeze the members.
     Nearby,
     /// All operations, up to a maximum.
     All,
-}
-
-struct Row {
-    client: u64,
-    y: f64,
 }
 
 struct Lane {
     name: String,
     top: f64,
     bottom: f64,
-    rows: Vec<Row>,
+    /// Each client, and the y of the middle of its row.
+    rows: Vec<(u64, f64)>,
 }
 
 /// A drawing under construction.
 struct Drawing<'a> {
     svg: Svg,
-    /// The text layer, which is added on top of everything else at the end.
-    top_layer: Svg,
     history: &'a History,
     /// Whether the axis shows times. Some histories from other tools record only the order of events.
     has_times: bool,
-    /// Whether labels include the key, because the counterexample is on several objects.
-    names_keys: bool,
     axis: Axis,
+    /// A lane for each node, and one more if the node of an operation is unknown.
     lanes: Vec<Lane>,
     top: f64,
     bottom: f64,
-    /// The values of the core, in the order of their colours.
-    values: Vec<Value>,
     space: LabelSpace,
 }
 
@@ -91,71 +81,76 @@ pub struct Timeline {
     pub names: String,
     /// Whether the drawing shows how long clients held a lock.
     pub has_holds: bool,
+    /// Number of drawn operations that are not members.
+    pub others: usize,
 }
 
-pub fn draw(history: &History, coverage: &Coverage, ops: &VisibleOps<'_>, context: Context) -> Timeline {
-    let (violation, row) = (&*ops.violation, &*ops.row);
+/// Draws a counterexample. `violation` has its object, and the short forms of its reasons.
+pub fn draw(
+    history: &History,
+    coverage: &Coverage,
+    counterexample: &Counterexample<'_>,
+    violation: &Violation,
+    context: Context,
+) -> Timeline {
     let has_times = history.end_ns() > 0;
     let by_event = (!has_times).then(|| with_event_times(history));
     let history = by_event.as_ref().unwrap_or(history);
-    let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
-    let others = context_ops(history, violation, context);
-    let shown: Vec<u32> = core.iter().chain(&others).copied().collect();
-    let arcs = violation
+    let holds = history::holds::holds(history, Some(violation.key));
+    let members = Vec::from_iter(counterexample.members().map(|line| operation(history, line)));
+    let others = others(history, counterexample, violation.key, &holds, context);
+    let shown = [&others[..], &members[..]].concat();
+    let arcs = counterexample
         .reasons
         .iter()
-        .filter(|reason| reason.kind == ReasonKind::Value && reason.from != reason.to)
-        .count();
-    let top = 16.0 + 22.0 * arcs as f64;
-    let row_min = match context {
-        Context::Nearby => ROW_MIN,
-        Context::All => ROW_MIN_OF_ALL,
-    };
-    let lanes = lanes(history, &shown, top, row_min);
+        .filter(|it| it.ends.is_some() && !it.is_real_time());
+    let top = 16.0 + 22.0 * arcs.count() as f64;
+    let lanes = lanes(history, &shown, top, context);
     let bottom = lanes.last().map_or(top, |lane| lane.bottom);
-    let height = bottom + 26.0;
+    let mut names = Svg::new(LEFT, bottom + 26.0);
+    names.rect("names-ground", [0.0, top, LEFT, bottom - top], "");
+    name_lanes(&mut names, &lanes);
     let mut drawing = Drawing {
-        svg: Svg::new(WIDTH, height),
-        top_layer: Svg::new(WIDTH, height),
+        svg: Svg::new(WIDTH, bottom + 26.0),
         history,
         has_times,
-        names_keys: row.core.iter().any(|member| member.key.is_some()),
-        axis: axis(history, coverage, &shown),
+        axis: axis(coverage, &shown),
         lanes,
         top,
         bottom,
-        values: values(history, &core),
         space: LabelSpace::new(Area::new(LEFT, 0.0, RIGHT - LEFT, bottom)),
     };
+    let bars = drawing.place_bars(counterexample, &shown);
     drawing.background();
-    drawing.no_quorum(coverage);
-    drawing.faults(coverage);
-    let has_holds = drawing.holds(violation.key, &core, &others);
-    drawing.bars(violation, &others);
-    let pills = drawing.arrows(violation);
+    drawing
+        .axis
+        .shade_lost_quorum(&mut drawing.svg, coverage, top, bottom);
+    let of_faults = drawing.faults(coverage);
+    let has_holds = drawing.holds(&holds, &bars);
+    let mut of_others = Vec::from_iter(bars.iter().map(|bar| drawing.bar(bar)));
+    let of_members = of_others.split_off(others.len());
+    let of_arrows = drawing.arrows(counterexample, violation, &bars);
+    bars.iter().for_each(|bar| bar.draw_letter(&mut drawing.svg));
     // Labels are placed in the order of their importance.
-    for member in &violation.core {
-        let operation = &history.operations[member.operation as usize];
-        drawing.label(operation, Some(member.label));
+    for label in [of_members, of_arrows, of_faults, of_others].iter().flatten() {
+        drawing.space.place(&mut drawing.svg, label);
     }
-    for pill in &pills {
-        drawing.pill(pill.class, &pill.candidates, &pill.label);
-    }
-    drawing.fault_labels(coverage);
-    for number in &others {
-        drawing.label(&history.operations[*number as usize], None);
-    }
-    let mut names = Svg::new(LEFT, height);
-    names.rect("names-ground", [0.0, top, LEFT, bottom - top], "");
-    name_lanes(&mut names, &drawing.lanes);
-    drawing.svg.append(drawing.top_layer);
+    let row = counterexample.violation;
     Timeline {
         drawing: drawing
             .svg
             .finish("timeline", &row.sentence, &row.detail.join(" ")),
         names: names.finish_duplicate("names"),
         has_holds,
+        others: others.len(),
     }
+}
+
+/// Finds a listed operation in the history.
+fn operation<'h>(history: &'h History, line: &OperationLine<'_>) -> &'h Operation {
+    &history.operations[history
+        .operations
+        .partition_point(|it| it.invoke < line.row.index)]
 }
 
 /// Gives the operations of a history without times synthetic times, based on their event numbers.
@@ -172,17 +167,10 @@ fn with_event_times(history: &History) -> History {
 }
 
 /// The time axis that covers the shown operations. Breaks that contain a fault's start or end are wider.
-fn axis(history: &History, coverage: &Coverage, shown: &[u32]) -> Axis {
-    let moments = shown.iter().flat_map(|number| {
-        let operation = &history.operations[*number as usize];
-        [operation.start_ns, operation.known_end_ns()]
-    });
-    let changes: Vec<u64> = coverage
-        .faults
-        .iter()
-        .filter_map(|span| span.active_ns(u64::MAX))
-        .flat_map(|(start, end)| [start, end])
-        .collect();
+fn axis(coverage: &Coverage, shown: &[&Operation]) -> Axis {
+    let moments = shown.iter().flat_map(|it| [it.start_ns, it.known_end_ns()]);
+    let faults = coverage.faults.iter().filter_map(|span| span.active_ns(u64::MAX));
+    let changes: Vec<u64> = faults.flat_map(<[u64; 2]>::from).collect();
     Axis::new(moments.collect(), &changes, LEFT + 6.0, RIGHT - 14.0)
 }
 
@@ -190,166 +178,133 @@ fn name_lanes(svg: &mut Svg, lanes: &[Lane]) {
     for lane in lanes {
         let middle = (lane.top + lane.bottom) / 2.0;
         svg.text("lane-name", "start", [10.0, middle + 4.5], &lane.name);
-        for row in &lane.rows {
-            let name = format!("client {}", row.client);
-            svg.text("client-name", "end", [LEFT - 8.0, row.y + 3.5], &name);
+        for (client, y) in &lane.rows {
+            svg.text(
+                "client-name",
+                "end",
+                [LEFT - 8.0, y + 3.5],
+                &format!("client {client}"),
+            );
         }
     }
 }
 
-/// The values of the core operations in the order of their colours, as in
-/// [`crate::highlight::palette::Palette`].
-fn values(history: &History, core: &[u32]) -> Vec<Value> {
-    let mut values = Vec::new();
-    for number in core {
-        let value = value_of(&history.operations[*number as usize]);
-        if !value.is_null() && !values.contains(&value) {
-            values.push(value);
-        }
-    }
-    values
-}
-
-/// The value that an operation is about: its output if it succeeded, otherwise its input.
-fn value_of(operation: &Operation) -> Value {
-    match operation.outcome {
-        Outcome::Ok => operation.output,
-        Outcome::Fail | Outcome::Info => operation.input,
-    }
-}
-
-/// The operations to draw beside the core, nearest in time first. Releases of locks that the core acquired
-/// come before all others.
-pub fn context_ops(history: &History, violation: &Violation, context: Context) -> Vec<u32> {
-    let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
-    let core_operations: Vec<&Operation> = core_operations(history, violation).collect();
-    let releases = releases(history, violation.key, &core);
-    let distance = |operation: &Operation| {
-        let to_member = |member: &&Operation| {
-            let after = operation.start_ns.saturating_sub(member.known_end_ns());
-            after.max(member.start_ns.saturating_sub(operation.known_end_ns()))
-        };
-        core_operations.iter().map(to_member).min().unwrap_or(0)
+/// The operations to draw beside the members, nearest in time first. The other listed operations, and the
+/// releases of locks that members acquired, come before all others.
+fn others<'h>(
+    history: &'h History,
+    counterexample: &Counterexample<'_>,
+    key: u32,
+    holds: &[Hold],
+    context: Context,
+) -> Vec<&'h Operation> {
+    let members = Vec::from_iter(counterexample.members().map(|line| operation(history, line)));
+    let invoke = |number: u32| history.operations[number as usize].invoke;
+    let is_member = |invoke: u32| members.iter().any(|member| member.invoke == invoke);
+    let mut wanted = BTreeSet::from_iter(counterexample.operations.iter().map(|line| line.row.index));
+    wanted.extend(holds.iter().filter_map(|hold| match hold.end {
+        HoldEnd::Release(release) if is_member(invoke(hold.acquire)) => Some(invoke(release)),
+        _ => None,
+    }));
+    let gap = |from: &Operation, to: &Operation| to.start_ns.saturating_sub(from.known_end_ns());
+    let distance = |it: &Operation| {
+        members
+            .iter()
+            .map(|member| gap(member, it).max(gap(it, member)))
+            .min()
     };
-    let duration = |operation: &&Operation| operation.known_end_ns().saturating_sub(operation.start_ns);
-    let core_ns = core_operations.iter().map(duration).fold(0, u64::saturating_add);
+    let durations = members
+        .iter()
+        .map(|it| it.known_end_ns().saturating_sub(it.start_ns));
     let (distance_max, count_max) = match context {
-        Context::Nearby => (core_ns.saturating_mul(NEARBY_REACH), NEARBY_MAX),
+        Context::Nearby => (
+            durations
+                .fold(0, u64::saturating_add)
+                .saturating_mul(NEARBY_REACH),
+            NEARBY_MAX,
+        ),
         Context::All => (u64::MAX, ALL_MAX),
     };
-    let mut others: Vec<(bool, u64, u32)> = history
-        .operations
-        .iter()
-        .zip(0u32..)
-        .filter(|(operation, number)| operation.key == violation.key && !core.contains(number))
-        .map(|(operation, number)| (!releases.contains(&number), distance(operation), number))
-        .filter(|(is_other, distance, _)| !is_other || *distance <= distance_max)
-        .collect();
-    others.sort_unstable();
+    let mut others = Vec::from_iter(history.operations.iter().filter(|it| it.key == key));
+    others.retain(|it| !is_member(it.invoke));
+    others.retain(|it| wanted.contains(&it.invoke) || distance(it) <= Some(distance_max));
+    others.sort_by_cached_key(|it| (!wanted.contains(&it.invoke), distance(it)));
     others.truncate(count_max);
-    others.into_iter().map(|(.., number)| number).collect()
+    others
 }
 
-/// The operations that release the locks acquired by `acquires`.
-fn releases(history: &History, key: u32, acquires: &[u32]) -> Vec<u32> {
-    let holds = history::holds::holds(history, Some(key)).into_iter();
-    let ended = holds.filter(|hold| acquires.contains(&hold.acquire));
-    ended
-        .filter_map(|hold| match hold.end {
-            HoldEnd::Release(release) => Some(release),
-            HoldEnd::ClientEnd | HoldEnd::Never => None,
-        })
-        .collect()
+/// The index of an operation's lane.
+fn lane_of(history: &History, operation: &Operation) -> usize {
+    usize::from(operation.node).min(history.nodes.len())
 }
 
-/// A lane for each node, with a row for each client that has an operation there.
-fn lanes(history: &History, shown: &[u32], mut top: f64, row_min: f64) -> Vec<Lane> {
-    let mut names: Vec<String> = history.nodes.clone();
-    if names.is_empty() {
-        names.push("clients".to_owned());
+/// The lanes, with a row for each client that has an operation there.
+fn lanes(history: &History, shown: &[&Operation], mut top: f64, context: Context) -> Vec<Lane> {
+    let mut clients = vec![BTreeSet::new(); history.nodes.len() + 1];
+    for operation in shown {
+        clients[lane_of(history, operation)].insert(history.client(operation));
     }
-    let clients: Vec<Vec<u64>> = (0..names.len())
-        .map(|node| clients_of(history, shown, node))
-        .collect();
+    clients.pop_if(|without_node| without_node.is_empty());
     let rows: usize = clients.iter().map(|clients| clients.len().max(1)).sum();
-    let row_height = ((LANES_HEIGHT - names.len() as f64 * LANE_GAP) / rows as f64).clamp(row_min, ROW_MAX);
+    let row_min = if context == Context::All {
+        ROW_MIN_OF_ALL
+    } else {
+        ROW_MIN
+    };
+    let row_height = ((LANES_HEIGHT - clients.len() as f64 * LANE_GAP) / rows as f64).clamp(row_min, ROW_MAX);
     let mut lanes = Vec::new();
-    for (name, clients) in names.iter().zip(clients) {
-        let row = |(client, index): (u64, i32)| Row {
-            client,
-            y: top + LANE_GAP / 2.0 + row_height * (f64::from(index) + 0.5),
-        };
-        let rows: Vec<Row> = clients.into_iter().zip(0..).map(row).collect();
-        let bottom = top + LANE_GAP + row_height * (rows.len().max(1) as f64);
+    for (index, clients) in clients.into_iter().enumerate() {
+        let bottom = top + LANE_GAP + row_height * (clients.len().max(1) as f64);
+        let heights = (0u32..).map(|row| top + LANE_GAP / 2.0 + row_height * (f64::from(row) + 0.5));
         lanes.push(Lane {
-            name: visible(name, 14),
+            name: visible(history.nodes.get(index).map_or("clients", String::as_str), 14),
             top,
             bottom,
-            rows,
+            rows: clients.into_iter().zip(heights).collect(),
         });
         top = bottom;
     }
     lanes
 }
 
-/// The clients with an operation at a node, in order. Without nodes there is one lane for all.
-fn clients_of(history: &History, shown: &[u32], node: usize) -> Vec<u64> {
-    let mut clients: Vec<u64> = shown
-        .iter()
-        .map(|number| &history.operations[*number as usize])
-        .filter(|operation| history.nodes.is_empty() || usize::from(operation.node) == node)
-        .map(|operation| history.client(operation))
-        .collect();
-    clients.sort_unstable();
-    clients.dedup();
-    clients
-}
-
 impl Drawing<'_> {
     /// Draws the lanes, names, grid and breaks.
     fn background(&mut self) {
-        for (number, lane) in self.lanes.iter().enumerate() {
-            let class = if number % 2 == 0 { "lane even" } else { "lane odd" };
-            let height = lane.bottom - lane.top;
-            self.svg.rect(class, [LEFT, lane.top, RIGHT - LEFT, height], "");
+        let (svg, top, bottom) = (&mut self.svg, self.top, self.bottom);
+        for (lane, class) in self
+            .lanes
+            .iter()
+            .zip(["lane even", "lane odd"].into_iter().cycle())
+        {
+            svg.rect(class, [LEFT, lane.top, RIGHT - LEFT, lane.bottom - lane.top], "");
         }
-        name_lanes(&mut self.svg, &self.lanes);
-        let ticks = self.axis.ticks(110.0);
-        let step = ticks
-            .windows(2)
-            .map(|pair| pair[1].abs_diff(pair[0]))
-            .min()
-            .unwrap_or(1_000_000);
-        let digits = (1..9).find(|digits| 10u64.pow(9 - digits) <= step).unwrap_or(9) as usize;
-        for tick in ticks {
+        name_lanes(svg, &self.lanes);
+        for (tick, time) in self.axis.ticks(110.0) {
             let text = match self.has_times {
-                true => format!("{:.digits$} s", tick as f64 / 1e9),
+                true => time,
                 false if tick % EVENT_NS == 0 => format!("event {}", tick / EVENT_NS),
                 false => continue,
             };
             let x = self.axis.x(tick);
-            self.svg.line("grid", [x, self.top, x, self.bottom]);
-            self.svg.text("tick", "middle", [x, self.bottom + 17.0], &text);
+            svg.line("grid", [x, top, x, bottom]);
+            svg.text("tick", "middle", [x, bottom + 17.0], &text);
         }
         for (left, right, duration_ns) in self.axis.breaks() {
-            let height = self.bottom - self.top;
-            self.svg
-                .rect("break", [left, self.top, right - left, height], "not to scale");
+            svg.rect("break", [left, top, right - left, bottom - top], "not to scale");
             for x in [left, right] {
-                self.svg.path("break-edge", &zigzag(x, self.top, self.bottom));
+                svg.path("break-edge", &zigzag(x, top, bottom));
             }
-            let position = [(left + right) / 2.0, self.bottom + 17.0];
             let text = match self.has_times {
                 true => format!("// {}", stretch(duration_ns)),
                 false => "//".to_owned(),
             };
-            self.svg.text("break-text", "middle", position, &text);
+            svg.text(
+                "break-text",
+                "middle",
+                [(left + right) / 2.0, bottom + 17.0],
+                &text,
+            );
         }
-    }
-
-    fn lane(&self, node: &str) -> Option<usize> {
-        let node = visible(node, 14);
-        self.lanes.iter().position(|lane| lane.name == node)
     }
 }
 

@@ -76,8 +76,5 @@ pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &R
         sections.push(fenced(&typed));
         sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
     }
-    if !sections.is_empty() {
-        sections.insert(0, "## How to reproduce".to_owned());
-    }
     sections
 }

@@ -1,104 +1,69 @@
 //! The section "What happened" of a bug report: faults and operations in one table, ordered by time.
 
-use super::Repetition;
-use crate::document::{FaultRow, Results, ViolationRow};
-use crate::render::counterexample::Counterexample;
-use crate::render::layout::OperationLine;
+use super::{Repetition, headed};
+use crate::document::FaultRow;
+use crate::render::counterexample::{Counterexample, Event, FaultEvent, Faults, OperationLine, chronology};
 use crate::render::markdown::{cell, prose, prose_cell, table};
-use crate::text::{capitalized, counted, listed, seconds, visible};
+use crate::text::{capitalized, counted, listed, visible};
 
-/// Maximum number of listed faults.
-const FAULTS_MAX: usize = 12;
-
-/// The time at which the first violation is complete. Later faults cannot have caused it.
-fn end_s(results: &Results) -> f64 {
-    let violation = results.violations.first();
-    violation.map_or(f64::INFINITY, |violation| violation.window_s[1])
-}
-
-/// The last faults that began before the first violation was complete, and the number of earlier faults.
-pub(super) fn shown_faults(results: &Results) -> (Vec<&FaultRow>, usize) {
-    // A stepped round has no faults, and those of earlier rounds do not affect it.
-    if results.stepped_violation().is_some() {
-        return (Vec::new(), 0);
-    }
-    let started_s = |fault: &FaultRow| fault.started_s.unwrap_or(f64::INFINITY);
-    let faults = results.faults.iter();
-    let mut faults: Vec<&FaultRow> = faults.filter(|fault| started_s(fault) < end_s(results)).collect();
-    faults.sort_by(|a, b| started_s(a).total_cmp(&started_s(b)));
-    let omitted = faults.len().saturating_sub(FAULTS_MAX);
-    (faults.split_off(omitted), omitted)
-}
-
-pub(super) fn sections(results: &Results, repetition: &Repetition) -> Vec<String> {
-    let (faults, omitted) = shown_faults(results);
-    let mut rows: Vec<(f64, String)> = Vec::new();
-    for fault in faults {
-        let (start, end) = describe(fault);
-        let (start, end) = match repetition.fault_purposes.get(&fault.id) {
-            Some(purpose) => {
-                let purpose = visible(purpose, 300);
-                // The generic end of a packet fault only repeats its filter.
-                let end = if fault.kind == "packet" {
-                    format!("End of: {purpose}")
-                } else {
-                    end
-                };
-                (
-                    format!("{} ({})", prose_cell(&capitalized(&purpose)), prose_cell(&start)),
-                    end,
-                )
-            }
-            None => (prose_cell(&start), end),
-        };
-        for (at_s, text) in [(fault.started_s, start), (fault.ended_s, prose_cell(&end))] {
-            let at_s = at_s.filter(|at_s| *at_s <= end_s(results));
-            rows.extend(at_s.map(|at_s| (at_s, format!("| {at_s:.3} s | | {text} |"))));
+pub(super) fn sections(
+    counterexample: Option<&Counterexample<'_>>,
+    faults: &Faults<'_>,
+    repetition: &Repetition,
+) -> Vec<String> {
+    let operations = counterexample.map_or(&[][..], |it| &it.operations[..]);
+    let mut rows = Vec::new();
+    for (at_s, event) in chronology(operations, faults) {
+        match event {
+            Event::Fault(event) => rows.push(format!("| {at_s:.3} s | | {} |", fault(event, repetition))),
+            Event::Started(line) => rows.push(operation(line, !repetition.client_program.is_empty())),
+            Event::Completed(_) => {}
         }
     }
-    let violation = results.violations.first();
-    let has_program = !repetition.client_program.is_empty();
-    if let Some(violation) = violation {
-        for member in violation.shown_with_sources() {
-            rows.push((
-                seconds(member.start_ns),
-                operation(
-                    Counterexample { results, violation }.operation(member),
-                    has_program,
-                ),
+    let mut sections = Vec::from_iter((!rows.is_empty()).then(|| table("| time | | event |", rows)));
+    if faults.omitted_earlier > 0 {
+        sections.push(format!(
+            "{} came before.",
+            counted(faults.omitted_earlier, "more fault")
+        ));
+    }
+    sections.extend(faults.omitted_note());
+    if let Some(counterexample) = counterexample {
+        sections.extend(counterexample.operation_notes());
+        let key = &counterexample.violation.key;
+        if !key.is_null() && operations.iter().all(|it| it.row.key.is_none()) {
+            sections.push(format!(
+                "The violation is on key {}.",
+                prose(&visible(&key.to_string(), 80))
             ));
         }
     }
-    if rows.is_empty() {
-        return Vec::new();
+    headed("What happened", sections)
+}
+
+/// The cell for the start or end of a fault, with the purpose that the schedule gives for the fault.
+fn fault(event: &FaultEvent<'_>, repetition: &Repetition) -> String {
+    let (start, end) = describe(event.fault);
+    let purpose = repetition.fault_purposes.get(&event.fault.id);
+    match (purpose.map(|purpose| visible(purpose, 300)), event.is_start) {
+        (Some(purpose), true) => format!("{} ({})", prose_cell(&capitalized(&purpose)), prose_cell(&start)),
+        // The generic end of a packet fault only repeats its filter.
+        (Some(purpose), false) if event.fault.kind == "packet" => prose_cell(&format!("End of: {purpose}")),
+        (_, true) => prose_cell(&start),
+        (_, false) => prose_cell(&end),
     }
-    rows.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let table = table("| time | | event |", rows.into_iter().map(|(_, row)| row));
-    let mut sections = vec!["## What happened".to_owned(), table];
-    if omitted > 0 {
-        let faults = capitalized(&counted(omitted, "more fault"));
-        sections.push(format!("{faults} came before."));
-    }
-    sections.extend(violation.and_then(ViolationRow::hidden));
-    let has_one_key = |violation: &&ViolationRow| violation.core.iter().all(|member| member.key.is_none());
-    if let Some(violation) = violation.filter(|violation| !violation.key.is_null() && has_one_key(violation))
-    {
-        let key = prose(&visible(&violation.key.to_string(), 80));
-        sections.push(format!("The violation is on key {key}."));
-    }
-    sections
 }
 
 /// The row of an operation: `| 1.304 – 1.310 s | A | client 3 at n2: write(7) → 7 |`
 ///
 /// A client program is assigned a node, but may send its requests to any node.
-fn operation(line: OperationLine, has_program: bool) -> String {
+fn operation(line: &OperationLine<'_>, has_program: bool) -> String {
     let node = match (line.node.as_deref().map(prose_cell), has_program) {
         (Some(node), true) => format!(" (assigned to {node})"),
         (Some(node), false) => format!(" at {node}"),
         (None, _) => String::new(),
     };
-    let (when, label, client) = (line.when, line.label, line.client);
+    let (when, label, client) = (&line.when, &line.label, line.row.client);
     format!(
         "| {when} | {label} | client {client}{node}: {} |",
         cell(&line.call)

@@ -26,33 +26,31 @@ pub fn scene(
     columns: &Columns,
 ) -> Value {
     let header = history.header.as_ref();
-    let spans = |spans: &[(u64, u64)]| -> Vec<[u64; 2]> {
-        let first = spans.iter().take(LIST_MAX);
-        first
-            .map(|(start, end)| [microseconds(*start), microseconds(*end)])
-            .collect()
-    };
-    let lanes = view_context.lanes.iter().zip(0..).flat_map(|(lane, node)| {
-        let span = move |span: &super::LaneSpan| {
-            json!([
-                node,
-                span.class,
-                microseconds(span.start_ns),
-                microseconds(span.end_ns),
-                span.title,
-                u8::from(span.flaps)
-            ])
-        };
-        lane.iter().map(span)
+    let periods = |periods: &[(u64, u64)]| Vec::from_iter(periods.iter().take(LIST_MAX).copied().map(in_us));
+    let lanes = view_context.faults.iter().map(|span| {
+        let [start, end] = in_us(span.period);
+        json!([
+            span.node,
+            span.class,
+            start,
+            end,
+            span.title,
+            u8::from(span.flaps)
+        ])
     });
-    let violation = |violation: &EmbeddedViolation| {
-        let core = violation.core.iter();
-        let core: Vec<Value> = core
-            .map(|(letter, number)| json!([letter, history.operations[*number as usize].invoke]))
-            .collect();
-        let [from, to] = [violation.span.0, violation.span.1].map(microseconds);
-        json!([from, to, super::search_for_key(history, violation.key), core])
+    let violation = |violation: &EmbeddedViolation<'_>| {
+        let members = Vec::from_iter(violation.members.iter().map(|it| json!([it.label, it.index])));
+        let [from, to] = in_us(violation.span);
+        json!([from, to, super::search_for_key(history, violation.key), members])
     };
+    let [start, end] = in_us(crate::render::html::overview::time_range(history));
+    let whole = [start, end.max(start + 1)];
+    // The page opens with the first violation and a margin in view.
+    let window = view_context.violations.first().map_or(whole, |violation| {
+        let [start, end] = in_us(violation.span);
+        let margin = (end.saturating_sub(start) / 2).max(MARGIN_MIN_US);
+        [start.saturating_sub(margin), end + margin]
+    });
     let keys: Vec<u64> = columns
         .keys
         .iter()
@@ -64,15 +62,15 @@ pub fn scene(
         "clients": header.map_or(0, |header| header.clients),
         "timeout": header.map_or(0, |header| microseconds(header.client_timeout_ns)),
         "nothing": crate::text::nothing(history),
-        "span": time_range(history),
-        "window": window(history, view_context),
+        "span": whole,
+        "window": window,
         "nodes": history.nodes.iter().map(name).collect::<Vec<_>>(),
         "functions": history.functions.iter().map(name).collect::<Vec<_>>(),
         "lines": lines.names.iter().map(|(name, node)| json!([name, node])).collect::<Vec<_>>(),
         "phases": phases(history).iter().take(LIST_MAX).map(|(phase, start, end)| json!([phase.name(), microseconds(*start), microseconds(*end)])).collect::<Vec<_>>(),
         "lanes": lanes.take(LIST_MAX).collect::<Vec<_>>(),
-        "noQuorum": spans(view_context.no_quorum),
-        "onAndOff": spans(view_context.on_and_off),
+        "noQuorum": periods(&view_context.coverage.no_quorum),
+        "onAndOff": periods(&view_context.coverage.quorum_on_and_off),
         "violations": view_context.violations.iter().map(violation).collect::<Vec<_>>(),
         "keys": keys,
         "texts": strings.into_list(),
@@ -80,33 +78,6 @@ pub fn scene(
     })
 }
 
-fn time_range(history: &History) -> [u64; 2] {
-    let (start, end) = crate::render::html::overview::time_range(history);
-    [
-        microseconds(start),
-        microseconds(end).max(microseconds(start) + 1),
-    ]
-}
-
-/// The time range in view when the page opens: the first violation with a margin, or the whole run.
-fn window(history: &History, view_context: &ViewContext<'_>) -> [u64; 2] {
-    let core = view_context
-        .violations
-        .first()
-        .map_or(&[][..], |violation| &violation.core);
-    let operations = core
-        .iter()
-        .map(|(_, number)| &history.operations[*number as usize]);
-    let start = operations
-        .clone()
-        .map(|operation| microseconds(operation.start_ns))
-        .min();
-    let end = operations
-        .map(|operation| microseconds(operation.known_end_ns()))
-        .max();
-    let (Some(start), Some(end)) = (start, end) else {
-        return time_range(history);
-    };
-    let margin = ((end.saturating_sub(start)) / 2).max(MARGIN_MIN_US);
-    [start.saturating_sub(margin), end.saturating_add(margin)]
+fn in_us((start_ns, end_ns): (u64, u64)) -> [u64; 2] {
+    [start_ns, end_ns].map(microseconds)
 }

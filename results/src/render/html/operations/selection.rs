@@ -1,7 +1,7 @@
 //! Selects the operations to embed: all of them or, for a very long run, the operations around the
 //! violations.
 
-use super::ViewContext;
+use super::EmbeddedViolation;
 use crate::text::{count, seconds};
 use history::History;
 
@@ -19,7 +19,7 @@ pub struct Selection {
 
 /// Selects all operations if there are at most `ops_max`. Otherwise prefers operations on the violated
 /// objects, then operations near the violations in time. Without violations, selects the first operations.
-pub fn select(history: &History, view_context: &ViewContext<'_>, ops_max: usize) -> Selection {
+pub fn select(history: &History, violations: &[EmbeddedViolation<'_>], ops_max: usize) -> Selection {
     let operations = &history.operations;
     let mut numbers: Vec<u32> = (0..operations.len() as u32).collect();
     numbers.sort_by_key(|number| operations[*number as usize].start_ns);
@@ -29,7 +29,6 @@ pub fn select(history: &History, view_context: &ViewContext<'_>, ops_max: usize)
             left_out: String::new(),
         };
     }
-    let violations = view_context.violations;
     let is_on_violated_object = |number: &u32| {
         let key = operations[*number as usize].key;
         violations.iter().any(|violation| violation.key == key)
@@ -57,11 +56,7 @@ pub fn select(history: &History, view_context: &ViewContext<'_>, ops_max: usize)
          latency cover the whole run.",
         count(numbers.len()),
         count(operations.len()),
-        if violations.is_empty() {
-            ""
-        } else {
-            ", those around the violations"
-        },
+        violations.first().map_or("", |_| ", those around the violations"),
         start_s(numbers.first()),
         start_s(numbers.last()),
     );
@@ -70,7 +65,6 @@ pub fn select(history: &History, view_context: &ViewContext<'_>, ops_max: usize)
 
 #[cfg(test)]
 mod tests {
-    use super::super::EmbeddedViolation;
     use super::*;
     use history::{Operation, Outcome, Value};
 
@@ -95,18 +89,9 @@ mod tests {
         }
     }
 
-    fn view_context(violations: &[EmbeddedViolation]) -> ViewContext<'_> {
-        ViewContext {
-            lanes: &[],
-            no_quorum: &[],
-            on_and_off: &[],
-            violations,
-        }
-    }
-
     #[test]
     fn a_history_within_the_limit_is_embedded_whole() {
-        let selection = select(&history(50), &view_context(&[]), 50);
+        let selection = select(&history(50), &[], 50);
         assert_eq!((selection.numbers.len(), selection.left_out.as_str()), (50, ""));
     }
 
@@ -115,9 +100,9 @@ mod tests {
         let violations = [EmbeddedViolation {
             key: 3,
             span: (20_000_000_000, 21_000_000_000),
-            core: vec![("A".to_owned(), 3)],
+            members: &[],
         }];
-        let selection = select(&history(50), &view_context(&violations), 40);
+        let selection = select(&history(50), &violations, 40);
         assert_eq!(
             selection.numbers,
             [3].into_iter().chain(15..=26).collect::<Vec<_>>()
@@ -129,7 +114,7 @@ mod tests {
             "{}",
             selection.left_out
         );
-        let selection = select(&history(50), &view_context(&violations), 4);
+        let selection = select(&history(50), &violations, 4);
         assert_eq!(
             selection.numbers,
             [3, 15, 16, 17],
@@ -139,7 +124,7 @@ mod tests {
 
     #[test]
     fn without_a_violation_the_first_operations_are_kept() {
-        let selection = select(&history(50), &view_context(&[]), 10);
+        let selection = select(&history(50), &[], 10);
         assert_eq!(selection.numbers, (0..10).collect::<Vec<_>>());
         assert!(
             selection

@@ -1,216 +1,242 @@
-//! The faults of the whole run, one lane per node.
+//! The faults, primaries and versions of the whole run, one lane per node.
 //!
 //! Partitions are coloured by the side that a node is on, and stopped periods are drawn over them. Packet,
 //! disk and clock faults are a thin stripe at the bottom of a lane. A stripe at the top marks the primary,
-//! and vertical marks show log lines about primary changes. Read next: `legend`.
+//! vertical marks show log lines about primary changes, and a band below the lane shows the node's version in a
+//! run with upgrades. Read next: `legend`.
 
-use super::{LANE, LEFT, RIGHT, TimeScale};
+use super::legend::Entry;
+use super::{LANE, LEFT, RIGHT};
 use crate::document::phases::{SHRINK, STEPS, named_phases};
+use crate::document::versions::of_node;
 use crate::log_file::noted_line;
+use crate::render::html::axis::Axis;
 use crate::render::html::svg::{Svg, text_width};
 use crate::text::{names, visible};
-use evidence::coverage::Coverage;
 use evidence::coverage::quorum::reached;
-use history::timeline::{FaultSpan, PrimaryClaim, exits};
+use evidence::coverage::{Coverage, FaultNames};
+use history::timeline::{FaultSpan, exits, primary_claims};
 use history::{Fault, History, Note, Outcome};
+use indexmap::IndexSet;
 
-/// Height of the stripe for packet, disk and clock faults.
-pub const STRIPE: f64 = 4.0;
-pub const PRIMARY_STRIPE: f64 = 3.0;
-/// Width of the mark of a log line.
-const LOG_MARK: f64 = 1.5;
 /// Baseline of the title and of the legend beside it.
 pub const BASELINE: f64 = 17.0;
 const LABEL_SIZE: f64 = 9.5;
+/// The CSS classes for versions, assigned in order of first use. They repeat if there are more versions.
+const VERSION_CLASSES: [&str; 4] = ["version-0", "version-1", "version-2", "version-3"];
 
-/// A fault on one node's lane.
-#[derive(Clone, Debug)]
+/// A period on one node's lane.
+#[derive(Debug, Default)]
 pub struct LaneSpan {
-    /// The CSS class: `cut-minority` (the node reaches no majority), `cut-majority`, `down`, `paused` or
-    /// `disturbed`.
+    /// The node, as an index of [`History::nodes`].
+    pub node: usize,
+    /// The CSS class. For a fault: `cut-minority` (the node reaches no majority), `cut-majority`, `down`,
+    /// `paused` or `disturbed`.
     pub class: &'static str,
     /// The fault kind, as in `--nemesis`.
     pub kind: String,
     /// Whether the fault toggled on and off while it was active.
     pub flaps: bool,
-    /// The confirmed start, in nanoseconds.
-    pub start_ns: u64,
-    pub end_ns: u64,
+    /// The confirmed start and end, in nanoseconds.
+    pub period: (u64, u64),
     /// The tooltip.
     pub title: String,
     /// The label, shown if there is space: the peers that the node is cut off from.
     pub label: String,
 }
 
-/// The faults on each node, in drawing order: partitions, then stopped periods (when the node's links matter
+impl LaneSpan {
+    fn new(node: usize, class: &'static str, period: (u64, u64), title: String) -> LaneSpan {
+        LaneSpan {
+            node,
+            class,
+            period,
+            title,
+            ..LaneSpan::default()
+        }
+    }
+}
+
+/// The top of a span of this class within its lane, and its height.
+pub fn band(class: &str) -> (f64, f64) {
+    match class {
+        "disturbed" => (LANE - 6.0, 4.0),
+        "primary" => (1.0, 3.0),
+        _ if VERSION_CLASSES.contains(&class) => (LANE - 2.5, 2.5),
+        _ => (1.0, LANE - 3.0),
+    }
+}
+
+/// The faults and crashes, in drawing order: partitions, then stopped periods (when the node's links matter
 /// less), then disturbances.
-pub fn lanes(history: &History, coverage: &Coverage) -> Vec<Vec<LaneSpan>> {
-    history
-        .nodes
-        .iter()
-        .map(|node| lane(history, coverage, node))
-        .collect()
-}
-
-fn lane(history: &History, coverage: &Coverage, node: &str) -> Vec<LaneSpan> {
+pub fn faults(history: &History, coverage: &Coverage) -> Vec<LaneSpan> {
     let end_ns = history.end_ns().max(1);
-    let mut lane = Vec::new();
-    for layer in [Layer::Partition, Layer::Stopped, Layer::Disturbance] {
-        let of_layer = |span: &&FaultSpan| Layer::new(&span.fault) == layer;
-        for span in coverage.faults.iter().filter(of_layer) {
-            let active = match layer {
-                Layer::Stopped => span.stopped_ns(history, node, end_ns),
-                Layer::Partition | Layer::Disturbance => span.active_ns(end_ns),
-            };
-            // The middle node of a bridge belongs to a side, but no node is cut off from it.
-            if let Some(active) = active
-                && span.fault.nodes().contains(&node)
-            {
-                let mut drawn = fault_span(&span.fault, active, node, &history.nodes);
-                if let Some((title, _)) = coverage.names.turns(span) {
-                    (drawn.kind, drawn.title) = (coverage.names.kind(span).to_owned(), title);
-                }
-                lane.push(drawn);
-            }
-        }
-        if layer == Layer::Stopped {
-            lane.extend(crashes(history, node, end_ns));
-        }
-    }
-    lane
-}
-
-/// A node's downtimes after crashes. A downtime ends with the node's next successful operation.
-fn crashes(history: &History, node: &str, end_ns: u64) -> Vec<LaneSpan> {
     let mut spans = Vec::new();
-    for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node) {
-        let operations = &history.operations;
-        let first = operations.partition_point(|operation| operation.start_ns < start_ns);
-        let answered = operations[first..]
+    for (index, node) in history.nodes.iter().enumerate() {
+        // The middle node of a bridge belongs to a side, but no node is cut off from it.
+        let faults = coverage
+            .faults
             .iter()
-            .find(|operation| operation.outcome == Outcome::Ok && history.node_name(operation) == Some(node));
-        spans.push(LaneSpan {
-            class: "down",
-            kind: "exit".to_owned(),
-            flaps: false,
-            start_ns,
-            end_ns: answered.map_or(end_ns, |operation| operation.start_ns),
-            title: format!("{} crashed: {}", visible(node, 20), visible(status, 80)),
-            label: "✕ crashed".to_owned(),
-        });
+            .filter(|span| span.fault.nodes().contains(&node.as_str()));
+        spans.extend(faults.filter_map(|span| fault_span(history, &coverage.names, span, index, end_ns)));
+        for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node.as_str()) {
+            // The downtime after a crash ends with the node's next successful operation.
+            let first = history.operations.partition_point(|it| it.start_ns < start_ns);
+            let mut later = history.operations[first..].iter();
+            let served = later.find(|it| it.outcome == Outcome::Ok && usize::from(it.node) == index);
+            let title = format!("{} crashed: {}", visible(node, 20), visible(status, 80));
+            spans.push(LaneSpan {
+                label: "✕ crashed".to_owned(),
+                ..LaneSpan::new(
+                    index,
+                    "down",
+                    (start_ns, served.map_or(end_ns, |it| it.start_ns)),
+                    title,
+                )
+            });
+        }
     }
+    spans.sort_by_key(|span| (!span.class.starts_with("cut-"), span.class == "disturbed"));
     spans
 }
 
-/// Marks the primary on the lanes of all nodes.
-pub(super) fn draw_primary(
-    svg: &mut Svg,
+/// How a fault appears on the lane of a node that it affects. `None` if it was never active.
+fn fault_span(
     history: &History,
-    claims: &[PrimaryClaim],
-    scale: TimeScale,
-    top: f64,
-) {
-    for claim in claims {
-        let Some(index) = history.nodes.iter().position(|node| *node == claim.node) else {
-            continue;
-        };
-        let left = scale.x(claim.start_ns);
-        let width = scale.x(claim.end_ns).max(left + 1.0) - left;
-        let area = [left, top + index as f64 * LANE + 1.0, width, PRIMARY_STRIPE];
-        let title = format!("{} claims to be the primary", visible(&claim.node, 20));
-        svg.rect("primary", area, &title);
-    }
-    for (at_ns, note) in &history.notes {
-        let Note::PrimaryLog { node, line } = note else {
-            continue;
-        };
-        if let Some(index) = history.nodes.iter().position(|other| other == node) {
-            let y = top + index as f64 * LANE + 1.0;
-            let title = format!("{} logged: {}", visible(node, 20), noted_line(line));
-            svg.rect("primary", [scale.x(*at_ns), y, LOG_MARK, LANE - 3.0], &title);
-        }
-    }
-}
-
-pub(super) fn draw(svg: &mut Svg, history: &History, lanes: &[Vec<LaneSpan>], scale: TimeScale, top: f64) {
-    svg.text("plot-title", "start", [0.0, BASELINE], "Faults");
-    for (index, (node, lane)) in history.nodes.iter().zip(lanes).enumerate() {
-        let y = top + index as f64 * LANE;
-        svg.text("tick", "end", [LEFT - 8.0, y + 10.5], &visible(node, 8));
-        svg.rect("lane even", [LEFT, y + 1.0, RIGHT - LEFT, LANE - 3.0], "");
-        for span in lane {
-            let left = scale.x(span.start_ns);
-            let width = scale.x(span.end_ns).max(left + 2.0) - left;
-            let area = match span.class {
-                "disturbed" => [left, y + LANE - 6.0, width, STRIPE],
-                _ => [left, y + 1.0, width, LANE - 3.0],
-            };
-            svg.rect(span.class, area, &span.title);
-            if span.flaps {
-                svg.rect("flaps", area, &span.title);
-            }
-            if !span.label.is_empty() && text_width(&span.label, LABEL_SIZE) + 8.0 <= width {
-                let class = format!("lane-words on-{}", span.class);
-                svg.text(&class, "start", [left + 4.0, y + 10.0], &span.label);
-            }
-        }
-    }
-}
-
-/// The drawing order of faults; later layers cover earlier ones.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Layer {
-    Partition,
-    Stopped,
-    Disturbance,
-}
-
-impl Layer {
-    fn new(fault: &Fault) -> Layer {
-        match fault {
-            Fault::Partition { .. } => Layer::Partition,
-            other if !other.stopped().is_empty() => Layer::Stopped,
-            _ => Layer::Disturbance,
-        }
-    }
-}
-
-/// How a fault appears on the lane of a node that it affects.
-fn fault_span(fault: &Fault, (start_ns, end_ns): (u64, u64), node: &str, nodes: &[String]) -> LaneSpan {
-    let mut span = LaneSpan {
-        class: "disturbed",
-        kind: fault.kind().to_owned(),
+    fault_names: &FaultNames,
+    span: &FaultSpan,
+    index: usize,
+    end_ns: u64,
+) -> Option<LaneSpan> {
+    let (fault, nodes, node) = (&span.fault, &history.nodes, &history.nodes[index]);
+    let mut shown = LaneSpan {
+        kind: fault_names.kind(span).to_owned(),
         flaps: fault.flap().is_some(),
-        start_ns,
-        end_ns,
-        title: crate::text::fault(fault),
-        label: String::new(),
+        ..LaneSpan::new(
+            index,
+            "disturbed",
+            span.active_ns(end_ns)?,
+            crate::text::fault(fault),
+        )
     };
     let name = visible(node, 20);
     if let Fault::Partition { shape, cut, .. } = fault {
         let reached = reached(nodes, cut, node);
         let is_lost = |other: &&String| *other != node && !reached.contains(other);
         let lost = names(&nodes.iter().filter(is_lost).collect::<Vec<_>>());
-        span.class = match reached.len() + 1 > nodes.len() / 2 {
-            true => "cut-majority",
-            false => "cut-minority",
+        let has_majority = reached.len() + 1 > nodes.len() / 2;
+        shown.class = if has_majority {
+            "cut-majority"
+        } else {
+            "cut-minority"
         };
-        let shape = visible(shape, 20);
-        span.title = format!("{shape}: {}; {name} is cut off from {lost}", span.title);
-        span.label = format!("✂ {lost}");
+        shown.title = format!(
+            "{}: {}; {name} is cut off from {lost}",
+            visible(shape, 20),
+            shown.title
+        );
+        shown.label = format!("✂ {lost}");
     } else if !fault.stopped().is_empty() {
-        let state = crate::text::fault::what_befell(fault).unwrap_or("stopped");
-        span.class = match fault {
-            Fault::Pause { .. } => "paused",
-            _ => "down",
+        shown.class = if matches!(fault, Fault::Pause { .. }) {
+            "paused"
+        } else {
+            "down"
         };
-        span.title = format!("{name} {state}");
+        shown.title = format!(
+            "{name} {}",
+            crate::text::fault::what_befell(fault).unwrap_or("stopped")
+        );
+        shown.period = span.stopped_ns(history, node, end_ns)?;
     }
-    span
+    if let Some((title, _)) = fault_names.turns(span) {
+        shown.title = title;
+    }
+    Some(shown)
+}
+
+/// The claims to be the primary, and the log lines about a change of the primary.
+pub(super) fn primaries(history: &History) -> Vec<LaneSpan> {
+    let span = |node: &str, class, period, words: &str| {
+        let index = history.nodes.iter().position(|it| it == node)?;
+        Some(LaneSpan::new(
+            index,
+            class,
+            period,
+            format!("{} {words}", visible(node, 20)),
+        ))
+    };
+    let claims = primary_claims(history).into_iter();
+    let claims = claims.filter_map(|it| {
+        span(
+            &it.node,
+            "primary",
+            (it.start_ns, it.end_ns),
+            "claims to be the primary",
+        )
+    });
+    let logged = history.notes.iter().filter_map(|(at_ns, note)| {
+        let Note::PrimaryLog { node, line } = note else {
+            return None;
+        };
+        span(
+            node,
+            "primary logged",
+            (*at_ns, *at_ns),
+            &format!("logged: {}", noted_line(line)),
+        )
+    });
+    claims.chain(logged).collect()
+}
+
+/// The versions that the nodes ran, and their entries in the legend. Empty without upgrades.
+pub(super) fn versions(history: &History, coverage: &Coverage, end_ns: u64) -> (Vec<LaneSpan>, Vec<Entry>) {
+    let mut versions = Vec::new();
+    for (index, node) in history.nodes.iter().enumerate() {
+        versions.extend(
+            of_node(&coverage.faults, node, end_ns)
+                .into_iter()
+                .map(|it| (index, node, it)),
+        );
+    }
+    versions.sort_by_key(|(.., it)| it.start_ns);
+    let (mut spans, mut names) = (Vec::new(), IndexSet::new());
+    for (index, node, it) in versions {
+        let title = format!("{} ran {}", visible(node, 20), visible(&it.version, 40));
+        let class = VERSION_CLASSES[names.insert_full(it.version).0 % VERSION_CLASSES.len()];
+        spans.push(LaneSpan::new(index, class, (it.start_ns, it.end_ns), title));
+    }
+    let names = names.iter().zip(VERSION_CLASSES.into_iter().cycle());
+    let entries = names.map(|(name, class)| (vec![class], format!("version {}", visible(name, 30))));
+    (spans, entries.collect())
+}
+
+pub(super) fn draw_background(svg: &mut Svg, history: &History, top: f64) {
+    svg.text("plot-title", "start", [0.0, BASELINE], "Faults");
+    for (index, node) in history.nodes.iter().enumerate() {
+        let y = top + index as f64 * LANE;
+        svg.text("tick", "end", [LEFT - 8.0, y + 10.5], &visible(node, 8));
+        svg.rect("lane even", [LEFT, y + 1.0, RIGHT - LEFT, LANE - 3.0], "");
+    }
+}
+
+pub(super) fn draw(svg: &mut Svg, spans: &[LaneSpan], axis: &Axis, top: f64) {
+    for span in spans {
+        let y = top + span.node as f64 * LANE;
+        let ((left, width), (below, height)) = (axis.extent(span.period, 2.0), band(span.class));
+        let area = [left, y + below, width, height];
+        svg.rect(span.class, area, &span.title);
+        if span.flaps {
+            svg.rect("flaps", area, &span.title);
+        }
+        if !span.label.is_empty() && text_width(&span.label, LABEL_SIZE) + 8.0 <= width {
+            let class = format!("lane-words on-{}", span.class);
+            svg.text(&class, "start", [left + 4.0, y + 10.0], &span.label);
+        }
+    }
 }
 
 /// Covers the lanes during stepped rounds, whose faults the history does not record.
-pub(super) fn draw_stepped_phases(svg: &mut Svg, history: &History, scale: TimeScale, top: f64) {
+pub(super) fn draw_stepped_phases(svg: &mut Svg, history: &History, axis: &Axis, top: f64) {
     let height = history.nodes.len().max(1) as f64 * LANE - 3.0;
     for (name, start_ns, end_ns) in named_phases(history) {
         let label = match name {
@@ -218,15 +244,11 @@ pub(super) fn draw_stepped_phases(svg: &mut Svg, history: &History, scale: TimeS
             SHRINK => "shrinking",
             _ => continue,
         };
-        let (left, right) = (scale.x(start_ns), scale.x(end_ns));
-        svg.rect("stepped-phase", [left, top + 1.0, right - left, height], label);
-        if text_width(label, 11.0) + 8.0 <= right - left {
-            svg.text(
-                "tick",
-                "middle",
-                [(left + right) / 2.0, top + height / 2.0 + 5.0],
-                label,
-            );
+        let (left, width) = axis.extent((start_ns, end_ns), 0.0);
+        svg.rect("stepped-phase", [left, top + 1.0, width, height], label);
+        if text_width(label, 11.0) + 8.0 <= width {
+            let middle = [left + width / 2.0, top + height / 2.0 + 5.0];
+            svg.text("tick", "middle", middle, label);
         }
     }
 }

@@ -1,7 +1,6 @@
 //! The legend of the overview. It lists only styles that occur in the run.
 
-use super::lanes::{BASELINE, LaneSpan, PRIMARY_STRIPE, STRIPE};
-use super::versions::BAND;
+use super::lanes::{BASELINE, LaneSpan, band};
 use super::{LEFT, RIGHT};
 use crate::render::html::svg::{Svg, text_width};
 use crate::text::listed;
@@ -12,43 +11,25 @@ use std::collections::BTreeSet;
 const SAMPLE: f64 = 18.0;
 const GAP: f64 = 14.0;
 
-/// One legend entry.
-struct Entry {
-    /// The CSS classes of the swatch, bottom layer first.
-    classes: Vec<&'static str>,
-    text: String,
-}
+/// The CSS classes of a swatch, bottom layer first, and the text beside it.
+pub type Entry = (Vec<&'static str>, String);
 
-/// Which elements the overview shows in addition to the fault lanes.
-pub struct Extras {
-    /// Periods without a quorum.
-    pub no_quorum: bool,
-    /// Periods with an intermittent quorum.
-    pub on_and_off: bool,
-    pub main_end: bool,
-    pub primary: bool,
-    /// Style and name of each version, in a run with upgrades.
-    pub versions: Vec<(&'static str, String)>,
-}
-
-pub fn draw(svg: &mut Svg, lanes: &[Vec<LaneSpan>], extras: &Extras) {
+/// Draws as many entries as fit.
+pub fn draw(svg: &mut Svg, entries: &[Entry]) {
     let mut x = LEFT;
-    for entry in entries(lanes, extras) {
-        let width = SAMPLE + text_width(&entry.text, 11.0);
-        // Stop before the entries overflow the drawing.
+    for (classes, text) in entries {
+        let width = SAMPLE + text_width(text, 11.0);
         if x + width > RIGHT {
             break;
         }
-        for class in entry.classes {
-            match class {
-                "disturbed" => svg.rect(class, [x, BASELINE - 4.0, 12.0, STRIPE], ""),
-                "primary" => svg.rect(class, [x, BASELINE - 7.0, 12.0, PRIMARY_STRIPE], ""),
-                _ if class.starts_with("version") => svg.rect(class, [x, BASELINE - 5.0, 12.0, BAND], ""),
+        for class in classes {
+            let height = band(class).1.min(10.0);
+            match *class {
                 "phase" => svg.line(class, [x + 6.0, BASELINE - 10.0, x + 6.0, BASELINE + 2.0]),
-                _ => svg.rect(class, [x, BASELINE - 9.0, 12.0, 10.0], ""),
+                _ => svg.rect(class, [x, BASELINE - 4.0 - height / 2.0, 12.0, height], ""),
             }
         }
-        svg.text("tick", "start", [x + SAMPLE, BASELINE], &entry.text);
+        svg.text("tick", "start", [x + SAMPLE, BASELINE], text);
         x += width + GAP;
     }
 }
@@ -61,53 +42,25 @@ const NODE_CLASSES: [(&str, &str); 4] = [
     ("paused", "paused"),
 ];
 
-fn entries(lanes: &[Vec<LaneSpan>], extras: &Extras) -> Vec<Entry> {
-    let has = |wanted: &dyn Fn(&LaneSpan) -> bool| lanes.iter().flatten().any(wanted);
-    let mut entries: Vec<Entry> = Vec::new();
-    let mut add = |classes: &[&'static str], text: &str| {
-        entries.push(Entry {
-            classes: classes.to_vec(),
-            text: text.to_owned(),
-        });
-    };
-    for (class, text) in NODE_CLASSES {
-        if has(&|span| span.class == class) {
-            add(&[class], text);
-        }
-    }
+pub fn of_faults(spans: &[LaneSpan]) -> Vec<Entry> {
+    let has = |wanted: &dyn Fn(&LaneSpan) -> bool| spans.iter().any(wanted);
+    let used = NODE_CLASSES
+        .into_iter()
+        .filter(|(class, _)| has(&|span| span.class == *class));
+    let mut entries = Vec::from_iter(used.map(|(class, text)| (vec![class], text.to_owned())));
     // One entry is enough for all flapping faults.
-    let flapping = NODE_CLASSES
-        .into_iter()
-        .find(|(class, _)| has(&|span| span.flaps && span.class == *class));
-    if let Some((class, _)) = flapping {
-        add(&[class, "flaps"], "on and off");
-    }
-    let stripes = lanes.iter().flatten().filter(|span| span.class == "disturbed");
+    let mut classes = NODE_CLASSES.into_iter();
+    let flapping = classes.find(|(class, _)| has(&|span| span.flaps && span.class == *class));
+    entries.extend(flapping.map(|(class, _)| (vec![class, "flaps"], "on and off".to_owned())));
+    let stripes = spans.iter().filter(|span| span.class == "disturbed");
     let position = |kind: &str| KINDS.iter().take_while(|known| **known != kind).count();
-    let kinds: BTreeSet<_> = stripes
-        .map(|span| (position(&span.kind), span.kind.as_str()))
-        .collect();
-    let disturbed: Vec<&str> = kinds
-        .into_iter()
-        .map(|(_, kind)| if kind == "packet" { "packets" } else { kind })
-        .collect();
-    if !disturbed.is_empty() {
-        add(&["disturbed"], &listed(&disturbed, "or"));
-    }
-    for (occurred, class, text) in [
-        (extras.no_quorum, "no-quorum", "no quorum"),
-        (extras.on_and_off, "on-and-off", "quorum on and off"),
-        (extras.main_end, "phase", "main phase ends"),
-        // Listed last, because there may be no space left if all other entries are present.
-        (extras.primary, "primary", "primary"),
-    ] {
-        if occurred {
-            add(&[class], text);
-        }
-    }
-    for (class, name) in &extras.versions {
-        add(&[class], name);
-    }
+    let kinds = BTreeSet::from_iter(stripes.map(|span| (position(&span.kind), span.kind.as_str())));
+    let disturbed = Vec::from_iter(
+        kinds
+            .into_iter()
+            .map(|(_, it)| if it == "packet" { "packets" } else { it }),
+    );
+    entries.extend((!disturbed.is_empty()).then(|| (vec!["disturbed"], listed(&disturbed, "or"))));
     entries
 }
 
@@ -120,40 +73,28 @@ mod tests {
             class,
             kind: kind.to_owned(),
             flaps,
-            start_ns: 0,
-            end_ns: 1,
-            title: String::new(),
-            label: String::new(),
+            ..LaneSpan::default()
         }
     }
 
-    fn texts(lanes: &[Vec<LaneSpan>], no_quorum: bool) -> Vec<String> {
-        let extras = Extras {
-            no_quorum,
-            on_and_off: false,
-            main_end: false,
-            primary: false,
-            versions: Vec::new(),
-        };
-        let entries = entries(lanes, &extras).into_iter();
-        entries.map(|entry| entry.text).collect()
+    fn texts(spans: &[LaneSpan]) -> Vec<String> {
+        of_faults(spans).into_iter().map(|(_, text)| text).collect()
     }
 
     #[test]
     fn only_styles_that_occur_have_an_entry() {
-        assert_eq!(texts(&[], false), Vec::<String>::new());
-        assert_eq!(texts(&[vec![]], true), ["no quorum"]);
-        let lanes = [
-            vec![span("disturbed", "clock", false), span("down", "kill", true)],
-            vec![span("disturbed", "packet", false)],
+        assert_eq!(texts(&[]), Vec::<String>::new());
+        let spans = [
+            span("disturbed", "clock", false),
+            span("down", "kill", true),
+            span("disturbed", "packet", false),
         ];
-        let expected = ["down", "on and off", "packets or clock"];
-        assert_eq!(texts(&lanes, false), expected);
+        assert_eq!(texts(&spans), ["down", "on and off", "packets or clock"]);
     }
 
     #[test]
     fn all_entries_together_fit() {
-        let lanes = [vec![
+        let mut texts = texts(&[
             span("cut-minority", "partition", true),
             span("cut-majority", "partition", false),
             span("down", "kill", false),
@@ -161,20 +102,13 @@ mod tests {
             span("disturbed", "packet", false),
             span("disturbed", "disk", false),
             span("disturbed", "clock", false),
-        ]];
-        let extras = Extras {
-            no_quorum: true,
-            on_and_off: true,
-            main_end: true,
-            primary: false,
-            versions: Vec::new(),
-        };
-        let entries = entries(&lanes, &extras);
-        let all: f64 = entries
+        ]);
+        texts.extend(["no quorum", "quorum on and off", "main phase ends"].map(str::to_owned));
+        let all: f64 = texts
             .iter()
-            .map(|entry| SAMPLE + text_width(&entry.text, 11.0) + GAP)
+            .map(|text| SAMPLE + text_width(text, 11.0) + GAP)
             .sum();
-        assert_eq!(entries.len(), 9);
+        assert_eq!(texts.len(), 9);
         assert!(LEFT + all - GAP <= RIGHT, "{all}");
     }
 }

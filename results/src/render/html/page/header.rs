@@ -12,8 +12,8 @@ pub struct Tile {
     pub name: String,
     pub value: String,
     pub note: String,
-    /// Percentages of ok, failed and unknown operations, for a stacked bar.
-    pub bar: Option<[f64; 3]>,
+    /// The widths for ok, failed and unknown operations in a stacked bar.
+    pub bar: Option<[String; 3]>,
 }
 
 impl Tile {
@@ -88,9 +88,8 @@ fn duration(results: &Results) -> Tile {
 
 fn operations(results: &Results) -> Tile {
     let ops = &results.ops;
-    let percent = |number: usize| number as f64 / ops.total.max(1) as f64 * 100.0;
     Tile {
-        bar: Some([ops.ok, ops.fail, ops.info].map(percent)),
+        bar: Some([ops.ok, ops.fail, ops.info].map(|part| super::width(part, ops.total))),
         ..Tile::new("Operations", count(ops.total), ops.outcomes())
     }
 }

@@ -4,8 +4,6 @@
 //! This panel replaces `outputs`, which compares single values.
 
 use crate::document::{CoreRow, ViolationRow};
-use crate::highlight::palette::Palette;
-use crate::highlight::span::StyledSpan;
 use crate::text::{count, transaction, visible};
 use serde_json::Value;
 
@@ -13,20 +11,12 @@ use serde_json::Value;
 const LINES_MAX: usize = 24;
 const LINE_CHARS_MAX: usize = 300;
 
-/// An operation, and a line for each of its values.
-pub struct FullOperation {
-    pub letter: StyledSpan,
-    pub lines: Vec<String>,
-}
+/// The letter of an operation, and a line for each of its values.
+pub type FullOperation = (String, Vec<String>);
 
 /// The operations of a counterexample. Empty if any of them has a single value.
-pub fn in_full(row: &ViolationRow, palette: &Palette<'_>) -> Vec<FullOperation> {
-    let operations = row.shown().iter().map(|member| {
-        Some(FullOperation {
-            letter: StyledSpan::operation(&member.label, palette),
-            lines: lines(member)?,
-        })
-    });
+pub fn in_full(row: &ViolationRow) -> Vec<FullOperation> {
+    let operations = row.shown().iter().map(|it| Some((it.label.clone(), lines(it)?)));
     operations.collect::<Option<_>>().unwrap_or_default()
 }
 
@@ -66,8 +56,7 @@ mod tests {
         for (member, output) in row.core.iter_mut().zip(outputs) {
             member.output = output;
         }
-        let operations = in_full(&row, &Palette::new(&row));
-        operations.into_iter().next().map(|operation| operation.lines)
+        in_full(&row).into_iter().next().map(|(_, lines)| lines)
     }
 
     #[test]

@@ -1,30 +1,21 @@
 //! The report section about lost data: when each value was last seen, and the data files around the restarts.
 
 use crate::document::restarts::{ListingRow, Moment, NodeListing, RestartRow};
-use crate::document::{FaultRow, LossRow, Results};
+use crate::document::{FaultRow, LossRow, LossesRow, Results};
 use crate::text::{count, counted, listed, visible};
+use indexmap::IndexSet;
+use std::collections::BTreeSet;
 
 /// Number of objects that are listed.
 const OBJECTS_MAX: usize = 8;
 /// Number of files that are listed per node.
 const FILES_MAX: usize = 6;
 
-pub struct LossesView {
-    pub title: &'static str,
-    /// What the losses have in common. Empty if no loss has a known interval.
-    pub sentence: String,
-    /// For each object: its key, the lost value, and when it was last seen and first missed.
-    pub objects: Vec<[String; 4]>,
-    /// Counts the objects that are not listed. May be empty.
-    pub more: String,
-    pub restarts: Vec<RestartView>,
-}
-
 /// The table of the data files around one fault.
 pub struct RestartView {
     pub title: String,
-    /// Names the nodes that came back with much less data. May be empty.
-    pub finding: String,
+    /// The sizes on the nodes that came back with much less data. May be empty.
+    pub shrinkage: String,
     /// The name and the time of each listing.
     pub columns: Vec<(&'static str, String)>,
     pub rows: Vec<FileRow>,
@@ -49,28 +40,20 @@ enum Size {
     Unknown,
 }
 
-/// `None` if there is neither an interval of lost data nor a restart to show.
-pub fn losses(results: &Results) -> Option<LossesView> {
-    let restarts = results.restarts.iter().filter_map(|row| {
-        let fault = results.faults.iter().find(|fault| fault.id == row.fault)?;
-        Some(restart(row, fault))
-    });
-    let mut view = LossesView {
-        title: "Data files",
-        sentence: String::new(),
-        objects: Vec::new(),
-        more: String::new(),
-        restarts: restarts.collect(),
-    };
-    if let Some(losses) = &results.losses {
-        view.title = "Lost data";
-        view.sentence = visible(&losses.sentence, 600);
-        view.objects = losses.objects.iter().take(OBJECTS_MAX).map(object).collect();
-        if let more @ 1.. = losses.count.saturating_sub(view.objects.len()) {
-            view.more = format!("And {} more.", count(more));
-        }
-    }
-    (results.losses.is_some() || !view.restarts.is_empty()).then_some(view)
+/// The title of the section. `None` if there is neither an interval of lost data nor a restart to show.
+pub fn title(results: &Results) -> Option<&'static str> {
+    let of_restarts = (!results.restarts.is_empty()).then_some("Data files");
+    results.losses.as_ref().map(|_| "Lost data").or(of_restarts)
+}
+
+pub fn restarts(results: &Results) -> Vec<RestartView> {
+    let view = |row: &RestartRow| Some(restart(row, results.faults.iter().find(|it| it.id == row.fault)?));
+    results.restarts.iter().filter_map(view).collect()
+}
+
+/// For the first objects: the key, the lost value, and when it was last seen and first missed.
+pub fn objects(losses: &LossesRow) -> Vec<[String; 4]> {
+    losses.objects.iter().take(OBJECTS_MAX).map(object).collect()
 }
 
 fn object(row: &LossRow) -> [String; 4] {
@@ -88,12 +71,8 @@ fn object(row: &LossRow) -> [String; 4] {
 }
 
 fn restart(row: &RestartRow, fault: &FaultRow) -> RestartView {
-    let mut nodes: Vec<&str> = Vec::new();
-    for listed in row.listings.iter().flat_map(|listing| &listing.nodes) {
-        if !nodes.contains(&listed.node.as_str()) {
-            nodes.push(&listed.node);
-        }
-    }
+    let listed_nodes = row.listings.iter().flat_map(|listing| &listing.nodes);
+    let nodes: IndexSet<&str> = listed_nodes.map(|it| it.node.as_str()).collect();
     let shrunk = fault.nodes.iter().filter_map(|node| {
         let (before, after) = row.shrinkage(node)?;
         Some(format!(
@@ -118,11 +97,7 @@ fn restart(row: &RestartRow, fault: &FaultRow) -> RestartView {
     let rows = |node: &&str| file_rows(row, node, fault.nodes.iter().any(|affected| affected == node));
     RestartView {
         title: format!("Data files around {}", fault.with_times()),
-        finding: if shrunk.is_empty() {
-            String::new()
-        } else {
-            format!("The data shrank {}.", listed(&shrunk, "and"))
-        },
+        shrinkage: listed(&shrunk, "and"),
         columns: row.listings.iter().map(column).collect(),
         rows: nodes.iter().flat_map(rows).collect(),
     }
@@ -138,9 +113,7 @@ fn file_rows(row: &RestartRow, node: &str, is_affected: bool) -> Vec<FileRow> {
         listings.iter().map(|it| it.map_or(Size::Unknown, size)).collect()
     };
     let files = listings.iter().flatten().flat_map(|listed| &listed.files);
-    let mut names: Vec<&str> = files.map(|file| file.name.as_str()).collect();
-    names.sort_unstable();
-    names.dedup();
+    let names: BTreeSet<&str> = files.map(|file| file.name.as_str()).collect();
     let of_file = |name: &&str| {
         let size = |listed: &NodeListing| match listed.files.iter().find(|file| file.name == *name) {
             Some(file) => Size::Bytes(file.bytes),
@@ -160,27 +133,18 @@ fn file_rows(row: &RestartRow, node: &str, is_affected: bool) -> Vec<FileRow> {
     rows.truncate(FILES_MAX);
     if names.len() != 1 {
         let most = listings.iter().flatten().map(|listed| listed.count).max();
-        let total = |listed: &NodeListing| {
-            if listed.is_partial {
+        let total = |it: &NodeListing| {
+            if it.is_partial {
                 Size::Unknown
             } else {
-                Size::Bytes(listed.bytes)
+                Size::Bytes(it.bytes)
             }
         };
-        rows.insert(
-            0,
-            (
-                format!("in all ({})", counted(most.unwrap_or(0), "file")),
-                sizes(&total),
-            ),
-        );
+        let name = format!("in all ({})", counted(most.unwrap_or(0), "file"));
+        rows.insert(0, (name, sizes(&total)));
     }
     let file_row = |(index, (name, sizes)): (usize, (String, Vec<Size>))| FileRow {
-        node: if index == 0 {
-            node.to_owned()
-        } else {
-            String::new()
-        },
+        node: if index == 0 { node } else { "" }.to_owned(),
         is_affected,
         name,
         sizes: cells(&sizes),

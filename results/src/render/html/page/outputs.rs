@@ -4,6 +4,11 @@ use super::violation::VALUE_STYLE;
 use crate::highlight::palette::{Palette, value_class};
 use crate::text::{self, visible};
 use history::{History, Operation, Outcome};
+use std::borrow::Cow;
+
+/// The symbols for the values of the counterexample.
+const SIGNS: [&str; 4] = ["■", "●", "▲", "◆"];
+const MARKS_MAX: usize = 24;
 
 /// The outputs that a node returned for the object.
 pub struct OutputRow {
@@ -17,74 +22,29 @@ pub struct OutputRow {
 /// The outputs for the object by node. Each value has a distinct symbol, so the panel does not rely on
 /// colour.
 pub fn outputs(history: &History, on_object: &[&Operation], palette: &Palette<'_>) -> Vec<OutputRow> {
-    let values: Vec<String> = palette.values().iter().map(ToString::to_string).collect();
-    let nodes = history.nodes.iter().enumerate();
-    nodes
-        .map(|(index, node)| {
-            let operations = on_object
-                .iter()
-                .filter(|operation| usize::from(operation.node) == index && operation.outcome == Outcome::Ok);
-            let outputs: Vec<Output> = operations
-                .map(|operation| Output::new(history, operation, &values))
-                .collect();
-            output_row(history, node, &outputs, palette)
-        })
-        .collect()
-}
-
-/// An output, classified by the values in the counterexample.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Output {
-    /// A value from the counterexample, by index.
-    Core(usize),
-    /// Null, which means that there was no value.
-    Nothing,
-    Other,
-}
-
-impl Output {
-    fn new(history: &History, operation: &Operation, values: &[String]) -> Output {
-        let text = history.values.json(operation.output);
-        match values.iter().position(|value| **value == *text) {
-            Some(index) => Output::Core(index),
-            None if operation.output.is_null() => Output::Nothing,
-            None => Output::Other,
-        }
-    }
-
-    fn mark(self) -> (&'static str, String) {
-        const SIGNS: [&str; 4] = ["■", "●", "▲", "◆"];
-        match self {
-            Output::Core(index) => (SIGNS[index.min(3)], value_class(index)),
-            Output::Nothing => ("□", "value-none".to_owned()),
-            Output::Other => ("◇", "value-4".to_owned()),
-        }
-    }
-}
-
-fn output_row(history: &History, node: &str, outputs: &[Output], palette: &Palette<'_>) -> OutputRow {
-    const MARKS_MAX: usize = 24;
-    let times = |wanted: Output| outputs.iter().filter(|output| **output == wanted).count();
-    let values = palette.short_texts(16).into_iter().enumerate();
-    let mut sums: Vec<(String, usize, String)> = values
-        .map(|(index, value)| {
-            let class = format!("{VALUE_STYLE} {}", value_class(index));
-            (value, times(Output::Core(index)), class)
-        })
-        .collect();
-    sums.push((
-        text::nothing(history).to_owned(),
-        times(Output::Nothing),
-        String::new(),
-    ));
-    sums.retain(|(_, times, _)| *times > 0);
-    OutputRow {
-        node: visible(node, 20),
-        marks: outputs
+    let (values, short_texts) = (palette.texts(), palette.short_texts(16));
+    let mark = |output: &Cow<'_, str>| match values.iter().position(|value| value == output) {
+        Some(index) => (SIGNS[index.min(3)], value_class(index)),
+        None if output == "null" => ("□", "value-none".to_owned()),
+        None => ("◇", "value-4".to_owned()),
+    };
+    let row = |(index, node): (usize, &String)| {
+        let served = on_object
             .iter()
-            .take(MARKS_MAX)
-            .map(|output| output.mark())
-            .collect(),
-        sums,
-    }
+            .filter(|it| usize::from(it.node) == index && it.outcome == Outcome::Ok);
+        let outputs = Vec::from_iter(served.map(|it| history.values.json(it.output)));
+        let times = |value: &str| outputs.iter().filter(|output| *output == value).count();
+        let sum = |index: usize| {
+            let class = format!("{VALUE_STYLE} {}", value_class(index));
+            (short_texts[index].clone(), times(&values[index]), class)
+        };
+        let nothing = (text::nothing(history).to_owned(), times("null"), String::new());
+        let sums = (0..values.len()).map(sum).chain([nothing]);
+        OutputRow {
+            node: visible(node, 20),
+            marks: outputs.iter().take(MARKS_MAX).map(mark).collect(),
+            sums: sums.filter(|(_, times, _)| *times > 0).collect(),
+        }
+    };
+    history.nodes.iter().enumerate().map(row).collect()
 }

@@ -7,36 +7,15 @@ use crate::text::{self, count, counted};
 /// Maximum number of squares. More replays are summarised by the sentence alone.
 const SQUARES_MAX: usize = 40;
 
-pub struct ReplaysView {
-    /// The class of each square: `hit`, `miss`, or `none` for a replay without a verdict.
-    pub squares: Vec<&'static str>,
-    pub sentence: String,
-    /// The command that replays the run. Empty if the run has already been replayed.
-    pub command: String,
-}
-
-/// `None` if there are no replays and no violation to reproduce.
-pub fn replays(results: &Results) -> Option<ReplaysView> {
+/// The command that replays a run. `None` if there is no violation to reproduce, or the run is a replay.
+pub fn command(results: &Results) -> Option<String> {
     let run = results.run.as_ref()?;
-    if let Some(replays) = &results.replays {
-        return Some(ReplaysView {
-            squares: squares(replays),
-            sentence: sentence(results, replays),
-            command: String::new(),
-        });
-    }
+    let argv = ["replay", run.id.as_str(), "--times", "10"].map(str::to_owned);
     let is_reproducible = results.verdict == Outcome::Invalid && run.replay_of.is_none();
-    is_reproducible.then(|| {
-        let argv = ["replay", run.id.as_str(), "--times", "10"].map(str::to_owned);
-        ReplaysView {
-            squares: Vec::new(),
-            sentence: "Not replayed yet.".to_owned(),
-            command: format!("harness {}", text::command(&argv)),
-        }
-    })
+    is_reproducible.then(|| format!("harness {}", text::command(&argv)))
 }
 
-fn sentence(results: &Results, replays: &Replays) -> String {
+pub fn sentence(results: &Results, replays: &Replays) -> String {
     match results.verdict {
         Outcome::Invalid => replays.sentence(),
         // The original run had no violation to reproduce.
@@ -48,7 +27,8 @@ fn sentence(results: &Results, replays: &Replays) -> String {
     }
 }
 
-fn squares(replays: &Replays) -> Vec<&'static str> {
+/// The class of each square: `hit`, `miss`, or `none` for a replay without a verdict.
+pub fn squares(replays: &Replays) -> Vec<&'static str> {
     if replays.attempted > SQUARES_MAX {
         return Vec::new();
     }

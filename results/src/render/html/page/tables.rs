@@ -1,12 +1,11 @@
 //! The tables in the lower half of the page: coverage, checks, environment and files.
 
 use crate::document::versions::VersionMixRow;
-use crate::document::{Check, Results, SystemRow};
-use crate::document::{Environment, RunInfo};
-use crate::text::{binary, count, counted, file_size, seconds, stretch, visible};
+use crate::document::{Check, Environment, Results, RunInfo, SystemRow};
+use crate::run::Run;
+use crate::text::{binary, count, counted, file_size, names, seconds, stretch, visible};
 use checker::{AnyAnalysis, Capability};
 use evidence::coverage::{Coverage, Tally};
-use std::path::Path;
 
 /// Operations under one kind of fault.
 pub struct KindView {
@@ -18,16 +17,6 @@ pub struct KindView {
     pub started: Tally,
     /// The CSS class of the fault kind in the drawings.
     pub swatch: &'static str,
-    /// Percentage of the main phase's operations.
-    pub share: f64,
-}
-
-pub struct CheckView {
-    pub class: &'static str,
-    pub sign: &'static str,
-    pub name: String,
-    pub result: String,
-    pub took: String,
 }
 
 /// The CSS class that a fault kind has in the drawings.
@@ -41,14 +30,12 @@ pub fn swatch(kind: &str) -> &'static str {
 }
 
 pub fn kinds(coverage: &Coverage) -> Vec<KindView> {
-    let total = coverage.main.total().max(1) as f64;
     let view = |name: String, swatch, number: String, active_ns, started: Tally| KindView {
         name,
         count: number,
         active: format!("{:.1} s", seconds(active_ns)),
         started,
         swatch,
-        share: started.total() as f64 / total * 100.0,
     };
     let mut views: Vec<KindView> = coverage
         .kinds
@@ -82,30 +69,20 @@ pub fn kinds(coverage: &Coverage) -> Vec<KindView> {
     views
 }
 
-/// Operations while the nodes had certain versions.
-pub struct MixView {
-    /// `3 × 2.10, 2 × 2.12`
-    pub nodes: String,
-    pub time: String,
-    /// `read 1,200 of 1,210, write 980 of 1,004`
-    pub served: String,
-}
-
-/// The rows of the table of versions. Empty without upgrades.
-pub fn versions(results: &Results) -> Vec<MixView> {
-    let mixes = results.versions.iter().flat_map(|versions| &versions.mixes);
-    let view = |mix: &VersionMixRow| {
-        let nodes = mix.nodes.iter();
-        let nodes = nodes.map(|(version, nodes)| format!("{nodes} × {version}"));
-        let served = mix.operations.iter();
-        let served = served.map(|(f, served)| format!("{f} {} of {}", count(served.ok), count(served.total)));
-        MixView {
-            nodes: nodes.collect::<Vec<_>>().join(", "),
-            time: format!("{:.1} s", mix.duration_s),
-            served: served.collect::<Vec<_>>().join(", "),
-        }
-    };
-    mixes.map(view).collect()
+/// The cells for a period in which the nodes had certain versions: `3 × 2.10, 2 × 2.12`, its duration, and
+/// `read 1,200 of 1,210, write 980 of 1,004`.
+pub fn versions(mix: &VersionMixRow) -> [String; 3] {
+    let nodes = mix
+        .nodes
+        .iter()
+        .map(|(version, nodes)| format!("{nodes} × {version}"));
+    let served = mix.operations.iter();
+    let served = served.map(|(f, served)| format!("{f} {} of {}", count(served.ok), count(served.total)));
+    [
+        Vec::from_iter(nodes).join(", "),
+        format!("{:.1} s", mix.duration_s),
+        Vec::from_iter(served).join(", "),
+    ]
 }
 
 /// Figures with their descriptions, below the table of faults.
@@ -139,30 +116,14 @@ pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> 
     figures
 }
 
-pub fn checks(results: &Results) -> Vec<CheckView> {
-    let view = |check: &Check| {
-        let (class, sign) = match check.verdict.as_str() {
-            "valid" => ("sign-valid", "✓"),
-            "invalid" => ("sign-invalid", "✕"),
-            "not-asked" => ("sign-none", "–"),
-            _ => ("sign-unknown", "?"),
-        };
-        CheckView {
-            class,
-            sign,
-            name: visible(&check.name, 60),
-            result: match check.verdict.as_str() {
-                "not-asked" => format!("not applicable: {}", visible(&check.result, 300)),
-                _ => visible(&check.result, 300),
-            },
-            took: if check.took_s > 0.0 {
-                crate::text::took(check.took_s)
-            } else {
-                String::new()
-            },
-        }
-    };
-    results.checks.iter().map(view).collect()
+/// The CSS class and the symbol for the verdict of a check.
+pub fn sign(check: &Check) -> (&'static str, &'static str) {
+    match check.verdict.as_str() {
+        "valid" => ("sign-valid", "✓"),
+        "invalid" => ("sign-invalid", "✕"),
+        "not-asked" => ("sign-none", "–"),
+        _ => ("sign-unknown", "?"),
+    }
 }
 
 /// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
@@ -203,47 +164,32 @@ pub fn checker_note(analysis: &AnyAnalysis) -> String {
     )
 }
 
-pub fn environment(results: &Results) -> Vec<(&'static str, String)> {
-    let Some(run) = &results.run else {
-        return Vec::new();
-    };
+pub fn environment(run: &RunInfo, results: &Results) -> Vec<(&'static str, String)> {
     let machine = &run.environment;
+    let (os, cores) = (visible(&machine.os, 80), counted(machine.cpus, "core"));
+    let mut host = format!(
+        "{os} · {cores} · {:.0} GiB",
+        machine.memory_bytes as f64 / (1u64 << 30) as f64
+    );
+    host.extend(machine.load_max.map(|load| format!(" · load up to {load:.1}")));
+    let clock = match machine.clock_error_ms {
+        None => "one monotonic clock since the start of the setup; log lines are timed on arrival".to_owned(),
+        Some(error) => format!(
+            "operations and faults: the monotonic clock of the harness; log lines of the hosts: the same clock, \
+             give or take {error:.1} ms"
+        ),
+    };
     let mut rows = vec![
         ("System under test", system(run, results.system.as_ref())),
         ("Started by", visible(&run.command.join(" "), 300)),
-        (
-            "Nodes",
-            format!("{}, one process each", crate::text::names(&run.nodes)),
-        ),
+        ("Nodes", format!("{}, one process each", names(&run.nodes))),
         ("Network", network(&machine.network)),
         ("Harness", harness(machine, run.seed)),
-        (
-            "Host",
-            format!(
-                "{} · {} · {:.0} GiB{}",
-                visible(&machine.os, 80),
-                counted(machine.cpus, "core"),
-                machine.memory_bytes as f64 / (1u64 << 30) as f64,
-                machine
-                    .load_max
-                    .map_or_else(String::new, |load| format!(" · load up to {load:.1}"))
-            ),
-        ),
-        (
-            "Clock",
-            match machine.clock_error_ms {
-                None => "one monotonic clock since the start of the setup; log lines are timed on arrival"
-                    .to_owned(),
-                Some(error) => format!(
-                    "operations and faults: the monotonic clock of the harness; log lines of the hosts: the same clock, give or \
-                     take {error:.1} ms"
-                ),
-            },
-        ),
+        ("Host", host),
+        ("Clock", clock),
         ("Started", visible(&run.started_at, 40)),
     ];
-    let replayed = run.replay_of.as_ref();
-    rows.extend(replayed.map(|id| ("Replay of", visible(id, 60))));
+    rows.extend(run.replay_of.as_ref().map(|id| ("Replay of", visible(id, 60))));
     rows
 }
 
@@ -288,7 +234,8 @@ fn network(backend: &str) -> String {
 }
 
 /// The run's files with their descriptions. If the directory is known, files that do not exist are omitted.
-pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String)> {
+pub fn files(data: &Run<'_>, results: &Results) -> Vec<(String, String)> {
+    let directory = data.directory;
     let describe = |name: &str| match name {
         "report" => "this page; needs no network",
         "history" => "every operation and fault, one per line",
@@ -333,23 +280,4 @@ pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String
         "verdict, counterexample, coverage, checks".to_owned(),
     ));
     files
-}
-
-/// The run's directory within the store. Empty for a history file.
-pub fn directory(results: &Results) -> String {
-    let run = results.run.as_ref();
-    run.map_or(String::new(), |run| {
-        visible(&format!("{}/{}/", run.system, run.id), 100)
-    })
-}
-
-pub fn footer(results: &Results) -> String {
-    match &results.run {
-        Some(run) => format!(
-            "Written by harness {} · run {}",
-            run.environment.harness,
-            visible(&run.id, 60)
-        ),
-        None => "Written by harness".to_owned(),
-    }
 }

@@ -1,21 +1,17 @@
 //! The report section for a violation: the drawing, why no order is legal, and the panels below.
 //!
-//! Read next: [`super::outputs`] and [`super::faults`] for the panels. The *core* is the set of operations in
-//! the counterexample.
+//! Read next: [`super::outputs`] and [`super::faults`] for the panels.
 
-use super::faults::{FaultsPanel, faults_panel};
 use super::in_full::{FullOperation, in_full};
-use super::messages::{MessagesView, messages_view};
 use super::outputs::{OutputRow, outputs};
-use crate::document::{
-    OrderRow, PossibleStatesRow, Results, ShrinkRow, StreamRow, ViolationRow, core_operations,
-};
+use crate::document::{PossibleStatesRow, Results, ShrinkRow, SpanRow, ViolationRow};
+use crate::excerpts::messages::Messages;
 use crate::excerpts::{self, Logs};
 use crate::highlight::palette::Palette;
-use crate::highlight::span::{self, StyledSpan, styled};
+use crate::highlight::span::{StyledSpan, styled};
 use crate::render::counterexample::Counterexample;
+use crate::render::html::overview::whole_period;
 use crate::render::html::timeline::{self, Context, Timeline};
-use crate::render::html::visible_ops::VisibleOps;
 use crate::render::html::{cycle, operations};
 use crate::run::Run;
 use crate::text::{self, count, counted, visible};
@@ -25,170 +21,134 @@ use history::{History, Operation, Outcome};
 /// The CSS class for values within sentences.
 pub const VALUE_STYLE: &str = "value-chip";
 
-pub struct ViolationView {
-    /// The size of the counterexample, and the number of similar violations.
-    pub tab_note: String,
-    pub title: String,
-    pub subtitle: String,
-    /// The violation in one sentence. Empty if the headline or `sentence` has it.
-    pub summary: Vec<StyledSpan>,
+/// The layout of a counterexample, and the data that the report adds from the history and the logs.
+pub struct ViolationView<'a> {
+    pub layout: Counterexample<'a>,
+    pub palette: Palette<'a>,
+    /// The number of other violations of the same shape.
+    pub similar: usize,
+    /// `decree 147`, or `the database` for an object without a name.
+    pub key_name: String,
+    pub has_name: bool,
     pub timeline: Timeline,
-    /// CSS classes and labels of the options for how much context to draw. Empty if only the core can be
-    /// drawn.
-    pub contexts: Vec<(&'static str, String)>,
     /// The drawing with all operations on the object. `None` if `timeline` already has them all.
     pub timeline_of_all: Option<Timeline>,
-    pub cycle: String,
-    pub reasons: Vec<ReasonView>,
-    /// Illegal orders and why they fail; or, if there are too many to show all, the operations that
-    /// cannot follow the longest legal prefix.
-    pub orders: Vec<(Vec<StyledSpan>, Vec<StyledSpan>)>,
-    /// The longest legal prefix, if there are too many orders; else empty.
-    pub longest_prefix: Vec<StyledSpan>,
-    /// The steps of that prefix, and the state of the object after each.
-    pub steps: Vec<(StyledSpan, String)>,
-    /// A description of the problem. Empty if there are reasons or orders to show instead.
-    pub sentence: Vec<StyledSpan>,
-    pub claim: String,
-    /// The possible states before the core, and the updates since then. May be empty.
-    pub possible_states: String,
-    /// The events that a subscription received, if the violation is about them.
-    pub stream: Option<StreamRow>,
+    /// CSS classes and labels of the options for how much context to draw. A single option is not offered.
+    pub contexts: Vec<(&'static str, String)>,
     pub outputs: Vec<OutputRow>,
     /// The operations with all their steps. Empty if the operations have single values; `outputs` is shown
     /// then.
     pub in_full: Vec<FullOperation>,
-    pub key_name: String,
-    pub faults: FaultsPanel,
     /// Statistics of the operations on the object.
     pub counts: Vec<(&'static str, String)>,
     /// A link to all operations on the object in the interactive view.
     pub in_run: String,
     pub logs: Logs,
-    pub messages: Option<MessagesView>,
-    /// A note on which log lines are highlighted. Empty if the object has no name to search for.
-    pub highlighted: String,
+    pub messages: Option<Messages>,
 }
 
-/// A numbered reason for the order of two operations.
-pub struct ReasonView {
-    /// The number in a circle.
-    pub number: char,
-    /// `real-time` or `value`.
-    pub kind: String,
-    pub sentence: Vec<StyledSpan>,
-}
+impl<'a> ViolationView<'a> {
+    pub fn new(
+        data: &Run<'_>,
+        results: &'a Results,
+        row: &'a ViolationRow,
+        violation: &Violation,
+        similar: usize,
+    ) -> ViolationView<'a> {
+        let (history, key) = (data.history, violation.key);
+        let (layout, palette) = (Counterexample::new(results, row), Palette::new(row));
+        let has_name = !history.keys[key as usize].is_null() && !text::is_whole_database(history);
+        let key_name = match has_name {
+            true => format!("{} {}", text::noun(history), visible(&history.key_name(key), 60)),
+            false => format!("the {}", text::noun(history)),
+        };
+        let on_object = Vec::from_iter(history.operations.iter().filter(|it| it.key == key));
+        let others = on_object
+            .iter()
+            .filter(|it| layout.members().all(|line| line.row.index != it.invoke));
+        let draw = |context| timeline::draw(history, data.coverage, &layout, violation, context);
+        let (nearby, all) = (draw(Context::Nearby), draw(Context::All));
+        let listed = layout.listed_part(violation);
+        ViolationView {
+            contexts: contexts(
+                listed.core.len(),
+                nearby.others,
+                all.others,
+                others.count(),
+                &key_name,
+            ),
+            timeline_of_all: (all.others > nearby.others).then_some(all),
+            timeline: nearby,
+            outputs: outputs(history, &on_object, &palette),
+            in_full: in_full(row),
+            counts: counts(history, &on_object, row),
+            in_run: operations::link(history, key, ""),
+            logs: excerpts::around(data, &listed, row),
+            messages: excerpts::messages::around(data, &listed, row),
+            layout,
+            palette,
+            similar,
+            key_name,
+            has_name,
+        }
+    }
 
-/// The time range of a violation, from the first start to the last known end of a core operation.
-pub fn time_range(history: &History, violation: &Violation) -> (u64, u64) {
-    let starts = core_operations(history, violation).map(|operation| operation.start_ns);
-    let ends = core_operations(history, violation).map(|operation| operation.end_ns);
-    let start = starts.min().unwrap_or(0);
-    let end = ends.filter(|end_ns| *end_ns != u64::MAX).max();
-    (start, end.unwrap_or(start))
-}
+    /// A sentence with its values and letters as chips.
+    pub fn styled(&self, sentence: &str, spans: &[SpanRow]) -> Vec<StyledSpan> {
+        styled(sentence, spans, &self.palette, VALUE_STYLE)
+    }
 
-/// The time ranges of the core operations.
-pub fn core_spans(history: &History, violation: &Violation) -> Vec<(u64, u64)> {
-    core_operations(history, violation)
-        .map(|operation| (operation.start_ns, operation.known_end_ns()))
-        .collect()
-}
+    /// `2 operations`
+    pub fn size(&self) -> String {
+        counted(self.layout.violation.core.len(), "operation")
+    }
 
-/// The letter and the index of each core operation.
-pub fn core_letters(violation: &Violation) -> Vec<(String, u32)> {
-    let members = violation.core.iter();
-    members
-        .map(|member| (member.label.to_string(), member.operation))
-        .collect()
-}
+    /// `31.362 – 31.871 s · decree 147`
+    pub fn subtitle(&self) -> String {
+        let row = self.layout.violation;
+        let (from_ns, to_ns) = whole_period(row.shown());
+        let has_other_keys = row.shown().iter().any(|member| member.key.is_some());
+        let objects = format!(
+            "{}{}",
+            self.key_name,
+            if has_other_keys { " and others" } else { "" }
+        );
+        let mut parts = Vec::from_iter(row.has_times().then(|| row.interval(from_ns, Some(to_ns))));
+        parts.push(objects);
+        if self.layout.omitted_operations > 0 {
+            parts.push(format!("the last {} operations", row.shown().len()));
+        }
+        parts.join(" · ")
+    }
 
-/// Renders a violation. `similar` is the number of other violations of the same shape.
-pub fn violation_view(
-    data: &Run<'_>,
-    results: &Results,
-    row: &ViolationRow,
-    ops: &VisibleOps<'_>,
-    similar: usize,
-) -> ViolationView {
-    let (history, coverage) = (data.history, data.coverage);
-    let violation = &*ops.violation;
-    let palette = Palette::new(row);
-    let noun = text::noun(history);
-    let has_no_name = history.keys[violation.key as usize].is_null() || text::is_whole_database(history);
-    let key_name = match has_no_name {
-        true => format!("the {noun}"),
-        false => format!("{noun} {}", visible(&history.key_name(violation.key), 60)),
-    };
-    let on_object: Vec<&Operation> = history
-        .operations
-        .iter()
-        .filter(|operation| operation.key == violation.key)
-        .collect();
-    let size = counted(row.core.len(), "operation");
-    let nearby = timeline::context_ops(history, violation, Context::Nearby).len();
-    let all = timeline::context_ops(history, violation, Context::All).len();
-    let members = core_operations(history, violation).filter(|member| member.key == violation.key);
-    let others = on_object.len() - members.count();
-    ViolationView {
-        tab_note: match similar {
-            0 => size.clone(),
-            _ => format!("{size}, {} more like it", count(similar)),
-        },
-        title: format!("Counterexample with {size}"),
-        subtitle: subtitle(history, ops, &key_name),
-        summary: if sentence(row, &palette).is_empty() && row.sentence != results.reason.sentence {
-            styled(&row.sentence, &row.spans, &palette, VALUE_STYLE)
-        } else {
-            Vec::new()
-        },
-        timeline: timeline::draw(history, coverage, ops, Context::Nearby),
-        contexts: contexts(violation.core.len(), nearby, all, others, &key_name),
-        timeline_of_all: (all > nearby).then(|| timeline::draw(history, coverage, ops, Context::All)),
-        cycle: cycle::draw(violation, &ops.row),
-        reasons: reasons(row, &palette),
-        orders: orders(row, &palette),
-        longest_prefix: longest_prefix(row, &palette),
-        steps: steps(row, &palette),
-        sentence: sentence(row, &palette),
-        claim: claim(results, row),
-        possible_states: row
-            .possible_states
-            .as_ref()
-            .map_or_else(String::new, possible_states),
-        stream: row.stream.clone(),
-        outputs: outputs(history, &on_object, &Palette::new(&ops.row)),
-        in_full: in_full(row, &palette),
-        faults: faults_panel(data, results, violation, &ops.row),
-        counts: counts(history, &on_object, row),
-        in_run: operations::link_to_key(history, violation.key),
-        highlighted: match has_no_name {
-            true => String::new(),
-            false => format!("lines about {key_name} are highlighted; "),
-        },
-        logs: excerpts::around(data, violation, &ops.row),
-        messages: excerpts::messages::around(data, violation, &ops.row).map(messages_view),
-        key_name,
+    pub fn cycle(&self) -> String {
+        cycle::draw(&self.layout, &self.palette)
+    }
+
+    /// The steps of the longest legal prefix, each with the resulting state. Steps with an unknown state are
+    /// skipped.
+    pub fn steps(&self) -> Vec<(&str, String)> {
+        let steps = self
+            .layout
+            .violation
+            .frontier
+            .iter()
+            .flat_map(|it| it.order.iter().zip(&it.states));
+        let known = steps.filter_map(|(label, state)| Some((label.as_str(), visible(state.as_ref()?, 120))));
+        known.collect()
+    }
+
+    /// Whether the counterexample is about orders, and none of its several operations can be left out.
+    pub fn needs_each_operation(&self) -> bool {
+        let row = self.layout.violation;
+        let is_about_order =
+            row.possible_states.is_none() && !row.is_about_events() && !row.is_about_isolation();
+        is_about_order && row.shrink.minimal && row.core.len() > 1
     }
 }
 
-fn subtitle(history: &History, ops: &VisibleOps<'_>, key_name: &str) -> String {
-    let (from, to) = time_range(history, &ops.violation);
-    let hidden = match ops.hidden {
-        0 => String::new(),
-        _ => format!("the last {} operations · ", ops.violation.core.len()),
-    };
-    let times = match ops.row.has_times() {
-        true => format!("{} · ", ops.row.interval(from, Some(to))),
-        false => String::new(),
-    };
-    let has_other_keys = ops.row.core.iter().any(|member| member.key.is_some());
-    let other_keys = if has_other_keys { " and others" } else { "" };
-    format!("{times}{key_name}{other_keys} · {hidden}a lane per node, a row per client")
-}
-
-/// The options for which operations to draw beside the core. `others` is the number of operations on the
-/// object outside the core, and `all` is how many of them can be drawn.
+/// The options for which operations to draw beside the `core` members. `others` is the number of other
+/// operations on the object, and `all` is how many of them can be drawn.
 fn contexts(
     core: usize,
     nearby: usize,
@@ -211,82 +171,11 @@ fn contexts(
         };
         contexts.push(("all", name));
     }
-    match contexts.len() {
-        1 => Vec::new(),
-        _ => contexts,
-    }
-}
-
-/// The problem in one sentence, if there are no reasons or orders to explain it.
-fn sentence(row: &ViolationRow, palette: &Palette<'_>) -> Vec<StyledSpan> {
-    if !row.edges.is_empty() || !row.orders.is_empty() {
-        return Vec::new();
-    }
-    styled(&row.sentence, &row.spans, palette, VALUE_STYLE)
-}
-
-fn reasons(row: &ViolationRow, palette: &Palette<'_>) -> Vec<ReasonView> {
-    ('①'..)
-        .zip(&row.edges)
-        .map(|(number, edge)| ReasonView {
-            number,
-            kind: edge.kind.clone(),
-            sentence: styled(&edge.sentence, &edge.spans, palette, VALUE_STYLE),
-        })
-        .collect()
-}
-
-fn orders(row: &ViolationRow, palette: &Palette<'_>) -> Vec<(Vec<StyledSpan>, Vec<StyledSpan>)> {
-    let sentence = |order: &OrderRow| styled(&order.sentence, &order.spans, palette, VALUE_STYLE);
-    match &row.frontier {
-        Some(frontier) => frontier
-            .next
-            .iter()
-            .map(|order| {
-                let next = StyledSpan::operation(&order.fails_at, palette);
-                (vec![next], sentence(order))
-            })
-            .collect(),
-        None => row
-            .orders
-            .iter()
-            .map(|order| (span::order(&order.order, palette), sentence(order)))
-            .collect(),
-    }
-}
-
-fn longest_prefix(row: &ViolationRow, palette: &Palette<'_>) -> Vec<StyledSpan> {
-    match &row.frontier {
-        None => Vec::new(),
-        Some(frontier) if frontier.order.is_empty() => {
-            vec![StyledSpan::plain("No operation can be the first.")]
-        }
-        Some(frontier) => {
-            let mut spans = vec![StyledSpan::plain("The longest legal prefix is ")];
-            spans.extend(span::order(&frontier.order, palette));
-            spans.push(StyledSpan::plain("."));
-            spans
-        }
-    }
-}
-
-/// The steps of the longest legal prefix, each with the resulting state. Steps with an unknown state are
-/// skipped.
-fn steps(row: &ViolationRow, palette: &Palette<'_>) -> Vec<(StyledSpan, String)> {
-    let Some(frontier) = &row.frontier else {
-        return Vec::new();
-    };
-    let steps = frontier.order.iter().zip(&frontier.states);
-    steps
-        .filter_map(|(label, state)| {
-            let state = visible(state.as_ref()?, 120);
-            Some((StyledSpan::operation(label, palette), state))
-        })
-        .collect()
+    contexts
 }
 
 /// `Possible states at 0.010 s: 1; 4. Other updates under way since then: 1.`
-fn possible_states(possible: &PossibleStatesRow) -> String {
+pub fn possible_states(possible: &PossibleStatesRow) -> String {
     let moment = match possible.at_s {
         Some(at_s) => format!("at {at_s:.3} s"),
         None => format!("before event {}", count(possible.index)),
@@ -302,19 +191,7 @@ fn possible_states(possible: &PossibleStatesRow) -> String {
     )
 }
 
-/// States what the counterexample proves, and whether all its operations are needed.
-fn claim(results: &Results, violation: &ViolationRow) -> String {
-    let mut sentences = Counterexample { results, violation }.conclusion();
-    let is_about_order = violation.possible_states.is_none()
-        && !violation.is_about_events()
-        && !violation.is_about_isolation();
-    if is_about_order && violation.shrink.minimal && violation.core.len() > 1 {
-        sentences.push("Each is needed: relaxing any one allows a legal order.".to_owned());
-    }
-    sentences.join(" ")
-}
-
-/// The operations on the object by result and kind, and how the core was minimised.
+/// The operations on the object by result and kind, and how the counterexample was minimised.
 fn counts(history: &History, on_object: &[&Operation], row: &ViolationRow) -> Vec<(&'static str, String)> {
     let number = |matches: &dyn Fn(&Operation) -> bool| {
         let matching = on_object.iter().filter(|operation| matches(operation));

@@ -1,89 +1,72 @@
 //! Draws ordering constraints as numbered arrows from the earlier to the later operation: solid for real
 //! time, dashed for values.
 
-use super::label_space::Area;
+use super::bars::Bar;
+use super::labels::{Area, Label};
 use super::{BAR, Drawing, LEFT, RIGHT};
+use crate::render::counterexample::{Counterexample, Reason};
 use crate::render::html::svg::pill_width;
-use checker::{Reason, ReasonKind, Violation};
+use checker::Violation;
 
-/// Height of a label.
-const PILL: f64 = 18.0;
 /// Minimum gap between two bars for an arrow that runs along a row.
 const ALONG_MIN: f64 = 34.0;
 /// Minimum and maximum distance between arrows that connect the same two bars.
 const SPACING: (f64, f64) = (34.0, 90.0);
-
-/// The label of an arrow, and the points that it may be centred on, best first.
-pub struct Pill {
-    pub class: &'static str,
-    pub candidates: Vec<(f64, f64)>,
-    pub label: String,
-}
-
-/// The position of a value constraint among all value constraints between the same two operations.
-struct Rank {
-    index: usize,
-    count: usize,
-}
+/// The places for a label on a line, as shares of its length, best first.
+const SHARES: [f64; 5] = [0.5, 0.35, 0.65, 0.2, 0.8];
 
 impl Drawing<'_> {
-    /// Draws the arrows and returns their labels, which are placed later. A reason that connects an
-    /// operation with itself has no arrow.
-    pub(super) fn arrows(&mut self, violation: &Violation) -> Vec<Pill> {
-        let mut pills = Vec::new();
+    /// Draws the arrows, and returns their labels.
+    pub(super) fn arrows(
+        &mut self,
+        counterexample: &Counterexample<'_>,
+        violation: &Violation,
+        bars: &[Bar<'_>],
+    ) -> Vec<Label> {
+        let mut labels = Vec::new();
         let mut arcs = 0;
         let mut risers = Vec::new();
-        for (number, reason) in ('①'..).zip(&violation.reasons) {
-            if reason.from == reason.to {
+        let area = |index: usize| {
+            let invoke = counterexample.operations[index].row.index;
+            let bar = bars.iter().find(|bar| bar.operation.invoke == invoke);
+            bar.expect("each member has a bar").area
+        };
+        for (reason, found) in counterexample.reasons.iter().zip(&violation.reasons) {
+            let Some([from, to]) = reason.ends.map(|ends| ends.map(area)) else {
+                continue;
+            };
+            let text = format!("{} {}", reason.mark, found.short);
+            if reason.is_real_time() {
+                labels.push(Label::pill(
+                    "pill-real",
+                    &self.real_time(&from, &to, &text),
+                    &text,
+                ));
                 continue;
             }
-            let bar = |index: usize| {
-                let operation = &self.history.operations[violation.core[index].operation as usize];
-                self.bar_area(operation)
+            let (top, shift) = (10.0 + 22.0 * f64::from(arcs), 12.0 * f64::from(arcs));
+            arcs += 1;
+            let centres = if are_stacked(&from, &to) {
+                let on_line = self.straight_between(&from, &to, rank(&counterexample.reasons, reason));
+                // There is no space for text between the bars, so put only the number on the arrow, and the
+                // text above.
+                labels.push(Label::pill("pill-value", &on_line, &reason.mark.to_string()));
+                vec![(on_line[0].0, top)]
+            } else {
+                self.value(&from, &to, (top, shift, pill_width(&text)), &mut risers)
             };
-            let (Some(from), Some(to)) = (bar(reason.from), bar(reason.to)) else {
-                continue;
-            };
-            let label = format!("{number} {}", reason.short);
-            let width = pill_width(&label);
-            let (class, candidates) = match reason.kind {
-                ReasonKind::RealTime { .. } => ("pill-real", self.real_time(&from, &to, &label)),
-                ReasonKind::Value => {
-                    let top = 10.0 + 22.0 * f64::from(arcs);
-                    arcs += 1;
-                    let candidates = if are_stacked(&from, &to) {
-                        let (x, on_line) = self.straight_between(&from, &to, &rank(violation, reason));
-                        // There is no space for text between the bars, so put only the number on the arrow,
-                        // and the text above.
-                        pills.push(Pill {
-                            class: "pill-value",
-                            candidates: on_line,
-                            label: number.to_string(),
-                        });
-                        vec![(x, top)]
-                    } else {
-                        let shift = 12.0 * f64::from(arcs - 1);
-                        self.value(&from, &to, (top, shift, width), &mut risers)
-                    };
-                    ("pill-value", candidates)
-                }
-            };
-            pills.push(Pill {
-                class,
-                candidates,
-                label,
-            });
+            labels.push(Label::pill("pill-value", &centres, &text));
         }
-        pills
+        labels
     }
 
-    /// Draws a vertical arrow between concurrent bars on different rows. Returns its x, and the
-    /// candidates for its number. Several arrows between the same bars are spread out.
-    fn straight_between(&mut self, from: &Area, to: &Area, rank: &Rank) -> (f64, Vec<(f64, f64)>) {
+    /// Draws a vertical arrow between concurrent bars on different rows, and returns the candidates for its
+    /// number. The `count` arrows between the same bars are spread out.
+    fn straight_between(&mut self, from: &Area, to: &Area, (index, count): (f64, f64)) -> Vec<(f64, f64)> {
         let (left, right) = shared_range(from, to);
         let middle = (left + right) / 2.0;
-        let spacing = ((right - left) / (rank.count as f64 + 1.0)).clamp(SPACING.0, SPACING.1);
-        let x = middle + (rank.index as f64 - (rank.count as f64 - 1.0) / 2.0) * spacing;
+        let spacing = ((right - left) / (count + 1.0)).clamp(SPACING.0, SPACING.1);
+        let x = middle + (index - (count - 1.0) / 2.0) * spacing;
         let x = x.clamp(LEFT + 12.0, RIGHT - 12.0);
         let down = if to.y > from.y { 1.0 } else { -1.0 };
         let (start, end) = match to.y > from.y {
@@ -104,8 +87,7 @@ impl Drawing<'_> {
             ),
         );
         self.busy_line([x, start, x, end]);
-        let shares = [0.5, 0.35, 0.65, 0.2, 0.8];
-        (x, shares.map(|share| (x, start + (end - start) * share)).to_vec())
+        SHARES.map(|share| (x, start + (end - start) * share)).to_vec()
     }
 
     /// Draws an arrow from the end of a bar to the start of another, and returns the candidates for
@@ -158,7 +140,7 @@ impl Drawing<'_> {
         );
         self.busy_line([x1, y2, x2, y2]);
         self.busy_line([x1, y1, x1, y2]);
-        let along = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| (x1 + (x2 - x1) * share, y2));
+        let along = SHARES.map(|share| (x1 + (x2 - x1) * share, y2));
         let beside = [0.5, 0.3, 0.7].map(|share| (x1, y1 + (y2 - y1) * share));
         along.into_iter().chain(beside).collect()
     }
@@ -174,7 +156,7 @@ impl Drawing<'_> {
             &format!("M{x1:.1} {start:.1} C{x1:.1} {turn:.1} {x2:.1} {turn:.1} {x2:.1} {end:.1}"),
         );
         self.busy_line([x2, start, x2, end]);
-        let heights = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| start + (end - start) * share);
+        let heights = SHARES.map(|share| start + (end - start) * share);
         let on = heights.map(|y| (x2, y));
         let right = heights.map(|y| (x2 + width / 2.0 + 8.0, y));
         on.into_iter().chain(right).collect()
@@ -229,20 +211,6 @@ impl Drawing<'_> {
         self.space
             .mark_busy(Area::new(x1.min(x2) - 2.0, y1.min(y2) - 2.0, width, height));
     }
-
-    /// Places a label at the candidate position with the least overlap.
-    pub(super) fn pill(&mut self, class: &str, candidates: &[(f64, f64)], label: &str) {
-        let width = pill_width(label);
-        let area = |(x, y): &(f64, f64)| {
-            let x = (x - width / 2.0).clamp(LEFT, (RIGHT - width).max(LEFT));
-            Area::new(x, y - PILL / 2.0, width, PILL)
-        };
-        if let Some(area) = self.space.least_covered(candidates.iter().map(area)) {
-            self.space.occupy(area);
-            let middle = [area.x + width / 2.0, area.y + PILL / 2.0];
-            self.top_layer.pill(class, middle, label);
-        }
-    }
 }
 
 /// The horizontal range that both bars cover. The range is inverted if they do not overlap.
@@ -258,18 +226,12 @@ fn are_stacked(one: &Area, other: &Area) -> bool {
     (one.y - other.y).abs() > BAR && right >= left
 }
 
-fn rank(violation: &Violation, reason: &Reason) -> Rank {
-    let ends = |reason: &Reason| (reason.from.min(reason.to), reason.from.max(reason.to));
-    let same_ends: Vec<&Reason> = violation
-        .reasons
+/// The position of a value reason among the value reasons between the same two operations, and their number.
+fn rank(reasons: &[Reason<'_>], reason: &Reason<'_>) -> (f64, f64) {
+    let pair = |reason: &Reason<'_>| reason.ends.map(|[from, to]| (from.min(to), from.max(to)));
+    let parallel = reasons
         .iter()
-        .filter(|other| {
-            other.kind == ReasonKind::Value && other.from != other.to && ends(other) == ends(reason)
-        })
-        .collect();
-    let index = same_ends.iter().position(|other| std::ptr::eq(*other, reason));
-    Rank {
-        index: index.unwrap_or(0),
-        count: same_ends.len(),
-    }
+        .filter(|it| !it.is_real_time() && pair(it) == pair(reason));
+    let before = parallel.clone().filter(|it| it.mark < reason.mark);
+    (before.count() as f64, parallel.count() as f64)
 }

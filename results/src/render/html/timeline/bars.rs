@@ -1,166 +1,160 @@
 //! Operations as bars from invocation to completion, and their labels.
 
-use super::label_space::Area;
-use super::{BAR, Drawing, value_of};
-use crate::highlight::palette;
-use crate::render::html::svg::mono_width;
-use crate::text::moment;
+use super::labels::{Area, Kind, Label};
+use super::{BAR, Drawing, lane_of, operation};
+use crate::highlight::palette::Palette;
+use crate::render::counterexample::{Counterexample, Role};
+use crate::render::html::svg::{Svg, mono_width};
 use crate::text::operation::{call, result};
-use checker::{Label, Violation};
-use history::{Operation, Outcome};
+use crate::text::{moment, visible};
+use history::{Operation, Outcome, Value};
 
 /// Minimum width of a bar that contains its letter. A narrower bar has the letter in front of its label.
 const LETTER_WIDTH: f64 = 16.0;
 
+/// An operation at its place in the drawing.
+pub struct Bar<'a> {
+    pub operation: &'a Operation,
+    pub area: Area,
+    /// The letter of a member.
+    letter: Option<String>,
+    /// The CSS classes for the role, `core` or `context`, and for the colour of the value.
+    pub role: &'static str,
+    pub colour: String,
+    /// The call, short enough for a label.
+    call: String,
+    tooltip: String,
+}
+
+impl Bar<'_> {
+    pub fn draw_letter(&self, svg: &mut Svg) {
+        let Area { x, y, width, .. } = self.area;
+        let (class, x) = match self.operation.outcome {
+            Outcome::Info => ("letter dark", x + 10.0),
+            Outcome::Ok | Outcome::Fail => ("letter", x + width / 2.0),
+        };
+        if let Some(letter) = self.letter.as_ref().filter(|_| width >= LETTER_WIDTH) {
+            svg.text(class, "middle", [x, y + BAR / 2.0 + 4.2], letter);
+        }
+    }
+}
+
 impl Drawing<'_> {
-    /// Draws all bars. This must happen before labels are placed.
-    pub(super) fn bars(&mut self, violation: &Violation, others: &[u32]) {
-        let history = self.history;
-        for number in others {
-            let operation = &history.operations[*number as usize];
-            self.bar(operation, "context", None);
-        }
-        for member in &violation.core {
-            let operation = &history.operations[member.operation as usize];
-            self.bar(operation, "core", Some(member.label));
-        }
-    }
-
-    fn call(&self, operation: &Operation) -> String {
-        let call = call(self.history, operation);
-        match self.names_keys {
-            true => format!(
-                "{}: {call}",
-                crate::text::visible(&self.history.key_name(operation.key), 20)
-            ),
-            false => call,
-        }
-    }
-
-    /// Draws one operation. The bar of an unknown outcome is open at its right end.
-    fn bar(&mut self, operation: &Operation, group: &str, letter: Option<Label>) {
-        let Some(area) = self.bar_area(operation) else {
-            return;
-        };
-        let (outcome, value) = (outcome_class(operation), self.value_class(operation));
-        let class = format!("op {group} {outcome} {value}");
-        let ended = match operation.end_ns {
-            u64::MAX => "no answer".to_owned(),
-            end_ns => moment(end_ns),
-        };
-        let time = match self.has_times {
-            true => format!(", {} – {ended}", moment(operation.start_ns)),
-            false => String::new(),
-        };
-        let title = format!(
-            "client {}: {}{time}",
-            self.history.client(operation),
-            self.call(operation)
-        );
-        match operation.outcome {
-            Outcome::Info => self.svg.path_titled(&class, &open_bar(&area), &title),
-            Outcome::Ok | Outcome::Fail => {
-                self.svg
-                    .rect(&class, [area.x, area.y, area.width, area.height], &title);
-            }
-        }
-        if let Some(letter) = letter
-            && area.width >= LETTER_WIDTH
-        {
-            let (class, x) = match operation.outcome {
-                Outcome::Info => ("letter dark", area.x + 10.0),
-                Outcome::Ok | Outcome::Fail => ("letter", area.x + area.width / 2.0),
+    pub(super) fn place_bars<'h>(
+        &self,
+        counterexample: &Counterexample<'_>,
+        shown: &[&'h Operation],
+    ) -> Vec<Bar<'h>> {
+        let (history, palette) = (self.history, Palette::new(counterexample.violation));
+        let names_keys = counterexample.members().any(|line| line.row.key.is_some());
+        let bar = |shown: &'h Operation| {
+            let line = counterexample
+                .operations
+                .iter()
+                .find(|line| line.row.index == shown.invoke);
+            let member = line.filter(|line| line.role == Role::Member);
+            let mut members = counterexample.members();
+            let same_value = members.find(|line| value_of(operation(history, line)) == value_of(shown));
+            let key = names_keys.then(|| visible(&history.key_name(shown.key), 20) + ": ");
+            let call = key.unwrap_or_default() + &call(history, shown);
+            let (in_full, when) = match line {
+                Some(line) => (&line.call, line.when.clone()),
+                None => (&call, self.period(shown)),
             };
-            let position = [x, area.y + BAR / 2.0 + 4.2];
-            self.top_layer
-                .text(class, "middle", position, &letter.to_string());
-        }
-        self.space.occupy(area);
-    }
-
-    /// Places an operation's label to the right or left of its bar, or, for core operations, also above or
-    /// below. If the whole call does not fit, shows only the result, or else only the tooltip.
-    pub(super) fn label(&mut self, operation: &Operation, letter: Option<Label>) {
-        let Some(bar) = self.bar_area(operation) else {
-            return;
-        };
-        let (call, result) = (self.call(operation), result(self.history, operation));
-        let (size, weight) = match letter {
-            Some(_) => (12.5, "strong"),
-            None => (11.5, "light"),
-        };
-        let prefix = letter
-            .filter(|_| bar.width < LETTER_WIDTH)
-            .map_or(String::new(), |letter| format!("{letter} "));
-        let mut candidates = Vec::new();
-        for text in [format!("{prefix}{call}"), format!("{prefix}{result}")] {
-            let width = mono_width(&text, size);
-            let beside = [bar.x + bar.width + 6.0, bar.x - 6.0 - width].map(|x| (x, bar.y + 2.0));
-            let stacked = letter.map(|_| [(bar.x, bar.y - 16.0), (bar.x, bar.y + BAR + 2.0)]);
-            for (x, y) in beside.into_iter().chain(stacked.into_iter().flatten()) {
-                candidates.push((Area::new(x, y, width, BAR - 4.0), text.clone()));
+            let when = if when.is_empty() {
+                when
+            } else {
+                format!(", {when}")
+            };
+            Bar {
+                operation: shown,
+                area: self.bar_area(shown),
+                letter: member.map(|line| line.label.clone()),
+                role: if member.is_some() { "core" } else { "context" },
+                colour: palette.label_class(same_value.map_or("", |line| &line.label)),
+                tooltip: format!("client {}: {in_full}{when}", history.client(shown)),
+                call,
             }
-        }
-        let quiet = candidates.iter().find(|(area, _)| self.space.is_quiet(area));
-        // Core operations always have a label, even if it covers something.
-        let least_covered = || {
-            let covered = |(area, _): &&(Area, String)| self.space.covered(area);
-            let least = candidates.iter().min_by(|a, b| covered(a).total_cmp(&covered(b)));
-            least.filter(|_| letter.is_some())
         };
-        if let Some((area, text)) = quiet.or_else(least_covered) {
-            let class = format!(
-                "op-text {weight} {} {}",
-                outcome_class(operation),
-                self.value_class(operation)
-            );
-            self.top_layer
-                .text(&class, "start", [area.x, area.y + 10.5], text);
-            self.space.occupy(*area);
+        shown.iter().copied().map(bar).collect()
+    }
+
+    fn period(&self, operation: &Operation) -> String {
+        match operation.end_ns {
+            _ if !self.has_times => String::new(),
+            u64::MAX => format!("{} – no answer", moment(operation.start_ns)),
+            end_ns => format!("{} – {}", moment(operation.start_ns), moment(end_ns)),
         }
     }
 
-    /// The position of an operation's bar. `None` if its client has no row.
-    pub(super) fn bar_area(&self, operation: &Operation) -> Option<Area> {
-        let y = self.row(operation)?;
-        let left = self.axis.x(operation.start_ns);
+    fn bar_area(&self, operation: &Operation) -> Area {
+        let mut rows = self.lanes[lane_of(self.history, operation)].rows.iter();
+        let row = rows.find(|(client, _)| *client == self.history.client(operation));
+        let (_, y) = row.expect("each drawn operation has a row");
         let end_ns = match operation.outcome {
-            Outcome::Info => self.axis.range().1,
+            Outcome::Info => u64::MAX,
             Outcome::Ok | Outcome::Fail => operation.known_end_ns(),
         };
-        let width = (self.axis.x(end_ns) - left).max(3.0);
-        Some(Area::new(left, y - BAR / 2.0, width, BAR))
+        let (left, width) = self.axis.extent((operation.start_ns, end_ns), 3.0);
+        Area::new(left, y - BAR / 2.0, width, BAR)
     }
 
-    fn row(&self, operation: &Operation) -> Option<f64> {
-        let lane = match self.history.nodes.is_empty() {
-            true => self.lanes.first()?,
-            false => self.lanes.get(usize::from(operation.node))?,
+    /// Draws a bar, which is open at its right end if the outcome is unknown.
+    ///
+    /// Its label goes to the right or left, or, for a member, also above or below. If the whole call does not
+    /// fit, the label has only the result. A member always has a label, even if that covers something.
+    pub(super) fn bar(&mut self, bar: &Bar<'_>) -> Label {
+        let Area { x, y, width, height } = bar.area;
+        let outcome = match bar.operation.outcome {
+            Outcome::Ok => "ok",
+            Outcome::Fail => "failed",
+            Outcome::Info => "unknown",
         };
-        let client = self.history.client(operation);
-        lane.rows.iter().find(|row| row.client == client).map(|row| row.y)
-    }
-
-    pub(super) fn value_class(&self, operation: &Operation) -> String {
-        let value = value_of(operation);
-        match self.values.iter().position(|known| *known == value) {
-            Some(index) => palette::value_class(index),
-            None => "value-none".to_owned(),
+        let class = format!("op {} {outcome} {}", bar.role, bar.colour);
+        if bar.operation.outcome == Outcome::Info {
+            let (right, bottom) = (x + width, y + height);
+            let outline =
+                format!("M{right:.1} {y:.1} L{x:.1} {y:.1} L{x:.1} {bottom:.1} L{right:.1} {bottom:.1}");
+            self.svg.path_titled(&class, &outline, &bar.tooltip);
+        } else {
+            self.svg.rect(&class, [x, y, width, height], &bar.tooltip);
+        }
+        self.space.occupy(bar.area);
+        let (kind, size, weight, places) = match bar.letter {
+            Some(_) => (Kind::Required, 12.5, "strong", 4),
+            None => (Kind::Optional, 11.5, "light", 2),
+        };
+        let letter = bar.letter.as_ref().filter(|_| width < LETTER_WIDTH);
+        let prefix = letter.map_or(String::new(), |letter| format!("{letter} "));
+        let mut candidates = Vec::new();
+        for text in [&bar.call, &result(self.history, bar.operation)].map(|text| format!("{prefix}{text}")) {
+            let text_width = mono_width(&text, size);
+            let corners = [
+                (width + 6.0, 2.0),
+                (-6.0 - text_width, 2.0),
+                (0.0, -16.0),
+                (0.0, BAR + 2.0),
+            ];
+            for (right, down) in &corners[..places] {
+                candidates.push((
+                    Area::new(x + right, y + down, text_width, BAR - 4.0),
+                    text.clone(),
+                ));
+            }
+        }
+        let class = format!("op-text {weight} {outcome} {}", bar.colour);
+        Label {
+            kind,
+            class,
+            candidates,
         }
     }
 }
 
-/// A bar without a right end.
-fn open_bar(area: &Area) -> String {
-    let (left, right) = (area.x, area.x + area.width);
-    let (top, bottom) = (area.y, area.y + area.height);
-    format!("M{right:.1} {top:.1} L{left:.1} {top:.1} L{left:.1} {bottom:.1} L{right:.1} {bottom:.1}")
-}
-
-fn outcome_class(operation: &Operation) -> &'static str {
+/// The value that an operation is about: its output if it succeeded, otherwise its input.
+fn value_of(operation: &Operation) -> Value {
     match operation.outcome {
-        Outcome::Ok => "ok",
-        Outcome::Fail => "failed",
-        Outcome::Info => "unknown",
+        Outcome::Ok => operation.output,
+        Outcome::Fail | Outcome::Info => operation.input,
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! All text in a block is printable, but not escaped for any markup.
 
+use super::counterexample::OperationLine;
 use crate::document::StreamRow;
 use crate::story::Story;
 use crate::text::line;
@@ -16,23 +17,11 @@ pub enum Block<'a> {
     List(String, Vec<(String, String)>),
     /// Numbered sentences.
     Reasons(Vec<String>),
-    Operations(Vec<OperationLine>),
+    Operations(Vec<OperationLine<'a>>),
     /// The changes that a subscription covers, and when their events arrived.
     Stream(&'a StreamRow),
     /// The steps of a stepped round.
     Story(Box<Story<'a>>),
-}
-
-/// An operation of a counterexample.
-pub struct OperationLine {
-    /// The letter. Empty for an update outside the counterexample.
-    pub label: String,
-    pub client: u64,
-    pub node: Option<String>,
-    /// `31.362 – 31.406 s`. Empty if the history has no times.
-    pub when: String,
-    /// `propose(42) → 42`
-    pub call: String,
 }
 
 impl Block<'_> {

@@ -1,0 +1,59 @@
+//! The layout of a counterexample as blocks of text, for the terminal, Markdown and the bug report.
+
+use super::{Counterexample, FaultEvent, Timing};
+use crate::render::block::Block;
+use crate::text::{line, visible};
+
+impl<'a> Counterexample<'a> {
+    /// The whole layout.
+    pub fn blocks(&self) -> Vec<Block<'a>> {
+        let mut blocks = vec![
+            Block::text(self.sentence),
+            Block::Operations(self.operations.clone()),
+            Block::text(self.operation_notes()),
+        ];
+        blocks.extend(self.proof());
+        blocks.extend([Block::text(&self.rule), self.weaker_models()]);
+        blocks.extend(self.fault_lists());
+        blocks
+    }
+
+    /// Why the results contradict each other, and what that proves.
+    pub fn proof(&self) -> Vec<Block<'a>> {
+        let mut blocks = Vec::new();
+        if let Some(stream) = &self.violation.stream {
+            let about = format!("The changes while {}:", stream.about);
+            blocks.extend([Block::text([about]), Block::Stream(stream)]);
+        }
+        let reasons = self.reasons.iter().map(|reason| line(&reason.edge.sentence));
+        blocks.extend([Block::Reasons(reasons.collect()), Block::text(&self.conclusion)]);
+        blocks
+    }
+
+    pub fn weaker_models(&self) -> Block<'a> {
+        Block::list(
+            "Judging by the results for this object:",
+            "",
+            &self.violation.still,
+        )
+    }
+
+    /// The faults that were active at the first operation, and the starts and ends of faults after it.
+    fn fault_lists(&self) -> [Block<'a>; 3] {
+        let faults = &self.faults;
+        let first = visible(self.violation.labels().first().unwrap_or(&""), 10);
+        let list = |title: String, is_during: bool| {
+            let events = faults
+                .during
+                .iter()
+                .filter(|it| (it.timing == Timing::During) == is_during);
+            let item = |event: &FaultEvent<'_>| (self.offset(event.at_s), event.text());
+            Block::List(title, events.map(item).collect())
+        };
+        [
+            list(format!("Faults active when {first} began:"), false),
+            list(format!("After {first} began:"), true),
+            Block::text(faults.omitted_note().into_iter().chain(faults.earlier_note())),
+        ]
+    }
+}
