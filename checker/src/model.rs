@@ -17,7 +17,10 @@ pub mod settings;
 pub(crate) use definition::{Definition, Inference};
 
 use crate::proof::counterexample::{self, Context};
-use crate::{AnyAnalysis, AnyModel, CheckError, MalformedResponse, Settings, Violation, Watch};
+use crate::{
+    AnyAnalysis, AnyModel, CheckError, Consistency, KeyCounts, MalformedResponse, Settings, Stats, Violation,
+    Watch,
+};
 use history::{Event, History};
 use std::ops::Range;
 
@@ -27,6 +30,30 @@ pub(crate) struct Task<'a> {
     pub model: AnyModel,
     pub history: &'a History,
     pub settings: &'a Settings,
+}
+
+impl Task<'_> {
+    /// An analysis with the findings of `violations`. [`AnyModel::check`] adds the duration.
+    pub fn analysis(self, algorithm: &str, keys: KeyCounts, violations: Vec<Violation>) -> AnyAnalysis {
+        AnyAnalysis {
+            model: self.model,
+            consistency: Consistency::Linearizable,
+            verdict: keys.verdict(),
+            keys,
+            findings: self.model.findings(&violations),
+            invalid_keys: violations.iter().map(|violation| violation.key).collect(),
+            violations,
+            undecided: Vec::new(),
+            isolation: None,
+            stats: Stats {
+                algorithm: algorithm.to_owned(),
+                largest_key_ops: self.history.operations.len(),
+                ..Stats::default()
+            },
+            limits: self.settings.limits,
+            census: None,
+        }
+    }
 }
 
 /// Keys, each with a legal order of its operations as operation numbers.

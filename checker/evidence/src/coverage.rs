@@ -61,6 +61,12 @@ pub struct KindCoverage {
     pub installed: usize,
     /// Number of faults with an observable effect.
     pub confirmed: usize,
+    /// Whether faults were installed, but nothing could observe any of them.
+    pub is_unobservable: bool,
+    /// Whether the faults stop clients instead of nodes.
+    pub is_of_clients: bool,
+    /// The first reason why a fault was skipped or not healed.
+    pub trouble: Option<String>,
     /// Time with at least one fault of this kind active.
     pub active_ns: u64,
     /// Operations that began during that time.
@@ -166,9 +172,10 @@ impl Coverage {
         }
         coverage.in_flight_at_change = overlap::in_flight_at_change(history, &faults);
         let was_injected = |kind: &str| {
-            faults
+            coverage
+                .kinds
                 .iter()
-                .any(|span| coverage.names.kind(span) == kind && span.installed_ns.is_some())
+                .any(|it| it.kind == kind && it.installed > 0)
         };
         coverage.not_exercised = history::fault::KINDS
             .into_iter()
@@ -321,9 +328,13 @@ fn kinds(
     let coverage = |kind: &str| {
         let active = active(faults, names, kind, end_ns);
         let of_kind = || faults.iter().filter(|span| names.kind(span) == kind);
+        let installed = Vec::from_iter(of_kind().filter(|span| span.installed_ns.is_some()));
         KindCoverage {
             kind: kind.to_owned(),
-            installed: of_kind().filter(|span| span.installed_ns.is_some()).count(),
+            installed: installed.len(),
+            is_unobservable: !installed.is_empty() && installed.iter().all(|span| span.is_unobservable()),
+            is_of_clients: of_kind().any(|span| span.fault.is_of_clients()),
+            trouble: of_kind().find_map(|span| span.trouble.clone()),
             confirmed: of_kind().filter(|span| span.confirmed()).count(),
             active_ns: lasted_ns(&active),
             active_with_quorum_ns: lasted_ns(&active) - shared_ns(&active, no_quorum),

@@ -7,6 +7,7 @@ use crate::coverage::{Coverage, KindCoverage, Recovery, exposure};
 use crate::progress::failover_time;
 use crate::{Rule, crashes, list};
 use history::History;
+use history::text::fault::noun;
 use history::text::{count, names, seconds, visible};
 use history::timeline::FaultSpan;
 use std::collections::BTreeSet;
@@ -21,27 +22,17 @@ const NO_FAULT: &str = "no fault was active";
 /// Each requested kind of fault had an observable effect at least once.
 pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
     const NAME: &str = "faults-took-effect";
-    let is_confirmed = |kind: &str| {
-        let mut kinds = coverage.kinds.iter();
-        kinds.any(|it| it.kind == kind && it.confirmed > 0)
-    };
-    let is_kind_unobservable = |kind: &str| {
-        let is_installed =
-            |span: &&FaultSpan| coverage.names.kind(span) == kind && span.installed_ns.is_some();
-        let mut faults = coverage.faults.iter().filter(is_installed);
-        faults.clone().next().is_some() && faults.all(FaultSpan::is_unobservable)
-    };
-    let unconfirmed = requested.iter().filter(|kind| !is_confirmed(kind));
-    let (unobservable, missing): (Vec<&String>, Vec<&String>) =
-        unconfirmed.partition(|kind| is_kind_unobservable(kind));
+    let kinds = coverage.kinds.iter();
+    let unconfirmed = kinds.filter(|it| requested.contains(&it.kind) && it.confirmed == 0);
+    let (unobservable, missing): (Vec<_>, Vec<_>) = unconfirmed.partition(|it| it.is_unobservable);
     match missing.as_slice() {
         [] if !unobservable.is_empty() => Rule::not_applicable(
             NAME,
-            explain_unobservable(unobservable.iter().map(|kind| kind.as_str())),
+            explain_unobservable(unobservable.iter().map(|it| it.kind.as_str())),
         ),
         [] => Rule::new(NAME, true, format!("{} took effect", list(requested))),
         missing => {
-            let reasons = missing.iter().map(|kind| explain_no_effect(kind, coverage));
+            let reasons = missing.iter().map(|kind| explain_no_effect(kind));
             Rule::new(NAME, false, reasons.collect::<Vec<String>>().join("; "))
         }
     }
@@ -60,21 +51,14 @@ fn explain_unobservable<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Explains why no fault of this kind had an observable effect.
-fn explain_no_effect(kind: &str, coverage: &Coverage) -> String {
-    let spans = || {
-        coverage
-            .faults
-            .iter()
-            .filter(|span| coverage.names.kind(span) == kind)
-    };
-    let installed = spans().filter(|span| span.installed_ns.is_some()).count();
-    let reason = match (installed, spans().find_map(|span| span.trouble.as_deref())) {
+fn explain_no_effect(kind: &KindCoverage) -> String {
+    let reason = match (kind.installed, &kind.trouble) {
         (0, Some(reason)) => format!("because it was skipped ({})", one_line(reason, 200)),
         (0, None) => "because none was due in time".to_owned(),
         (1, _) => "although one was active".to_owned(),
-        _ => format!("although {} were active", count(installed)),
+        (installed, _) => format!("although {} were active", count(installed)),
     };
-    format!("no {} took effect, {reason}", noun(kind))
+    format!("no {} took effect, {reason}", noun(&kind.kind))
 }
 
 /// Makes a reason printable on one line. The reason may quote a node's output, including line breaks.
@@ -83,19 +67,13 @@ fn one_line(reason: &str, chars_max: usize) -> String {
     visible(&words.join(" "), chars_max)
 }
 
-/// Noun for one fault of a kind: `kill`, `packet fault`.
-fn noun(kind: &str) -> String {
-    let one = history::text::fault::counted(kind, 1, 0);
-    one.trim_start_matches("1 ").to_owned()
-}
-
 /// Enough faults had an observable effect, and all of them were healed.
 pub fn confirmed(coverage: &Coverage) -> Rule {
     const NAME: &str = "faults-confirmed";
     let unobservable = || coverage.faults.iter().filter(|span| span.is_unobservable());
     let (confirmed, installed) = coverage.confirmed();
     if installed == 0 {
-        return Rule::not_applicable(NAME, NO_FAULT.to_owned());
+        return Rule::not_applicable(NAME, NO_FAULT);
     }
     let installed = installed - unobservable().count();
     if installed == 0 {
@@ -162,10 +140,10 @@ pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
         .kinds
         .iter()
         .filter(|kind| requested.contains(&kind.kind) && kind.installed > 0)
-        .filter(|kind| !kind.kind.starts_with("client-"))
+        .filter(|kind| !kind.is_of_clients)
         .collect();
     if kinds.is_empty() {
-        return Rule::not_applicable(NAME, NO_FAULT.to_owned());
+        return Rule::not_applicable(NAME, NO_FAULT);
     }
     let (mut without_quorum, mut too_short) = (Vec::new(), Vec::new());
     for kind in &kinds {
@@ -202,7 +180,7 @@ pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
     match without_quorum.len() + too_short.len() {
         0 => {
             let value = "every kind of operation succeeded under every kind of fault";
-            Rule::new(NAME, true, value.to_owned())
+            Rule::new(NAME, true, value)
         }
         exempt if exempt == kinds.len() => Rule::not_applicable(NAME, exemptions),
         _ => Rule::new(NAME, true, exemptions),

@@ -8,12 +8,11 @@ use crate::proof::{format, parts};
 use crate::verdict::elements::ElementSummary;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, CheckError, KeyCounts, Kind, MalformedResponse, Stats, Stream, Violation, Watch,
+    Analysis, AnyAnalysis, CheckError, KeyCounts, Kind, MalformedResponse, Stream, Violation, Watch,
 };
 use history::text::count;
 use history::{History, Operation, Value};
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 pub(crate) const EXPLAINED_PER_KIND_MAX: usize = 10;
 
@@ -68,8 +67,7 @@ pub(crate) struct Anomalies {
 
 impl Checker for Anomalies {
     fn check(&self, task: Task<'_>, _: &Watch) -> Result<AnyAnalysis, CheckError> {
-        let began = Instant::now();
-        Ok(analysis(task, (self.find)(task)?, began))
+        Ok(analysis(task, (self.find)(task)?))
     }
 
     fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError> {
@@ -78,17 +76,8 @@ impl Checker for Anomalies {
     }
 }
 
-fn analysis(
-    Task {
-        model,
-        history,
-        settings,
-    }: Task<'_>,
-    mut found: Found,
-    began: Instant,
-) -> AnyAnalysis {
-    let anomalies = found.anomalies;
-    let mut count_by_kind: BTreeMap<&str, usize> = BTreeMap::new();
+fn analysis(task: Task<'_>, mut found: Found) -> AnyAnalysis {
+    let (history, anomalies, mut count_by_kind) = (task.history, found.anomalies, found.unlisted);
     for anomaly in &anomalies {
         *count_by_kind.entry(anomaly.kind.code).or_default() += 1;
     }
@@ -101,8 +90,7 @@ fn analysis(
         let explained_of_kind = explained.entry(anomaly.kind.code).or_default();
         *explained_of_kind += 1;
         if *explained_of_kind <= EXPLAINED_PER_KIND_MAX && violations.len() < Analysis::VIOLATIONS_MAX {
-            let others =
-                count_by_kind[anomaly.kind.code] - 1 + found.unlisted.get(anomaly.kind.code).unwrap_or(&0);
+            let others = count_by_kind[anomaly.kind.code] - 1;
             let mut violation = violation(history, anomaly, others);
             violation.stream = found.streams.get_mut(index).and_then(Option::take);
             violations.push(violation);
@@ -110,13 +98,10 @@ fn analysis(
     }
     let (total, invalid) = (history.keys.len(), invalid_keys.len());
     let keys = KeyCounts::new(total, invalid, if found.is_partial { total - invalid } else { 0 });
-    let stats = Stats::without_search("anomalies, one by one", history.operations.len(), began);
     Analysis {
-        findings: model.findings(&violations),
-        violations,
         invalid_keys,
         census: found.summary,
-        ..Analysis::new(model, keys, stats, settings.limits)
+        ..task.analysis("anomalies, one by one", keys, violations)
     }
 }
 

@@ -15,7 +15,7 @@ use crate::proof::parts;
 use crate::verdict::sentence;
 use crate::{
     Analysis, AnyAnalysis, Budget, Capability, CheckError, IsolationLevels, KeyCounts, Label,
-    MalformedResponse, Reason, ReasonKind, Stats, Violation, Watch,
+    MalformedResponse, Reason, ReasonKind, Violation, Watch,
 };
 use definition::kinds;
 use history::{History, Operation};
@@ -47,11 +47,12 @@ impl Transactions {
 
 impl Checker for Transactions {
     fn check(&self, task: Task<'_>, _: &Watch) -> Result<AnyAnalysis, CheckError> {
+        let began = Instant::now();
         let mut analysis = check(self, task)?;
         if task.model.has(Capability::InitialValue) {
             let mut settings = task.settings.clone();
             let time = settings.limits.time;
-            settings.limits.time = time.map(|time| time.saturating_sub(analysis.stats.took));
+            settings.limits.time = time.map(|time| time.saturating_sub(began.elapsed()));
             let task = Task {
                 settings: &settings,
                 ..task
@@ -70,8 +71,7 @@ impl Checker for Transactions {
 }
 
 fn check(checker: &Transactions, task: Task<'_>) -> Result<AnyAnalysis, CheckError> {
-    let (model, history, settings) = (task.model, task.history, task.settings);
-    let began = Instant::now();
+    let (history, settings) = (task.history, task.settings);
     let budget = Budget::new(&settings.limits);
     let (from_null, originals) = checker.with_stand_ins(initial::starting_from_null(history)?);
     let level = checker.fixed_level.unwrap_or(settings.isolation);
@@ -97,13 +97,10 @@ fn check(checker: &Transactions, task: Task<'_>) -> Result<AnyAnalysis, CheckErr
     let broken = broken.map(|anomaly| violation(history, anomaly));
     let losses = report.losses.iter().map(|found| loss(history, found));
     let violations: Vec<Violation> = losses.chain(broken).take(Analysis::VIOLATIONS_MAX).collect();
-    let stats = Stats::without_search("dependency graph", history.operations.len(), began);
     Ok(Analysis {
-        findings: model.findings(&violations),
-        violations,
         invalid_keys: (0..invalid as u32).collect(),
         isolation: checker.fixed_level.is_none().then(|| levels(&report)),
-        ..Analysis::new(model, keys, stats, settings.limits)
+        ..task.analysis("dependency graph", keys, violations)
     })
 }
 

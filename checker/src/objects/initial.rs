@@ -25,10 +25,9 @@ pub(super) fn suggest(job: &Job<'_>, violations: &mut [Violation]) {
 
 /// Whether the whole history is valid with a changed model.
 fn is_valid(job: &Job<'_>, changed: &dyn ObjectCheck, violations: &[Violation]) -> bool {
-    let (model, history) = (job.model, job.history);
     let budget = job
         .budget
-        .at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64);
+        .at_most_steps(STEPS + STEPS_PER_OPERATION * job.history.operations.len() as u64);
     if job.consistency() == Consistency::Linearizable {
         // Check the currently invalid keys first: they are the most likely to remain invalid.
         let invalid = violations.iter().map(|violation| violation.key);
@@ -39,15 +38,11 @@ fn is_valid(job: &Job<'_>, changed: &dyn ObjectCheck, violations: &[Violation]) 
     }
     let settings = &mut job.settings.clone();
     settings.shrink = ShrinkBudget::Nothing;
-    let mut job = Job::new(
-        Task {
-            model,
-            history,
-            settings,
-        },
-        changed,
-        job.watch,
-    );
+    let task = Task {
+        settings,
+        ..job.task()
+    };
+    let mut job = Job::new(task, changed, job.watch);
     job.budget = budget;
     weaker::decide(&job).is_ok_and(|analysis| analysis.verdict == Verdict::Valid)
 }

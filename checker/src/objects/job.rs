@@ -4,9 +4,7 @@ use super::check::{KeyVerdict, ObjectCheck};
 use super::{initial, keys, weaker};
 use crate::model::Task;
 use crate::search::groups::Groups;
-use crate::{
-    Analysis, AnyAnalysis, AnyModel, Budget, CheckError, Consistency, KeyCounts, Settings, Stats, Watch,
-};
+use crate::{AnyAnalysis, AnyModel, Budget, CheckError, Consistency, KeyCounts, Settings, Violation, Watch};
 use history::History;
 use std::ops::Range;
 use std::sync::Arc;
@@ -90,19 +88,27 @@ impl<'a> Job<'a> {
         result
     }
 
-    /// An analysis without violations, with the statistics of the searches so far.
-    pub(super) fn analysis(&self, algorithm: impl Into<String>, keys: KeyCounts) -> AnyAnalysis {
+    /// An analysis with the statistics of the searches so far.
+    pub(super) fn analysis(
+        &self,
+        algorithm: &str,
+        keys: KeyCounts,
+        violations: Vec<Violation>,
+    ) -> AnyAnalysis {
+        let mut analysis = self.task().analysis(algorithm, keys, violations);
         let key_sizes = self.keys().map(|key| self.by_key.get(key).len());
-        let stats = Stats {
-            algorithm: algorithm.into(),
-            largest_key_ops: key_sizes.max().unwrap_or(0),
-            peak_bytes: self.budget.peak_bytes(),
-            states: self.budget.states(),
-            ..Stats::default()
-        };
-        Analysis {
-            consistency: self.consistency(),
-            ..Analysis::new(self.model, keys, stats, self.settings.limits)
+        analysis.consistency = self.consistency();
+        analysis.stats.largest_key_ops = key_sizes.max().unwrap_or(0);
+        analysis.stats.peak_bytes = self.budget.peak_bytes();
+        analysis.stats.states = self.budget.states();
+        analysis
+    }
+
+    pub(super) fn task(&self) -> Task<'a> {
+        Task {
+            model: self.model,
+            history: self.history,
+            settings: self.settings,
         }
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
         }
     }
     let keys = KeyCounts::new(total, contradictions.len(), undecided.len());
-    let mut analysis = job.analysis(algorithms.names(job.check.algorithm()), keys);
+    let mut analysis = job.analysis(&algorithms.names(job.check.algorithm()), keys, Vec::new());
     analysis.undecided = undecided;
     violations::explain(job, &contradictions, &mut analysis)?;
     Ok(analysis)

@@ -22,12 +22,10 @@ use crate::{AnyAnalysis, CheckError, Consistency};
 
 /// Decides a consistency model that is weaker than linearizability. The model must accept all operations.
 pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
-    let mut analysis = match job.settings.consistency {
-        Consistency::Regular => regularity::decide(job)?,
-        _ => whole_history::decide(job)?,
-    };
-    analysis.findings = job.model.findings(&analysis.violations);
-    Ok(analysis)
+    match job.settings.consistency {
+        Consistency::Regular => regularity::decide(job),
+        _ => whole_history::decide(job),
+    }
 }
 
 #[cfg(test)]

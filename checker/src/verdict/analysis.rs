@@ -8,7 +8,7 @@ use crate::{Consistency, Finding, Label, Limit, Limits, Model, Sample, Span};
 use isolation::Level;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The verdict on a history or an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -100,24 +100,6 @@ impl<M> Analysis<M> {
         self.limits.time.is_some_and(|time| self.stats.took >= time)
     }
 
-    /// Creates an analysis with the given counts and no violations.
-    pub(crate) fn new(model: M, keys: KeyCounts, stats: Stats, limits: Limits) -> Self {
-        Analysis {
-            model,
-            consistency: Consistency::Linearizable,
-            verdict: keys.verdict(),
-            keys,
-            violations: Vec::new(),
-            invalid_keys: Vec::new(),
-            findings: Vec::new(),
-            undecided: Vec::new(),
-            isolation: None,
-            stats,
-            limits,
-            census: None,
-        }
-    }
-
     pub(crate) fn with_model<N>(self, model: N) -> Analysis<N> {
         Analysis {
             model,
@@ -181,17 +163,6 @@ pub struct Stats {
     pub states: usize,
     /// Wall-clock time, including verification.
     pub took: Duration,
-}
-
-impl Stats {
-    pub(crate) fn without_search(algorithm: &str, largest_key_ops: usize, began: Instant) -> Stats {
-        Stats {
-            algorithm: algorithm.to_owned(),
-            largest_key_ops,
-            took: began.elapsed(),
-            ..Stats::default()
-        }
-    }
 }
 
 /// A counterexample for one object, small enough to check on paper.

@@ -153,19 +153,24 @@ pub fn meanwhile(kind: &str) -> String {
 /// `number` includes the `power_failures`.
 pub fn counted(kind: &str, number: usize, power_failures: usize) -> String {
     match kind {
-        "partition" | "pause" | "upgrade" => super::counted(number, kind),
-        "terminate" => super::counted(number, "termination"),
-        "member" => super::counted(number, "membership change"),
-        "client-pause" => super::counted(number, "client pause"),
-        "client-kill" => super::counted(number, "client kill"),
-        "kill" if power_failures == 0 => super::counted(number, kind),
-        "kill" if power_failures >= number => super::counted(number, "power failure"),
-        "kill" => format!(
+        "kill" if power_failures > 0 && power_failures >= number => super::counted(number, "power failure"),
+        "kill" if power_failures > 0 => format!(
             "{} ({} among them)",
             super::counted(number, kind),
             super::counted(power_failures, "power failure")
         ),
-        other => super::counted(number, &format!("{} fault", super::visible(other, 40))),
+        _ => super::counted(number, &noun(kind)),
+    }
+}
+
+/// Noun for one fault of a kind: `kill`, `packet fault`.
+pub fn noun(kind: &str) -> String {
+    match kind {
+        "partition" | "kill" | "pause" | "upgrade" => kind.to_owned(),
+        "terminate" => "termination".to_owned(),
+        "member" => "membership change".to_owned(),
+        "client-pause" | "client-kill" => kind.replace('-', " "),
+        other => format!("{} fault", super::visible(other, 40)),
     }
 }
 

@@ -9,14 +9,14 @@ use crate::proof::format::{plain, through};
 use crate::proof::parts;
 use crate::search::groups::Groups;
 use crate::verdict::sentence;
-use crate::{Analysis, KeyCounts, Stats, Violation};
+use crate::{Analysis, KeyCounts, Violation};
 use crate::{AnyAnalysis, model::Task};
 use history::History;
 use std::time::Instant;
 
 /// Checks every final read on its own. The history contains only operations of a counter.
 pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
-    let (began, model, history) = (Instant::now(), task.model, task.history);
+    let history = task.history;
     let (finals, by_key) = (final_reads(history), Groups::by_key(history));
     let (mut violations, mut largest_key_ops) = (Vec::new(), 0);
     for key in 0..history.keys.len() as u32 {
@@ -29,17 +29,11 @@ pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
         }
     }
     violations.sort_by_key(|violation| violation.core[0].operation);
-    let invalid_keys: Vec<u32> = violations.iter().map(|violation| violation.key).collect();
-    let findings = model.findings(&violations);
-    violations.truncate(Analysis::VIOLATIONS_MAX);
-    let keys = KeyCounts::new(history.keys.len(), invalid_keys.len(), 0);
-    let stats = Stats::without_search("sums of the acknowledged and the unknown", largest_key_ops, began);
-    Analysis {
-        violations,
-        invalid_keys,
-        findings,
-        ..Analysis::new(model, keys, stats, task.settings.limits)
-    }
+    let keys = KeyCounts::new(history.keys.len(), violations.len(), 0);
+    let mut analysis = task.analysis("sums of the acknowledged and the unknown", keys, violations);
+    analysis.violations.truncate(Analysis::VIOLATIONS_MAX);
+    analysis.stats.largest_key_ops = largest_key_ops;
+    analysis
 }
 
 /// Explains a final read that is outside the bounds. `numbers` are the operations on the same counter.

@@ -27,14 +27,8 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
         }
     }
     let keys = KeyCounts::new(job.keys().len(), contradictions.len(), undecided.len());
-    let mut analysis = job.analysis("regularity, by groups of reads", keys);
-    analysis.undecided = undecided;
-    // Regularity knows only real time.
-    if has_overlapping_process(job.history) {
-        analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
-    }
     let budget = explanation_budget(job, job.budget.time_left().and(Some(GRACE_PERIOD)));
-    let violations = &mut analysis.violations;
+    let mut violations = Vec::new();
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
         && (violations.is_empty() || !job.budget.is_late())
@@ -50,8 +44,13 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
         violations.push(violation);
     }
     violations.sort_by_key(|violation| (job.model.kind(violation).family.severity, violation.core.len()));
-    let explained = violations.iter().map(|violation| violation.key);
-    analysis.invalid_keys = explained.chain(contradictions.map(|(it, _)| it.key)).collect();
+    let mut analysis = job.analysis("regularity, by groups of reads", keys, violations);
+    analysis.invalid_keys.extend(contradictions.map(|(it, _)| it.key));
+    analysis.undecided = undecided;
+    // Regularity knows only real time.
+    if has_overlapping_process(job.history) {
+        analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
+    }
     Ok(analysis)
 }
 

@@ -13,7 +13,7 @@ use super::{counterexample, has_overlapping_process, verify};
 use crate::consistency::process_order::{Entry, Failure, RealTime};
 use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
-use crate::{AnyAnalysis, Budget, CheckError, Consistency, KeyCounts};
+use crate::{AnyAnalysis, Budget, CheckError, Consistency, KeyCounts, Violation};
 
 const TIMELY: RealTime = RealTime::BeforeUpdates { slack: 0 };
 /// For sequential consistency, the numbers of events by which updates may be late in further attempts.
@@ -34,15 +34,13 @@ enum Proof {
 
 pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     // The history counts as one object.
-    let analysis = |algorithm: &str, invalid, unknown| {
-        job.analysis(
-            algorithm,
-            KeyCounts::new(job.keys().len().min(1), invalid, unknown),
-        )
+    let analysis = |algorithm: &str, violations: Vec<Violation>, unknown| {
+        let keys = KeyCounts::new(job.keys().len().min(1), violations.len(), unknown);
+        job.analysis(algorithm, keys, violations)
     };
     let suspects = keys_not_known_as_linearizable(job)?;
     if suspects.is_empty() && !has_overlapping_process(job.history) {
-        return Ok(analysis("linearizability of each object", 0, 0));
+        return Ok(analysis("linearizability of each object", Vec::new(), 0));
     }
     let objects = Objects::new(job.history, job.check, &job.by_key);
     let check = Check {
@@ -56,18 +54,14 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     };
     const ALGORITHM: &str = "search in process order";
     Ok(match check.proof(&suspects) {
-        Proof::Undecided => analysis(ALGORITHM, 0, 1),
+        Proof::Undecided => analysis(ALGORITHM, Vec::new(), 1),
         Proof::Order(order) => {
             verify::order(&objects, &order, check.real_time)?;
-            analysis(ALGORITHM, 0, 0)
+            analysis(ALGORITHM, Vec::new(), 0)
         }
         Proof::Violation(kept) => {
             let violation = counterexample::violation(job, &objects, kept, check.real_time)?;
-            AnyAnalysis {
-                invalid_keys: vec![violation.key],
-                violations: vec![violation],
-                ..analysis(ALGORITHM, 1, 0)
-            }
+            analysis(ALGORITHM, vec![violation], 0)
         }
     })
 }
