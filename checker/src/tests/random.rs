@@ -86,16 +86,11 @@ const LIVE_HISTORIES: u64 = 1_000;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
-    from_environment("CHECKER_RANDOM_HISTORIES", 200)
+    super::histories(200)
 }
 
 fn seed() -> u64 {
-    from_environment("CHECKER_RANDOM_SEED", 20_261_126)
-}
-
-fn from_environment(name: &str, default: u64) -> u64 {
-    let value = std::env::var(name).ok();
-    value.and_then(|text| text.parse().ok()).unwrap_or(default)
+    super::seed(20_261_126)
 }
 
 /// The random number generator of one history, so that the history can be reproduced alone.

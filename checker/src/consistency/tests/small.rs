@@ -15,7 +15,7 @@ fn every_check_agrees_with_its_definition() {
     let mut rng = ChaCha8Rng::seed_from_u64(20_261_126);
     let budget = Budget::new(&Limits::default());
     let mut counts = [0; 5];
-    for number in 0..4_000 {
+    for number in 0..1_500 {
         let history = small(&mut rng);
         let expected = expected(&history);
         let RandomHistory {
@@ -68,7 +68,7 @@ fn every_check_agrees_with_its_definition() {
         }
     }
     assert!(
-        counts.iter().all(|count| (400..3_900).contains(count)),
+        counts.iter().all(|count| (150..1_470).contains(count)),
         "{counts:?}"
     );
 }

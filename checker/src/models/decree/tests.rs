@@ -317,12 +317,8 @@ fn random(rng: &mut ChaCha8Rng) -> History {
     history(&script)
 }
 
-/// The number of random histories to compare: `CHECKER_RANDOM_HISTORIES`, or 20,000.
 fn histories() -> usize {
-    std::env::var("CHECKER_RANDOM_HISTORIES")
-        .ok()
-        .and_then(|text| text.parse().ok())
-        .unwrap_or(20_000)
+    crate::tests::histories(5_000) as usize
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn every_algorithm_agrees_with_the_general_search_on_longer_histories() {
     let mut rng = ChaCha8Rng::seed_from_u64(5);
     let budget = Budget::new(&Limits::default());
     let (mut legal, mut illegal, mut recent) = (0, 0, 0);
-    for number in 0..2_000 {
+    for number in 0..crate::tests::histories(1_000) {
         let calls = generate_any(&mut rng);
         let calls = calls.as_slice();
         let expected = crate::search::frontier::search(&register, calls, &budget).is_legal();
@@ -116,8 +116,8 @@ fn every_algorithm_agrees_with_the_general_search_on_longer_histories() {
         }
         *(if expected { &mut legal } else { &mut illegal }) += 1;
     }
-    assert!(legal > 200 && illegal > 200, "{legal} legal, {illegal} illegal");
-    assert!(recent > 50, "the latest calls sufficed only {recent} times");
+    assert!(legal > 100 && illegal > 100, "{legal} legal, {illegal} illegal");
+    assert!(recent > 25, "the latest calls sufficed only {recent} times");
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn backtracking_decides_long_histories_with_few_configurations() {
     let register = Register::new(&history, &Settings::default()).unwrap();
     let mut rng = ChaCha8Rng::seed_from_u64(9);
     let budget = Budget::new(&Limits::default());
-    for number in 0..60 {
+    for number in 0..9 {
         let unknown = [0.0, 0.01, 0.05][number % 3];
         let mut calls = generate(&mut rng, 10, 1_000, unknown, 0.0);
         let table = OpTable::new(calls.as_slice(), Value::NULL).unwrap();

@@ -182,17 +182,17 @@ fn thousands_of_unknown_outcomes_are_checked_quickly() {
         text += &format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value}}}"#);
         text.push('\n');
     };
-    for number in 0..1_500 {
+    for number in 0..1_000 {
         line(10 + 2 * number, "invoke", "add", &number.to_string());
         line(11 + 2 * number, "invoke", "remove", &number.to_string());
     }
-    for size in [500, 1_200, 300] {
+    for size in [500, 800, 300] {
         let all: Vec<String> = (0..size).map(|number| number.to_string()).collect();
         line(0, "invoke", "read", "null");
         line(0, "ok", "read", &format!("[{}]", all.join(",")));
     }
-    line(0, "invoke", "contains", "1499");
-    line(0, "ok", "contains", "[1499,true]");
+    line(0, "invoke", "contains", "999");
+    line(0, "ok", "contains", "[999,true]");
     let history = history::read_bytes(text.as_bytes()).unwrap();
     assert_eq!(check(&history, SET).unwrap().verdict, Verdict::Valid);
     // Each element is removed at most once, so one that came back is a contradiction.

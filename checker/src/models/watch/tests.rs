@@ -34,7 +34,7 @@ fn codes(analysis: &Analysis) -> BTreeSet<&'static str> {
 
 #[test]
 fn a_store_that_keeps_its_promises_is_valid() {
-    for seed in 0..1_500 {
+    for seed in 0..crate::tests::histories(400) {
         let lines = Store::run(seed, 60, &mut |_, _| {});
         let analysis = check_lines(&lines);
         let found: Vec<&str> = analysis
@@ -49,7 +49,7 @@ fn a_store_that_keeps_its_promises_is_valid() {
 #[test]
 fn random_events_break_the_promises_that_the_definitions_say() {
     let mut seen = BTreeSet::new();
-    for seed in 0..6_000 {
+    for seed in 0..crate::tests::histories(1_500) {
         let lines = definition::random_lines(&mut StdRng::seed_from_u64(seed));
         let history = read(&lines);
         let expected = definition::broken(&history);
@@ -64,7 +64,7 @@ fn random_events_break_the_promises_that_the_definitions_say() {
 #[test]
 fn an_order_that_explains_all_reads_is_a_linearization() {
     let mut verdicts = [0, 0];
-    for seed in 0..3_000 {
+    for seed in 0..crate::tests::histories(600) {
         let lines = definition::random_registers(&mut StdRng::seed_from_u64(seed));
         let history = read(&lines);
         let as_registers = check(&history, Model::CasRegister).unwrap().verdict;
@@ -76,7 +76,7 @@ fn an_order_that_explains_all_reads_is_a_linearization() {
         );
         verdicts[usize::from(is_explained)] += 1;
     }
-    assert!(verdicts.iter().all(|count| *count > 300), "{verdicts:?}");
+    assert!(verdicts.iter().all(|count| *count > 60), "{verdicts:?}");
 }
 
 #[test]

@@ -82,10 +82,9 @@ fn relaxed(operations: &[Operation], core: &[u32]) -> Vec<Operation> {
 
 #[test]
 fn verdicts_and_counterexamples_match_brute_force() {
-    let variable = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
-    let seed = variable("CHECKER_RANDOM_SEED").unwrap_or(20_261_227);
+    let seed = crate::tests::seed(20_261_227);
     let mut counts: BTreeMap<(&str, bool), usize> = BTreeMap::new();
-    for number in 0..variable("CHECKER_RANDOM_HISTORIES").unwrap_or(600) {
+    for number in 0..crate::tests::histories(600) {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number);
         let model = MODELS[number as usize % MODELS.len()];

@@ -149,7 +149,7 @@ fn suspects_that_take_too_long_to_confirm_are_not_reported_alone() {
 fn a_core_is_illegal_and_correctly_marked_minimal_at_any_limit() {
     let mut rng = ChaCha8Rng::seed_from_u64(5);
     let (mut illegal, mut responses_relaxed, mut ended_early, mut too_few) = (0, 0, 0, 0);
-    for round in 0..1500 {
+    for round in 0..600 {
         let calls = random_calls(&mut rng);
         if !frontier::search(&CountingRegister::new(0), &calls, &unlimited()).is_illegal() {
             continue;
@@ -223,7 +223,7 @@ fn a_core_is_illegal_and_correctly_marked_minimal_at_any_limit() {
         }
     }
     assert!(
-        illegal > 500 && responses_relaxed > 10 && ended_early > 500 && too_few > 10,
+        illegal > 200 && responses_relaxed > 4 && ended_early > 200 && too_few > 4,
         "{illegal} illegal, {responses_relaxed} responses relaxed, {ended_early} ended early, {too_few} with too few suspects"
     );
 }

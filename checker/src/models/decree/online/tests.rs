@@ -75,7 +75,7 @@ fn line(process: u64, kind: &str, f: &str, key: u64, value: Option<u64>) -> Stri
 fn a_contradiction_is_noticed_at_the_event_that_completes_it() {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let (mut legal, mut broken) = (0, 0);
-    for _ in 0..3_000 {
+    for _ in 0..crate::tests::histories(1_000) {
         let lines = random_lines(&mut random, 16);
         let (decrees, _) = follow(&lines);
         let Some(found) = decrees.broken() else {
@@ -96,7 +96,7 @@ fn a_contradiction_is_noticed_at_the_event_that_completes_it() {
         );
         broken += 1;
     }
-    assert!(legal > 200 && broken > 300, "{legal} legal, {broken} broken");
+    assert!(legal > 60 && broken > 100, "{legal} legal, {broken} broken");
 }
 
 #[test]

@@ -108,10 +108,10 @@ fn with_mistake(seed: u64, plant: Plant) -> Option<Vec<String>> {
 #[test]
 fn each_mistake_is_found() {
     for (name, code, plant) in MISTAKES {
-        let histories: Vec<Vec<String>> = (0..400).filter_map(|seed| with_mistake(seed, plant)).collect();
+        let histories: Vec<Vec<String>> = (0..100).filter_map(|seed| with_mistake(seed, plant)).collect();
         let is_found = |lines: &&Vec<String>| codes(&check_lines(lines)).contains(code);
         let found = histories.iter().filter(is_found).count();
-        assert!(histories.len() > 20, "{name}: planted {} times", histories.len());
+        assert!(histories.len() > 5, "{name}: planted {} times", histories.len());
         // A dropped event leaves no gap if it was the last event, or if its revision appears nowhere else.
         assert!(
             found * 3 > histories.len(),

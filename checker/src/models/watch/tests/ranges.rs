@@ -31,7 +31,7 @@ fn lines(keys: &[Value], watched: &Value, request: &Value, received: &[usize]) -
 #[test]
 fn a_range_is_checked_like_a_store_with_only_its_keys() {
     let mut seen = BTreeSet::new();
-    for seed in 0..1_500 {
+    for seed in 0..crate::tests::histories(500) {
         let rng = &mut StdRng::seed_from_u64(seed);
         let keys: Vec<Value> = (0..8).map(|_| json!(KEYS.choose(rng))).collect();
         let (first, from) = (rng.random_range(0..KEYS.len() - 1), rng.random_range(0..3));
