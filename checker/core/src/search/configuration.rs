@@ -9,10 +9,12 @@ pub struct Configuration<S> {
     pub state: S,
     /// Slots of the open required calls that have taken effect.
     pub done: SlotSet,
-    /// Pairs of class and count: how many calls with an unknown outcome took effect. Sorted by class, without
-    /// zero counts.
-    pub used: SmallVec<[(u32, u32); 2]>,
+    pub used: Used,
 }
+
+/// Pairs of class and count: how many calls with an unknown outcome took effect. Sorted by class, without
+/// zero counts.
+pub type Used = SmallVec<[(u32, u32); 2]>;
 
 impl<S> Configuration<S> {
     /// Number of calls of a class that have taken effect.
@@ -21,6 +23,16 @@ impl<S> Configuration<S> {
             Ok(index) => self.used[index].1,
             Err(_) => 0,
         }
+    }
+
+    /// Whether at least as many calls of each class have taken effect as in `other`.
+    pub fn has_used_all_of(&self, other: &Used) -> bool {
+        other.iter().all(|(class, count)| self.used_of(*class) >= *count)
+    }
+
+    /// Number of calls of all classes that have taken effect.
+    pub fn used_in_total(&self) -> u32 {
+        self.used.iter().map(|(_, count)| count).sum()
     }
 
     /// Records that one more call of a class has taken effect.

@@ -9,13 +9,16 @@
 //! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) take effect as soon as they are
 //!   legal, so they never branch.
 //! * Calls with an unknown outcome and equal inputs form a class. The search only tracks how many calls of
-//!   each class have taken effect.
+//!   a class have taken effect, and only if that matters (`counting`). It drops configurations that used more
+//!   of these calls than necessary (`visited`).
 //! * Each configuration records the calls that led to it, so the search can return the order of a legal
 //!   history.
 //!
 //! Read next: `contradiction` for the possible states at the event that makes a history illegal.
 
 mod contradiction;
+mod counting;
+mod visited;
 
 pub use contradiction::{Contradiction, contradiction};
 
@@ -25,9 +28,11 @@ use super::trail::{START, Trail};
 use super::{Inconclusive, SearchResult};
 use crate::calls::by_completion;
 use crate::{Budget, Limit};
-use rustc_hash::{FxBuildHasher, FxHashSet};
+use counting::Counting;
+use rustc_hash::FxBuildHasher;
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BinaryHeap, HashMap, VecDeque};
+use visited::Visited;
 
 const STEPS_PER_CHECK: usize = 1024;
 /// Visiting this many slots counts as one step.
@@ -37,10 +42,32 @@ const OPEN_MAX: usize = 20;
 
 /// Searches for a legal order of the calls, which are given in the order of their invocations.
 pub fn search<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>], budget: &Budget) -> SearchResult {
-    let mut search = Search::new(spec, calls, budget);
-    match search.run() {
-        Ok(result) => result,
-        Err(limit) => SearchResult::Unknown(search.inconclusive(limit)),
+    let mut counting = Counting::default();
+    loop {
+        let mut search = Search::new(spec, calls, budget, counting);
+        let broken_at = match search.place(usize::MAX) {
+            Ok(broken_at) => broken_at,
+            Err(limit) => return SearchResult::Unknown(search.inconclusive(limit)),
+        };
+        // For an illegal history, the order confirms that no earlier event makes the history illegal.
+        let last = search.frontier.first();
+        let order = search
+            .trail
+            .calls(last.map_or(search.last_path, |last| last.path));
+        let class_of = |input: &S::Input| search.class_of[input];
+        match (
+            search.counting.confirm(order, calls, &search.classes, class_of),
+            broken_at,
+        ) {
+            (Err(next), _) => counting = next,
+            (Ok(order), None) => return SearchResult::Legal { order },
+            (Ok(_), Some(end)) => {
+                let complete = calls[search.ends[end] as usize].complete;
+                let invoked = calls.partition_point(|call| call.invoke < complete) as u32;
+                let suspects = (0..invoked).collect();
+                return SearchResult::Illegal { suspects };
+            }
+        }
     }
 }
 
@@ -59,7 +86,10 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     /// Invoked calls with unknown outcome, grouped by input.
     classes: Vec<Vec<u32>>,
     class_of: HashMap<S::Input, u32, FxBuildHasher>,
+    counting: Counting,
     frontier: Vec<Reached<S::State>>,
+    /// The path of a configuration before the last completion.
+    last_path: u32,
     trail: Trail,
     steps: usize,
     event: u32,
@@ -73,7 +103,7 @@ struct Reached<T> {
 }
 
 impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
-    fn new(spec: &'a S, calls: &'a [CallOf<S>], budget: &'a Budget) -> Self {
+    fn new(spec: &'a S, calls: &'a [CallOf<S>], budget: &'a Budget, counting: Counting) -> Self {
         let configuration = Configuration {
             state: spec.initial(),
             done: Default::default(),
@@ -89,6 +119,8 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             slots: HashMap::default(),
             classes: Vec::new(),
             class_of: HashMap::default(),
+            counting,
+            last_path: START,
             frontier: vec![Reached {
                 configuration,
                 path: START,
@@ -98,18 +130,6 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             event: 0,
             placed: 0,
         }
-    }
-
-    fn run(&mut self) -> Result<SearchResult, Limit> {
-        let Some(end) = self.place(usize::MAX)? else {
-            let order = self.trail.calls(self.frontier[0].path);
-            return Ok(SearchResult::Legal { order });
-        };
-        let complete = self.calls[self.ends[end] as usize].complete;
-        let invoked = self.calls.partition_point(|call| call.invoke < complete) as u32;
-        Ok(SearchResult::Illegal {
-            suspects: (0..invoked).collect(),
-        })
     }
 
     /// Processes the events before the completion with rank `until`. If an earlier completion leaves no
@@ -185,34 +205,15 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             .remove(&call)
             .unwrap_or_else(|| unreachable!("an open call has a slot"));
         let frontier = std::mem::take(&mut self.frontier);
-        let (mut done, mut pending): (Vec<_>, Vec<_>) = frontier
+        self.trail.retain(frontier[0].path);
+        let earlier = std::mem::replace(&mut self.last_path, frontier[0].path);
+        self.trail.release(earlier);
+        let (mut done, pending): (Vec<_>, Vec<_>) = frontier
             .into_iter()
             .partition(|reached| reached.configuration.done.contains(slot));
         // `pending` is usually empty, because the call is pure and has already taken effect.
         if !pending.is_empty() {
-            let mut seen: FxHashSet<Configuration<S::State>> = pending
-                .iter()
-                .chain(&done)
-                .map(|reached| reached.configuration.clone())
-                .collect();
-            while let Some(reached) = pending.pop() {
-                for next in self.successors(&reached, call, slot) {
-                    self.account.add_states(1);
-                    match seen.insert(next.configuration.clone()) {
-                        false => self.trail.release(next.path),
-                        true if next.configuration.done.contains(slot) => done.push(next),
-                        true => pending.push(next),
-                    }
-                }
-                self.trail.release(reached.path);
-                if self.steps >= STEPS_PER_CHECK {
-                    self.report_steps(self.spec.state_bytes(&reached.configuration.state));
-                    self.frontier = done;
-                    let held = self.bytes(seen.len() + pending.len());
-                    self.account.set_held_bytes(held)?;
-                    done = std::mem::take(&mut self.frontier);
-                }
-            }
+            done = self.extend(done, pending.into(), call, slot)?;
         }
         self.open[slot as usize] = None;
         self.free_slots.push(Reverse(slot));
@@ -221,6 +222,60 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         }
         self.frontier = done;
         self.check_budget()
+    }
+
+    /// Lets calls take effect in the `pending` configurations until `call` has taken effect, and adds the
+    /// results to `done`. Returns no configuration if the search has to start again.
+    fn extend(
+        &mut self,
+        mut done: Vec<Reached<S::State>>,
+        mut pending: VecDeque<Reached<S::State>>,
+        call: u32,
+        slot: u32,
+    ) -> Result<Vec<Reached<S::State>>, Limit> {
+        let mut visited = Visited::new();
+        for reached in pending.iter().chain(&done) {
+            visited.insert(&reached.configuration);
+        }
+        // Short paths go first if they may save calls with an unknown outcome.
+        let pop = match self.classes.is_empty() {
+            true => VecDeque::pop_back,
+            false => VecDeque::pop_front,
+        };
+        while let Some(reached) = pop(&mut pending) {
+            for next in self.successors(&reached, call, slot) {
+                self.account.add_states(1);
+                match visited.insert(&next.configuration) {
+                    false => self.trail.release(next.path),
+                    true if next.configuration.done.contains(slot) => done.push(next),
+                    true => pending.push_back(next),
+                }
+            }
+            self.trail.release(reached.path);
+            if self.counting.has_too_many_states() {
+                return Ok(Vec::new());
+            }
+            if self.steps >= STEPS_PER_CHECK {
+                self.report_steps(self.spec.state_bytes(&reached.configuration.state));
+                self.frontier = done;
+                let held = self.bytes(visited.len() + pending.len());
+                self.account.set_held_bytes(held)?;
+                done = std::mem::take(&mut self.frontier);
+            }
+        }
+        if done.iter().any(|reached| !reached.configuration.used.is_empty()) {
+            self.drop_wasteful(&mut done);
+        }
+        Ok(done)
+    }
+
+    /// Drops each configuration that has used more calls with an unknown outcome than an otherwise equal one.
+    fn drop_wasteful(&mut self, all: &mut Vec<Reached<S::State>>) {
+        all.sort_by_key(|reached| reached.configuration.used_in_total());
+        let mut visited = Visited::new();
+        for wasteful in all.extract_if(.., |reached| !visited.insert(&reached.configuration)) {
+            self.trail.release(wasteful.path);
+        }
     }
 
     /// Checks the budget every [`STEPS_PER_CHECK`] steps.
@@ -276,8 +331,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
                 && state != from.configuration.state
             {
                 let mut configuration = from.configuration.clone();
+                if self.counting.counts(class as u32, &state) {
+                    configuration.use_one(class as u32);
+                }
                 configuration.state = state;
-                configuration.use_one(class as u32);
                 let path = self.trail.then(from.path, index);
                 next.push(self.with_pure_calls(configuration, path));
             }

@@ -4,7 +4,7 @@
 //! This explains a violation for any object and any number of calls: the events before that completion have
 //! legal orders, but no order leads to a state in which the completing call can return its response.
 
-use super::{Configuration, STEPS_PER_CHECK, Search};
+use super::{Counting, STEPS_PER_CHECK, Search, Visited};
 use crate::{Budget, CallOf, Limit, SequentialSpec};
 use rustc_hash::FxHashSet;
 
@@ -29,12 +29,12 @@ pub fn contradiction<S: SequentialSpec + ?Sized>(
     calls: &[CallOf<S>],
     budget: &Budget,
 ) -> Result<Option<Contradiction<S::State>>, Limit> {
-    let broken_at = Search::new(spec, calls, budget).place(usize::MAX)?;
+    let broken_at = Search::new(spec, calls, budget, Counting::all()).place(usize::MAX)?;
     let Some(end) = broken_at else {
         return Ok(None);
     };
     // That completion removed all configurations, so repeat the search and stop just before it.
-    let mut search = Search::new(spec, calls, budget);
+    let mut search = Search::new(spec, calls, budget, Counting::all());
     search.place(end)?;
     search.before(search.ends[end]).map(Some)
 }
@@ -44,12 +44,14 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
     fn before(&mut self, call: u32) -> Result<Contradiction<S::State>, Limit> {
         let slot = self.slots[&call];
         let mut reached = std::mem::take(&mut self.frontier);
-        let mut known: FxHashSet<Configuration<S::State>> =
-            reached.iter().map(|one| one.configuration.clone()).collect();
+        let mut known = Visited::new();
+        for one in &reached {
+            known.insert(&one.configuration);
+        }
         let mut next = 0;
         while next < reached.len() {
             for later in self.successors(&reached[next], call, slot) {
-                if known.insert(later.configuration.clone()) {
+                if known.insert(&later.configuration) {
                     reached.push(later);
                 }
             }
