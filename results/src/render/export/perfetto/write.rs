@@ -15,7 +15,7 @@ pub struct Event<'a> {
     /// Type: `X` slice, `s` and `f` ends of a flow, `C` counter, `i` instant, `M` metadata.
     pub ph: &'static str,
     pub name: &'a str,
-    pub cat: &'static str,
+    pub cat: &'a str,
     pub pid: u32,
     pub tid: u32,
     /// Start in microseconds.
@@ -42,7 +42,7 @@ impl<'a> Event<'a> {
     pub fn new(
         ph: &'static str,
         name: &'a str,
-        cat: &'static str,
+        cat: &'a str,
         (pid, tid): (u32, u32),
         at_ns: u64,
     ) -> Event<'a> {
@@ -63,7 +63,7 @@ impl<'a> Event<'a> {
 
     pub fn slice(
         name: &'a str,
-        cat: &'static str,
+        cat: &'a str,
         thread: (u32, u32),
         (start_ns, end_ns): (u64, u64),
         args: Value,
