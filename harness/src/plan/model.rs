@@ -8,6 +8,8 @@
 mod machine;
 mod process;
 
+pub use machine::Gaps;
+
 use crate::process::mutex::lock;
 use anyhow::{Context, Result, anyhow, ensure};
 use checker::AnyModel;
@@ -67,10 +69,19 @@ pub fn of_workload(workload: &str, command: Vec<String>) -> AnyModel {
 }
 
 /// The model of a stored run, which knows only the recorded responses and executes nothing.
-pub fn recorded(name: &str, file: &Path) -> Result<AnyModel> {
-    let read = || Machine::of_record(BufReader::new(File::open(file)?));
+pub fn recorded(name: &str, file: &Path, gaps: Gaps) -> Result<AnyModel> {
+    let read = || Machine::of_record(BufReader::new(File::open(file)?), gaps);
     let machine = read().map_err(|error| anyhow!("cannot read {}: {error}; {REMEDY}", file.display()))?;
     Ok(register(&visible(name, 200), machine))
+}
+
+/// Whether a check has sent a [`recorded`] model a request that the run has not recorded.
+pub fn has_met_gap(model: AnyModel) -> bool {
+    machine(model).is_some_and(|machine| machine.has_met_gap())
+}
+
+pub fn missing_response() -> String {
+    format!("the run has not recorded a response that this check needs; {REMEDY}")
 }
 
 /// Whether the model in the header of a history was a program.

@@ -6,11 +6,11 @@
 mod model_choice;
 mod odd_responses;
 mod readings;
+mod recorded_model;
 mod settings;
 
 pub use settings::CheckSettings;
 
-use crate::plan::config::NamedModel;
 use crate::plan::model as model_program;
 use anyhow::{Context, Result, bail};
 use checker::{
@@ -29,8 +29,6 @@ use std::time::Duration;
 const EQUAL_TIMES_REMARK: &str = "Several clients call an operation at the time of their previous return, and the \
                                   check could not keep all these orders. Some of these operations count as \
                                   concurrent; record more precise times.";
-
-const RECORDED_MODEL_REMARK: &str = "This check used the model's responses that the run recorded. To ask a model program, add --model ./PROGRAM.";
 
 /// A checked history with its results.
 pub struct RunAnalysis {
@@ -117,19 +115,13 @@ pub fn check_run(
     watch: &Watch,
 ) -> Result<RunAnalysis> {
     let imported = read_history(&directory.file("history.jsonl"), &Import::default())?;
-    let (mut settings, mut remark) = (settings.clone(), None);
-    if let (None, Some(header)) = (settings.model, &imported.history.header)
-        && model_program::is_custom_name(&header.model)
-    {
-        let responses = directory.file(model_program::RESPONSES_FILE);
-        settings.model = Some(NamedModel::new(model_program::recorded(
-            &header.model,
-            &responses,
-        )?));
-        remark = Some(RECORDED_MODEL_REMARK.to_owned());
-    }
-    let mut run = check(imported, directory.info(), &settings, writer, watch)?;
-    run.results.remarks.extend(remark);
+    let header = imported.history.header.as_ref();
+    let program =
+        header.filter(|header| settings.model.is_none() && model_program::is_custom_name(&header.model));
+    let mut run = match program.map(|header| header.model.clone()) {
+        Some(name) => recorded_model::check(&name, imported, directory, settings, writer, watch)?,
+        None => check(imported, directory.info(), settings, writer, watch)?,
+    };
     run.results.replays = Replays::sum(&directory.replays(), &run.results.reason.code);
     run.results
         .add_log_excerpts(&run.history, &run.analysis, &run.coverage, directory.path());

@@ -195,6 +195,45 @@ fn the_example_of_a_register_agrees_with_the_built_in_model() {
     }
 }
 
+#[test]
+fn a_stored_run_has_a_verdict_only_if_the_missing_responses_do_not_matter() {
+    let step = |output: &str, state: u32, states: &str| {
+        format!(r#"{{"f":"flip","input":null,{output}"state":{state},"type":"step"}}"#)
+            + &format!("\n{{\"states\":{states}}}\n")
+    };
+    let (first, unknown) = (step(r#""output":0,"#, 0, "[1]"), step("", 1, "[0]"));
+    let refused = step(r#""output":0,"#, 1, "[]");
+    let valid = flips(&[(1, json!(0)), (1, Value::Null), (1, json!(0))]);
+    let invalid = flips(&[(1, json!(0)), (1, json!(0))]);
+    for (history, responses, code) in [
+        (&valid, first.clone() + &unknown, 0),
+        (&valid, first.clone() + &refused, 255),
+        (&invalid, first.clone() + &refused, 1),
+        (&invalid, first.clone() + &unknown, 255),
+    ] {
+        let place = Place::new();
+        let header = json!({
+            "schema": "harness.history/v1", "run": "run", "system": "switch", "workload": "switch",
+            "model": "custom:switch", "seed": 1, "nodes": ["n1"], "clients": 3, "nemesis": [],
+            "client_timeout_ns": 1000, "started_at": "2026-01-01T00:00:00Z"
+        });
+        let init = "{\"type\":\"init\"}\n{\"state\":0}\n";
+        let run = place.directory.path().join("run");
+        fs::create_dir(&run).unwrap();
+        fs::write(run.join("history.jsonl"), format!("{header}\n{history}")).unwrap();
+        fs::write(run.join("model.jsonl"), format!("{init}{responses}")).unwrap();
+        let output = place.run(&["check", run.to_str().unwrap(), "--evidence", "off"]);
+        assert_eq!(
+            output.status.code(),
+            Some(code),
+            "{}{}",
+            out(&output),
+            err(&output)
+        );
+        assert_eq!(err(&output).contains("--model ./PROGRAM"), code == 255);
+    }
+}
+
 const SHORT: &str = "--nemesis none --op-limit 300 --rate 300 --concurrency 6 --client-timeout 10s --seed 1";
 
 #[test]

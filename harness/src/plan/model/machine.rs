@@ -20,6 +20,19 @@ const BATCH: usize = 1_000;
 const MEMORY_BYTES_MAX: usize = 256 << 20;
 const QUOTE_CHARS_MAX: usize = 300;
 
+/// The state after a request without a recorded response, for [`Gaps::Allow`].
+const ANY_STATE: &str = "(not recorded)";
+
+/// What a record responds to a request that it lacks. A check with other limits, or by another version of the
+/// harness, can send other requests than the run did.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Gaps {
+    /// The operation is illegal, so only a legal order is a proof.
+    Forbid,
+    /// The operation and all later ones are legal, so only a violation is a proof.
+    Allow,
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Initial {
@@ -51,6 +64,9 @@ struct Session {
     /// Requests that were sent only once, with their responses.
     unconfirmed: Vec<(Arc<str>, Arc<str>)>,
     failure: Option<String>,
+    /// `None` for a program.
+    gaps: Option<Gaps>,
+    has_met_gap: bool,
 }
 
 impl Machine {
@@ -62,8 +78,11 @@ impl Machine {
     }
 
     /// Reads the output of [`Machine::write_record`].
-    pub fn of_record(record: impl BufRead) -> io::Result<Machine> {
-        let mut session = Session::default();
+    pub fn of_record(record: impl BufRead, gaps: Gaps) -> io::Result<Machine> {
+        let mut session = Session {
+            gaps: Some(gaps),
+            ..Session::default()
+        };
         let mut lines = record.lines();
         while let (Some(request), Some(response)) = (lines.next(), lines.next()) {
             session.responses.insert(request?.into(), response?.into());
@@ -91,6 +110,10 @@ impl Machine {
 
     pub fn has_program_of(&self, other: &Machine) -> bool {
         self.has_program() && self.command == other.command
+    }
+
+    pub fn has_met_gap(&self) -> bool {
+        lock(&self.session).has_met_gap
     }
 
     pub fn confirm(&self) -> Result<(), String> {
@@ -138,6 +161,13 @@ impl StateMachine for Machine {
         }
         request.sort_all_objects();
         let request = request.to_string();
+        let gap = lock(&self.session).gap(&request);
+        match gap {
+            Some(Gaps::Forbid) => return Ok(Vec::new()),
+            Some(Gaps::Allow) if self.is_pure(step.function) => return Ok(vec![state.clone()]),
+            Some(Gaps::Allow) => return Ok(vec![json!(ANY_STATE)]),
+            None => {}
+        }
         let response = self.with_session(|session| session.response(&self.command, &request))?;
         let next: Next = serde_json::from_str(&response).map_err(|error| error.to_string())?;
         Ok(next.states)
@@ -150,6 +180,13 @@ impl StateMachine for Machine {
 }
 
 impl Session {
+    /// What to assume, if this is a record that lacks the request.
+    fn gap(&mut self, request: &str) -> Option<Gaps> {
+        let gaps = self.gaps.filter(|_| !self.responses.contains_key(request));
+        self.has_met_gap |= gaps.is_some();
+        gaps
+    }
+
     fn response(&mut self, command: &[String], request: &str) -> Result<Arc<str>, String> {
         if let Some(response) = self.responses.get(request) {
             return Ok(Arc::clone(response));
@@ -192,10 +229,7 @@ impl Session {
 
     fn ask(&mut self, request: &str) -> Result<String, String> {
         let Some(process) = &mut self.process else {
-            return Err(format!(
-                "the run has not recorded a response that this check needs; {}",
-                super::REMEDY
-            ));
+            return Err(super::missing_response());
         };
         let with_request = |problem: String| format!("{problem}\n  request: {}", quote(request));
         let line = process.exchange(request).map_err(with_request)?;
