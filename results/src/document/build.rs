@@ -2,15 +2,16 @@
 //!
 //! Read next: `verdict` for the verdict and its reason.
 
+use super::checks::checks;
 use super::counts::operations;
+use super::coverage::coverage_row;
 use super::phases::{self, phase_rows, stepped_rounds};
-use super::undecided::{least_progress, limit_name};
-use super::verdict::{decide, failed_rules, is_violated, reason};
+use super::verdict::{decide, failed_rules, reason};
 use super::violation::violation_row;
 use super::*;
-use crate::text::{self, count, counted};
-use checker::{AnyAnalysis, Capability, Consistency, Limit, Verdict};
-use evidence::coverage::{Coverage, Tally};
+use crate::text::{self, count};
+use checker::{AnyAnalysis, Capability, Consistency, Verdict};
+use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
 
@@ -137,6 +138,7 @@ impl Results {
         crashes: &[Crash],
         (verdict, reason): (Outcome, ReasonGiven),
     ) -> Results {
+        let fault_row = |span| FaultRow::new(span, &coverage.names);
         Results {
             schema: SCHEMA.to_owned(),
             verdict,
@@ -149,11 +151,7 @@ impl Results {
             phases: phase_rows(history),
             ops: operations(history, coverage, main_s),
             errors: ErrorRow::most_frequent(history),
-            faults: coverage
-                .faults
-                .iter()
-                .map(|span| fault_row(span, &coverage.names))
-                .collect(),
+            faults: coverage.faults.iter().map(fault_row).collect(),
             crashes: CrashRow::all(crashes),
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
@@ -181,139 +179,6 @@ fn stop_reason(history: &History, main_ns: (u64, u64)) -> Option<StopReason> {
         Note::Stop(reason) if (main_ns.0..=main_ns.1).contains(at_ns) => Some(*reason),
         _ => None,
     })
-}
-
-fn fault_row(span: &history::timeline::FaultSpan, names: &evidence::coverage::FaultNames) -> FaultRow {
-    let (shape, sides) = match &span.fault {
-        history::Fault::Partition { shape, sides, .. } => (Some(shape.clone()), Some(sides.clone())),
-        _ => (None, None),
-    };
-    let end_ns = span.active_ns(u64::MAX).map(|(_, end_ns)| end_ns);
-    let built_in = || {
-        (
-            text::fault::beginning(&span.fault),
-            text::fault::ending(&span.fault),
-        )
-    };
-    let (beginning, ending) = names.turns(span).unwrap_or_else(built_in);
-    FaultRow {
-        id: span.id,
-        kind: names.kind(span).to_owned(),
-        beginning,
-        ending,
-        power: matches!(span.fault, history::Fault::Kill { power: true, .. }),
-        shape,
-        sides,
-        nodes: span.fault.nodes().into_iter().map(str::to_owned).collect(),
-        requested_s: text::seconds(span.requested_ns),
-        started_s: span.installed_ns.map(text::seconds),
-        ended_s: end_ns.filter(|end_ns| *end_ns != u64::MAX).map(text::seconds),
-        confirmed: span.confirmed(),
-        evidence: span.evidence.clone(),
-    }
-}
-
-fn coverage_row(coverage: &Coverage) -> CoverageRow {
-    let row = |kind: &str, count: usize, active_ns: u64, begun: Tally| KindRow {
-        kind: kind.to_owned(),
-        count,
-        active_s: text::seconds(active_ns),
-        ops_begun: begun.total(),
-        ok: begun.ok,
-        fail: begun.fail,
-        info: begun.info,
-    };
-    CoverageRow {
-        faults: coverage
-            .kinds
-            .iter()
-            .map(|kind| row(&kind.kind, kind.installed, kind.active_ns, kind.begun))
-            .collect(),
-        calm: row("none", 0, 0, coverage.calm),
-        no_quorum: NoQuorum {
-            count: coverage.no_quorum.len(),
-            total_s: text::seconds(coverage.no_quorum_ns()),
-            ops_begun: coverage.no_quorum_begun.total(),
-            on_and_off_s: text::seconds(coverage.quorum_on_and_off_ns()),
-            unknown: !coverage.knows_nodes,
-        },
-        recovery_s: coverage.recovery().map(|(median_ns, max_ns)| Recovery {
-            median: text::seconds(median_ns),
-            max: text::seconds(max_ns),
-        }),
-        overlap_share: coverage.overlap_share,
-        unknown_share: coverage.unknown_share,
-        not_exercised: coverage.not_exercised.iter().map(ToString::to_string).collect(),
-        evidence: Vec::new(),
-    }
-}
-
-/// The check against the model, followed by one check per evidence rule.
-fn checks(analysis: &AnyAnalysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
-    let rule_check = |rule: &Rule| Check {
-        name: rule.name(),
-        verdict: match (rule.asked, rule.ok) {
-            (_, false) if is_violated(rule, crashes) => "invalid".into(),
-            (_, false) => "unknown".into(),
-            (false, true) => "not-asked".into(),
-            (true, true) => "valid".into(),
-        },
-        result: rule.value.clone(),
-        ..Check::default()
-    };
-    // Skip the first rule, that the checker finished, because the model check already reports that.
-    let rules = rules.iter().skip(1).map(rule_check);
-    std::iter::once(model_check(analysis)).chain(rules).collect()
-}
-
-fn model_check(analysis: &AnyAnalysis) -> Check {
-    let (keys, stats) = (&analysis.keys, &analysis.stats);
-    let objects = counted(keys.total, analysis.model.noun());
-    let undecided = least_progress(&analysis.undecided);
-    Check {
-        name: analysis.property().into(),
-        verdict: match analysis.verdict {
-            Verdict::Valid => "valid".into(),
-            Verdict::Invalid => "invalid".into(),
-            Verdict::Unknown => "unknown".into(),
-        },
-        result: match (keys.invalid, &analysis.isolation) {
-            _ if !analysis.consistency.is_compositional() => match analysis.verdict {
-                Verdict::Valid => "the whole history".to_owned(),
-                Verdict::Invalid => "the history is not".to_owned(),
-                Verdict::Unknown => "not decided".to_owned(),
-            },
-            (0, _) if keys.unknown > 0 => format!("{} of {objects} not decided", count(keys.unknown)),
-            (0, Some(levels)) => levels.level.to_string(),
-            (_, Some(levels)) if levels.holds() => format!("{}, but data was lost", levels.level),
-            (_, Some(levels)) => format!("not {}", levels.level),
-            (0, None) => format!("all of {objects}"),
-            (1, None) => format!("1 of {objects} is not"),
-            (invalid, None) => format!("{} of {objects} are not", count(invalid)),
-        },
-        took_s: stats.took.as_secs_f64(),
-        keys: Some(KeysRow {
-            total: keys.total,
-            valid: keys.valid,
-            invalid: keys.invalid,
-            unknown: keys.unknown,
-        }),
-        stats: Some(StatsRow {
-            algorithm: stats.algorithm.clone(),
-            largest_key_ops: stats.largest_key_ops,
-            states: stats.states,
-            peak_memory_bytes: stats.peak_bytes,
-        }),
-        limits: Some(LimitsRow {
-            time_s: analysis.limits.time.map(|time| time.as_secs_f64()),
-            memory_bytes: analysis.limits.memory_bytes,
-            hit: undecided
-                .first()
-                .map(|undecided| undecided.limit)
-                .or(analysis.reached_time_limit().then_some(Limit::Time))
-                .map(|limit| limit_name(limit).to_owned()),
-        }),
-    }
 }
 
 /// Converts a value from the system under test to JSON. A huge value is replaced by a string with its prefix

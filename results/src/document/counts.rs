@@ -1,10 +1,65 @@
 //! Counts and latencies of operations: in total, and by function, node and phase.
 
-use super::{FunctionRow, Latency, Operations};
 use crate::text::{count, visible};
 use evidence::coverage::{Coverage, Tally};
 use history::{History, Operation, Outcome};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// Counts and latencies of operations.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Operations {
+    /// All operations.
+    pub total: usize,
+    /// Operations that succeeded.
+    pub ok: usize,
+    /// Operations that certainly had no effect.
+    pub fail: usize,
+    /// Operations with an unknown outcome.
+    pub info: usize,
+    /// Counts by function.
+    pub by_f: BTreeMap<String, FunctionRow>,
+    /// Counts by the node that handled the operation.
+    #[serde(default)]
+    pub by_node: BTreeMap<String, FunctionRow>,
+    /// Counts by the phase at the operation's start; empty for a history without phases.
+    #[serde(default)]
+    pub by_phase: BTreeMap<String, FunctionRow>,
+    /// Operations per second in the main phase.
+    pub rate_per_s: f64,
+    /// Latencies of the operations that succeeded in the main phase; null if none succeeded.
+    #[serde(default)]
+    pub latency_ms: Option<Latency>,
+}
+
+/// Operations of one function, node or phase.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct FunctionRow {
+    /// Operations that succeeded.
+    pub ok: usize,
+    /// Operations that certainly had no effect.
+    pub fail: usize,
+    /// Operations with an unknown outcome.
+    pub info: usize,
+    /// Latencies of the operations that succeeded; null if none succeeded.
+    pub latency_ms: Option<Latency>,
+}
+
+/// Latencies in milliseconds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Latency {
+    /// Minimum.
+    pub min: f64,
+    /// Median.
+    pub p50: f64,
+    /// 90th percentile.
+    pub p90: f64,
+    /// 99th percentile.
+    pub p99: f64,
+    /// Maximum.
+    pub max: f64,
+}
 
 impl Operations {
     /// `120 ok, 3 failed, 1 unknown`

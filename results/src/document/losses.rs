@@ -10,7 +10,7 @@ mod interval;
 
 use super::build::bounded;
 use super::{FaultRow, Results};
-use crate::text::{self, count, counted, listed, seconds, visible};
+use crate::text::{count, counted, listed, seconds, visible};
 use checker::AnyAnalysis;
 use history::History;
 use interval::{Interval, intervals};
@@ -161,30 +161,10 @@ fn last_before(faults: &[FaultRow], at_s: f64) -> Option<&FaultRow> {
     Some(earlier.max_by(|one, other| one.0.total_cmp(&other.0))?.1)
 }
 
-impl FaultRow {
-    /// Whether the fault can have acted in an interval. It can act as soon as it is requested.
-    pub(crate) fn overlaps(&self, [from_s, to_s]: [f64; 2]) -> bool {
-        let has_ended = self.ended_s.is_some_and(|ended_s| ended_s < from_s);
-        self.started_s.is_some() && self.requested_s <= to_s && !has_ended
-    }
-
-    /// `kill n3 (2.000 to 3.100 s)`
-    pub(crate) fn with_times(&self) -> String {
-        let (name, from_s) = (
-            visible(&self.beginning, 80),
-            self.started_s.unwrap_or(self.requested_s),
-        );
-        match self.ended_s {
-            Some(to_s) => format!("{name} ({from_s:.3} to {to_s:.3} s)"),
-            None => format!("{name} (from {from_s:.3} s)"),
-        }
-    }
-}
-
 impl Results {
     /// The sentence about lost data, if several objects lost data. The counterexample tells the story of one.
     pub(crate) fn losses_sentence(&self) -> Option<String> {
         let losses = self.losses.as_ref().filter(|losses| losses.count > 1)?;
-        Some(text::visible(&losses.sentence, 600))
+        Some(visible(&losses.sentence, 600))
     }
 }

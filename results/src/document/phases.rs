@@ -2,13 +2,26 @@
 //!
 //! A history records stepped rounds, and the shrinking of their violation, as part of the phase `set up`.
 
-use super::{PhaseSpan, Results, RunInfo};
+use super::{Results, RunInfo};
 use crate::text::{count, counted, seconds};
 use history::{History, Note, Phase, StopReason};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 /// The names of the phases that are split off from `set up`.
 pub const STEPS: &str = "steps";
 pub const SHRINK: &str = "shrink";
+
+/// A phase of the run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct PhaseSpan {
+    /// `set up`, `steps`, `shrink`, `run`, `heal`, `recover`, `final` or `tear down`.
+    pub name: String,
+    /// Start of the phase.
+    pub start_s: f64,
+    /// End of the phase.
+    pub end_s: f64,
+}
 
 /// The name of a phase, and its start and end in nanoseconds.
 pub type NamedPhase = (&'static str, u64, u64);

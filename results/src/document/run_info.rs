@@ -84,6 +84,38 @@ pub struct ProgramFile {
     pub version: Option<String>,
 }
 
+/// The system under test.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SystemRow {
+    /// Name of the system, from its descriptor.
+    pub name: String,
+    /// Version that the program reports; null if the descriptor has no version command.
+    pub version: Option<String>,
+    /// Path of the program that the nodes run, or the name of their container image; null if it was not found.
+    pub program: Option<String>,
+    /// Size of the program; null if it was not found.
+    #[serde(default)]
+    pub bytes: Option<u64>,
+    /// SHA-256 of the program or the image in hexadecimal; null if it could not be read.
+    pub sha256: Option<String>,
+    /// The node command, with placeholders and this run's flags.
+    pub command: Vec<String>,
+}
+
+impl SystemRow {
+    pub(super) fn new(info: &RunInfo) -> SystemRow {
+        let program = info.program_file.as_ref();
+        SystemRow {
+            name: info.system.clone(),
+            version: program.and_then(|program| program.version.clone()),
+            program: program.map(|program| program.path.clone()),
+            bytes: program.map(|program| program.bytes).filter(|bytes| *bytes > 0),
+            sha256: program.map(|program| program.sha256.clone()),
+            command: info.command.clone(),
+        }
+    }
+}
+
 /// A named fault schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Scenario {

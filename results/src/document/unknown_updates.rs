@@ -1,5 +1,6 @@
 //! Updates with an unknown outcome, and how many of them took effect.
 
+use super::violation::sources::swapped_in;
 use crate::text::count;
 use checker::{AnyAnalysis, AnyModel, Capability};
 use history::{History, Operation, Outcome, Value, functions};
@@ -104,7 +105,7 @@ fn unknown_updates(history: &History) -> Vec<(usize, bool)> {
 
 /// The value that an update writes. For a compare-and-set, this is `new` in `[old, new]`.
 fn written(history: &History, operation: &Operation) -> Option<Value> {
-    match super::sources::swapped_in(history, operation) {
+    match swapped_in(history, operation) {
         Some(new) => new.as_i64().and_then(Value::integer),
         None => Some(operation.input),
     }

@@ -3,14 +3,32 @@
 //! A violation always makes a run invalid, and so does a crash that only a bug explains. Otherwise, the first
 //! failed evidence rule makes the run unknown.
 
-use super::spans::spans;
-use super::weaker::still;
-use super::{Outcome, ReasonGiven, availability, core_operations};
+use super::spans::{SpanRow, spans};
+use super::violation::weaker::still;
+use super::{Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
 use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness, crashes};
 use history::History;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Reason for a verdict.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ReasonGiven {
+    /// `violation`, `checker-limit`, `evidence`, `error` or `none`.
+    pub kind: String,
+    /// Kind of violation, such as `register.stale-read`, or the failed evidence rule. Otherwise empty.
+    pub code: String,
+    /// The reason in one sentence. All output formats use the same sentence.
+    pub sentence: String,
+    /// Parts of `sentence`, with values and operations marked. Absent if they are not known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spans: Vec<SpanRow>,
+    /// Further sentences of explanation.
+    pub detail: Vec<String>,
+}
 
 /// The rule that the checker decided every object.
 const CHECKER_FINISHED: &str = "checker-finished";

@@ -4,7 +4,7 @@
 //! explain the missing value.
 
 use super::super::build::bounded;
-use super::super::sources::swapped_in;
+use super::super::violation::sources::swapped_in;
 use checker::{AnyAnalysis, Severity};
 use history::timeline::phase_start_ns;
 use history::{History, Operation, Outcome, Phase, functions};

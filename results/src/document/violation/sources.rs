@@ -3,7 +3,7 @@
 //! A minimal counterexample omits such an update if the proof does not need it. A reader still wants to know where
 //! a value came from, above all if the update was reported as failed.
 
-use super::violation::{CoreRow, core_operations, operation_row};
+use super::operation::{CoreRow, core_operations, operation_row};
 use crate::text::visible;
 use checker::Violation;
 use history::{History, Operation, Outcome, Value};
@@ -48,7 +48,7 @@ fn writes(history: &History, operation: &Operation, value: Value) -> bool {
 }
 
 /// The value `new` of a compare-and-set with the argument `[old, new]`. `None` for other operations.
-pub(super) fn swapped_in(history: &History, operation: &Operation) -> Option<serde_json::Value> {
+pub fn swapped_in(history: &History, operation: &Operation) -> Option<serde_json::Value> {
     let is_swap = history.function_name(operation) == "cas";
     is_swap.then(|| history.values.to_json(operation.input)[1].clone())
 }

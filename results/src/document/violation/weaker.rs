@@ -9,7 +9,7 @@ use history::{History, Note, Outcome, Phase, functions};
 const MAY_BE_LOST: &str = "No final read rules out that data was lost.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
-pub(super) fn still(history: &History, violation: &Violation) -> Vec<String> {
+pub fn still(history: &History, violation: &Violation) -> Vec<String> {
     // The weaker models would describe the counter that the jobs share, not the lock under test.
     if evidence::counts_jobs(history) {
         return Vec::new();
@@ -87,7 +87,7 @@ fn answer(model: Guarantee) -> Answer {
 
 #[cfg(test)]
 mod tests {
-    use super::super::violation::violation_row;
+    use super::super::violation_row;
     use super::*;
     use serde_json::json;
 

@@ -1,0 +1,118 @@
+//! What reports show of a violation: which operations, with which precision of times, and which caveats.
+
+use super::ViolationRow;
+use super::operation::CoreRow;
+use checker::{Kind, Scope};
+
+/// Maximum number of operations listed in reports. A larger counterexample shows its last operations, because
+/// the search failed there.
+const SHOWN_MAX: usize = 26;
+
+impl ViolationRow {
+    /// The operations of [`ViolationRow::shown`] and the updates that wrote their values, ordered by invocation.
+    pub fn shown_with_sources(&self) -> Vec<&CoreRow> {
+        let mut rows: Vec<&CoreRow> = self.shown().iter().chain(&self.sources).collect();
+        rows.sort_by_key(|row| row.index);
+        rows
+    }
+
+    /// The operations to list in reports: all of them, or the last ones of a large counterexample.
+    pub fn shown(&self) -> &[CoreRow] {
+        &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
+    }
+
+    /// Letters of all operations.
+    pub(crate) fn labels(&self) -> Vec<&str> {
+        self.core.iter().map(|member| member.label.as_str()).collect()
+    }
+
+    /// Whether transactions contradict an isolation level.
+    pub fn is_about_isolation(&self) -> bool {
+        self.has_scope(Scope::Transactions)
+    }
+
+    /// Whether a subscription violated one of its guarantees.
+    pub fn is_about_events(&self) -> bool {
+        self.has_scope(Scope::Subscription)
+    }
+
+    /// Whether data was lost, or nodes diverged permanently, in an object that is otherwise allowed to return
+    /// stale state.
+    pub fn is_about_lasting_state(&self) -> bool {
+        self.has_scope(Scope::FinalState)
+    }
+
+    fn has_scope(&self, scope: Scope) -> bool {
+        Kind::of(&self.code).is_some_and(|kind| kind.scope == scope)
+    }
+
+    /// Whether the operations have times. Some histories from other tools record only the order.
+    pub fn has_times(&self) -> bool {
+        let mut core = self.core.iter();
+        core.any(|member| member.start_ns > 0 || member.end_ns.is_some_and(|end_ns| end_ns > 0))
+    }
+
+    /// The violated rule: `a decree is decided once.` `None` if no single rule is violated.
+    pub fn rule(&self) -> Option<&str> {
+        self.detail.iter().find_map(|it| checker::expected_rule(it))
+    }
+
+    /// The violated rule as a sentence: `Expected: a decree is decided once.`
+    pub fn expectation(&self) -> Option<String> {
+        self.rule().map(|rule| format!("{}{rule}", checker::EXPECTED))
+    }
+
+    /// Warns that a smaller counterexample may exist, and says why. Returns `None` if the counterexample is
+    /// minimal or starts from a set of possible states.
+    pub fn caveat(&self) -> Option<String> {
+        if self.shrink.minimal || self.possible_states.is_some() {
+            return None;
+        }
+        let reason = match self.shrink.ended_early.as_deref() {
+            Some("not-wanted") => " Shrinking was disabled (--no-shrink).",
+            Some("time") => " Shrinking ran out of time (--shrink-budget).",
+            Some("memory") => " Shrinking needed more memory (--checker-memory).",
+            Some("steps") => " Shrinking took too many steps.",
+            _ => "",
+        };
+        Some(format!("It may not be the smallest counterexample.{reason}"))
+    }
+
+    /// Formats a period in a unit that shows the operations' times: `31.362 – 31.406 s`, `100 – 130 ns`. Empty if
+    /// the history has no times.
+    pub fn interval(&self, start_ns: u64, end_ns: Option<u64>) -> String {
+        if !self.has_times() {
+            return String::new();
+        }
+        let times_ns = self.shown().iter().map(|it| it.end_ns.unwrap_or(it.start_ns));
+        let (digits, last_ns) = (self.digits(), times_ns.max().unwrap_or(0));
+        let (unit, exponent) = match last_ns {
+            0..1_000 => ("ns", 9),
+            1_000..1_000_000 => ("µs", 6),
+            1_000_000..1_000_000_000 if digits > 3 => ("ms", 3),
+            _ => ("s", 0),
+        };
+        let digits = digits.saturating_sub(exponent);
+        let format = |time_ns: u64| format!("{:.digits$}", time_ns as f64 / 10f64.powi(9 - exponent as i32));
+        format!(
+            "{} – {} {unit}",
+            format(start_ns),
+            end_ns.map_or("…".to_owned(), format)
+        )
+    }
+
+    /// The number of decimals that times in seconds need to show which operation completed before another
+    /// began, so that a reader can verify the proof.
+    pub fn digits(&self) -> usize {
+        let format = |time_ns: u64, digits: usize| format!("{:.digits$}", time_ns as f64 / 1e9);
+        let shows_order = |digits: &usize| {
+            let is_distinct = |end_ns: u64, start_ns: u64| {
+                end_ns >= start_ns || format(end_ns, *digits) != format(start_ns, *digits)
+            };
+            let starts_ns = || self.shown().iter().map(|member| member.start_ns);
+            let mut ends_ns = self.shown().iter().filter_map(|member| member.end_ns);
+            ends_ns.all(|end_ns| starts_ns().all(|start_ns| is_distinct(end_ns, start_ns)))
+        };
+        (3..9).find(shows_order).unwrap_or(9)
+    }
+}
