@@ -7,12 +7,13 @@
 //! could name objects, and acknowledged updates with an error are rejected too.
 //!
 //! In a harness run, clients report each outcome explicitly, and the client protocol gives updates no result.
-//! There, an extra result is a problem only if it may mean a refusal; see [`Settings::allows_extra_results`].
+//! There, an extra result is a problem only if it may mean a refusal; see
+//! [`Settings::allows_extra_results`](crate::Settings::allows_extra_results).
 //!
 //! Read next: `responses` for results that a model checks but cannot parse.
 
 use super::Task;
-use crate::{AnyModel, CheckError, MalformedResponse, Settings};
+use crate::{AnyModel, CheckError, MalformedResponse};
 use history::import::is_applied;
 use history::{History, Operation, Outcome, Value, functions};
 use rustc_hash::FxHashMap;
@@ -128,7 +129,8 @@ pub(crate) fn malformed(task: Task<'_>) -> Vec<MalformedResponse> {
 
 impl AnyModel {
     /// The update functions that returned more than an acknowledgement, although this model does not check
-    /// their results. A check accepts them only with [`Settings::allows_extra_results`].
+    /// their results. A check accepts them only with
+    /// [`Settings::allows_extra_results`](crate::Settings::allows_extra_results).
     pub fn unchecked_results(self, history: &History) -> Vec<&str> {
         let extra = extra_results(history, self.for_history(history));
         let functions: BTreeSet<&str> = extra.iter().map(|(_, update)| update.function).collect();

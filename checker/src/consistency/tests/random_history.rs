@@ -2,7 +2,7 @@
 
 use super::super::{RemainingGuarantees, remaining_guarantees};
 use crate::models::register::Register;
-use crate::objects::object;
+use crate::objects::object::Object;
 use crate::proof::shrink;
 use crate::{Budget, Call, CallOf, Limits, SearchResult, SequentialSpec, Settings};
 use history::{History, NEVER};
@@ -148,6 +148,15 @@ pub fn guarantees(random: &RandomHistory) -> Option<RemainingGuarantees> {
 
 /// Parses the calls of a history of one register.
 pub fn all_calls<'h>(register: &Register<'h>, history: &'h History) -> Vec<CallOf<Register<'h>>> {
-    let numbers: Vec<u32> = (0..history.operations.len() as u32).collect();
-    object::parse_calls(register, history, &numbers).unwrap()
+    let calls = (0..).zip(&history.operations).filter_map(|(number, operation)| {
+        let (input, output) = register.parse(operation).unwrap()?;
+        Some(Call {
+            input,
+            output,
+            invoke: operation.invoke,
+            complete: operation.complete,
+            number,
+        })
+    });
+    calls.collect()
 }
