@@ -49,6 +49,11 @@ impl Badge {
     }
 }
 
+/// `2026-12-19 01:17:00` for a time in UTC.
+fn date_and_time(rfc_3339: &str) -> String {
+    crate::text::visible(rfc_3339.replace('T', " ").trim_end_matches('Z'), 40)
+}
+
 #[derive(Template)]
 #[template(path = "problem.html")]
 struct Problem {

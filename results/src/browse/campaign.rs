@@ -9,7 +9,7 @@ pub mod list;
 use super::Badge;
 use super::runs::encoded_path;
 use crate::document::Outcome;
-use crate::text::{count, encoded, rate, visible};
+use crate::text::{count, encoded, rate};
 use askama::Template;
 
 /// A campaign, with its text formatted for display.
@@ -101,7 +101,7 @@ impl Campaign {
     }
 
     pub(super) fn started(&self) -> String {
-        visible(self.started_at.replace('T', " ").trim_end_matches('Z'), 40)
+        super::date_and_time(&self.started_at)
     }
 }
 

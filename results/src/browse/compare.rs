@@ -2,12 +2,11 @@
 //! that differ come first.
 
 use super::runs::RunEntry;
-use crate::document::Results;
-use crate::document::RunInfo;
+use crate::document::{Results, RunInfo};
 use crate::text::{count, visible};
 use askama::Template;
+use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
-use std::collections::BTreeSet;
 
 /// One of the two runs.
 pub struct Side<'a> {
@@ -23,14 +22,12 @@ pub struct Side<'a> {
 #[template(path = "compare.html")]
 struct Page<'a> {
     runs: [&'a RunEntry; 2],
-    groups: Vec<Group>,
+    groups: [(&'static str, Vec<Line>); 4],
     same: Vec<Line>,
 }
 
-struct Group {
-    name: &'static str,
-    lines: Vec<Line>,
-}
+/// Figures of one run, by name.
+type Facts = IndexMap<String, String>;
 
 struct Line {
     name: String,
@@ -41,133 +38,112 @@ struct Line {
 
 /// Renders the page.
 pub fn page(one: &Side<'_>, other: &Side<'_>) -> Result<String, askama::Error> {
-    let (different, same): (Vec<Line>, Vec<Line>) =
-        options(one, other).into_iter().partition(|line| line.differs);
-    let group = |name, lines| Group { name, lines };
+    let of_results = |facts: fn(&Results) -> Facts, missing: &str| {
+        lines([one, other].map(|side| side.results.as_ref().map(facts)), missing)
+    };
+    let options = lines([one, other].map(|side| side.info.as_ref().map(options)), "–");
+    let (different, same): (Vec<Line>, Vec<Line>) = options.into_iter().partition(|line| line.differs);
+    let mut operations = of_results(operations, "–");
+    // Measurements always vary, so differences are not marked.
+    operations.iter_mut().for_each(|line| line.differs = false);
+    let mut faults = of_results(fault_kinds, "none");
+    faults.extend(of_results(fault_totals, "–"));
     Page {
         runs: [one.entry, other.entry],
-        groups: vec![
-            group("Options that differ", different),
-            group("Operations", operations(one, other)),
-            group("Faults", faults(one, other)),
-            group("Evidence", evidence(one, other)),
+        groups: [
+            ("Options that differ", different),
+            ("Operations", operations),
+            ("Faults", faults),
+            ("Evidence", of_results(evidence, "not applicable")),
         ],
         same,
     }
     .render()
 }
 
-fn line(name: &str, one: String, other: String) -> Line {
-    Line {
-        name: visible(name, 80),
-        differs: one != other,
-        one,
-        other,
-    }
+/// A line for each name that either run has. A run without any facts shows `–`, and a run without this one shows
+/// `missing`.
+fn lines(sides: [Option<Facts>; 2], missing: &str) -> Vec<Line> {
+    let names: IndexSet<&String> = sides.iter().flatten().flat_map(IndexMap::keys).collect();
+    let line = |name: &String| {
+        let [one, other] = sides.each_ref().map(|side| match side {
+            Some(facts) => facts.get(name).map_or(missing, String::as_str).to_owned(),
+            None => "–".to_owned(),
+        });
+        Line {
+            name: visible(name, 80),
+            differs: one != other,
+            one,
+            other,
+        }
+    };
+    names.into_iter().map(line).collect()
 }
 
-/// Compares one field of the results. A run without results shows `–`.
-fn results_line(name: &str, one: &Side<'_>, other: &Side<'_>, value: &dyn Fn(&Results) -> String) -> Line {
-    let shown = |side: &Side<'_>| side.results.as_ref().map_or_else(|| "–".to_owned(), value);
-    line(name, shown(one), shown(other))
+fn options(info: &RunInfo) -> Facts {
+    let shown = |value: &Value| match value {
+        Value::Null => "–".to_owned(),
+        Value::String(text) => visible(text, 200),
+        value => visible(&value.to_string(), 200),
+    };
+    info.options
+        .iter()
+        .map(|(name, value)| (name.replace('_', " "), shown(value)))
+        .collect()
 }
 
-fn operations(one: &Side<'_>, other: &Side<'_>) -> Vec<Line> {
-    let compare = |name: &str, value: &dyn Fn(&Results) -> String| results_line(name, one, other, value);
-    let mut lines = vec![
-        compare("all", &|it| count(it.ops.total)),
-        compare("ok", &|it| count(it.ops.ok)),
-        compare("failed", &|it| count(it.ops.fail)),
-        compare("unknown", &|it| count(it.ops.info)),
-        compare("per second", &|it| format!("{:.0}", it.ops.rate_per_s)),
-        compare("overlapping another", &|it| {
-            format!("{:.0} %", it.coverage.overlap_share * 100.0)
-        }),
-        compare("main phase", &|it| format!("{:.1} s", it.duration_s)),
+fn operations(results: &Results) -> Facts {
+    let ops = &results.ops;
+    let totals = [
+        ("all", count(ops.total)),
+        ("ok", count(ops.ok)),
+        ("failed", count(ops.fail)),
+        ("unknown", count(ops.info)),
+        ("per second", format!("{:.0}", ops.rate_per_s)),
+        (
+            "overlapping another",
+            format!("{:.0} %", results.coverage.overlap_share * 100.0),
+        ),
+        ("main phase", format!("{:.1} s", results.duration_s)),
     ];
-    for f in names(one, other, &|it| it.ops.by_f.keys().cloned().collect()) {
-        lines.push(compare(&format!("{f}: median, 99 %"), &|it| {
-            let latency = it.ops.by_f.get(&f).and_then(|row| row.latency_ms.as_ref());
-            latency.map_or_else(
-                || "–".to_owned(),
-                |latency| format!("{:.1} ms, {:.1} ms", latency.p50, latency.p99),
-            )
-        }));
+    let mut facts = Facts::from(totals.map(|(name, value)| (name.to_owned(), value)));
+    for (f, row) in &ops.by_f {
+        let latency = row
+            .latency_ms
+            .as_ref()
+            .map(|it| format!("{:.1} ms, {:.1} ms", it.p50, it.p99));
+        facts.insert(format!("{f}: median, 99 %"), latency.unwrap_or("–".to_owned()));
     }
-    // Measurements always vary, so differences are not marked.
-    for line in &mut lines {
-        line.differs = false;
-    }
-    lines
+    facts
 }
 
-fn faults(one: &Side<'_>, other: &Side<'_>) -> Vec<Line> {
-    let compare = |name: &str, value: &dyn Fn(&Results) -> String| results_line(name, one, other, value);
-    let kinds = names(one, other, &|it| {
-        it.coverage.faults.iter().map(|row| row.kind.clone()).collect()
-    });
-    let mut lines = Vec::new();
-    for kind in kinds {
-        lines.push(compare(&kind, &|it| {
-            let row = it.coverage.faults.iter().find(|row| row.kind == kind);
-            row.map_or_else(
-                || "none".to_owned(),
-                |row| format!("{}×, {:.1} s", count(row.count), row.active_s),
+fn fault_kinds(results: &Results) -> Facts {
+    let kinds = results.coverage.faults.iter();
+    kinds
+        .map(|row| {
+            (
+                row.kind.clone(),
+                format!("{}×, {:.1} s", count(row.count), row.active_s),
             )
-        }));
-    }
-    lines.push(compare("confirmed", &|it| {
-        let confirmed = it.faults.iter().filter(|fault| fault.confirmed).count();
-        format!("{} of {}", count(confirmed), count(it.faults.len()))
-    }));
-    lines.push(compare("without quorum", &|it| {
-        let no_quorum = &it.coverage.no_quorum;
-        format!("{}×, {:.1} s", count(no_quorum.count), no_quorum.total_s)
-    }));
-    lines
-}
-
-fn evidence(one: &Side<'_>, other: &Side<'_>) -> Vec<Line> {
-    let rules = names(one, other, &|it| {
-        let rules = it.coverage.evidence.iter();
-        rules.map(|rule| rule.rule.clone()).collect()
-    });
-    let compare = |name: &String| {
-        results_line(&name.replace('-', " "), one, other, &|it| {
-            let rule = it.coverage.evidence.iter().find(|rule| rule.rule == *name);
-            match rule.filter(|rule| rule.asked) {
-                Some(rule) => rule.sign().to_owned(),
-                None => "not applicable".to_owned(),
-            }
         })
-    };
-    rules.iter().map(compare).collect()
+        .collect()
 }
 
-fn options(one: &Side<'_>, other: &Side<'_>) -> Vec<Line> {
-    let options = |side: &Side<'_>| {
-        let info = side.info.as_ref();
-        info.map(|info| info.options.clone()).unwrap_or_default()
-    };
-    let shown = |value: Option<&Value>| match value {
-        None | Some(Value::Null) => "–".to_owned(),
-        Some(Value::String(text)) => visible(text, 200),
-        Some(value) => visible(&value.to_string(), 200),
-    };
-    let (one, other) = (options(one), options(other));
-    let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
-    let compare = |name: &String| {
-        line(
-            &name.replace('_', " "),
-            shown(one.get(name)),
-            shown(other.get(name)),
-        )
-    };
-    names.into_iter().map(compare).collect()
+fn fault_totals(results: &Results) -> Facts {
+    let confirmed = results.faults.iter().filter(|fault| fault.confirmed).count();
+    let confirmed = format!("{} of {}", count(confirmed), count(results.faults.len()));
+    let no_quorum = &results.coverage.no_quorum;
+    let no_quorum = format!("{}×, {:.1} s", count(no_quorum.count), no_quorum.total_s);
+    Facts::from([
+        ("confirmed".to_owned(), confirmed),
+        ("without quorum".to_owned(), no_quorum),
+    ])
 }
 
-/// Names that occur in either of the results, sorted and without duplicates.
-fn names(one: &Side<'_>, other: &Side<'_>, of: &dyn Fn(&Results) -> Vec<String>) -> BTreeSet<String> {
-    let results = [one, other].into_iter().filter_map(|side| side.results.as_ref());
-    results.flat_map(of).collect()
+fn evidence(results: &Results) -> Facts {
+    let facts = results.coverage.evidence.iter().map(|rule| {
+        let sign = if rule.asked { rule.sign() } else { "not applicable" };
+        (rule.rule.replace('-', " "), sign.to_owned())
+    });
+    facts.collect()
 }

@@ -32,9 +32,8 @@ pub struct Live {
     phase: Option<Phase>,
     now_ns: u64,
     counts: Counts,
-    /// Operations invoked per second, starting at `first_second`.
-    per_second: VecDeque<u32>,
-    first_second: u64,
+    /// Operations invoked in each of the last seconds that had any.
+    per_second: BTreeMap<u64, u32>,
     /// Active faults and their start times.
     faults: BTreeMap<u32, (history::Fault, u64)>,
     events: VecDeque<LiveEvent>,
@@ -114,27 +113,21 @@ struct Exit {
 
 impl Live {
     /// Processes bytes appended to the history. The bytes may end in the middle of a line.
-    pub fn feed(&mut self, mut bytes: &[u8]) {
-        while let Some(end) = bytes.iter().position(|byte| *byte == b'\n') {
-            let (line, after) = bytes.split_at(end);
-            bytes = &after[1..];
-            match (self.is_too_long, self.partial_line.is_empty()) {
-                (true, _) => {}
-                (false, true) => self.line(line),
-                (false, false) => {
-                    let mut whole = std::mem::take(&mut self.partial_line);
-                    whole.extend_from_slice(line);
-                    self.line(&whole);
-                }
+    pub fn feed(&mut self, bytes: &[u8]) {
+        let mut line = std::mem::take(&mut self.partial_line);
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.is_too_long |= line.len() + piece.len() > LINE_BYTES_MAX;
+            if !self.is_too_long {
+                line.extend_from_slice(piece);
             }
-            self.partial_line.clear();
-            self.is_too_long = false;
+            if piece.ends_with(b"\n") {
+                if !std::mem::take(&mut self.is_too_long) {
+                    self.line(&line);
+                }
+                line.clear();
+            }
         }
-        self.partial_line.extend_from_slice(bytes);
-        if self.partial_line.len() > LINE_BYTES_MAX {
-            self.partial_line = Vec::new();
-            self.is_too_long = true;
-        }
+        self.partial_line = line;
     }
 
     fn line(&mut self, bytes: &[u8]) {
@@ -184,26 +177,12 @@ impl Live {
     }
 
     fn count_second(&mut self, second: u64) {
-        if self.per_second.is_empty() {
-            self.first_second = second;
-        }
-        let Some(index) = second.checked_sub(self.first_second) else {
-            return;
-        };
-        // Times in other tools' histories may jump far ahead. In that case, restart the chart.
-        if index >= (self.per_second.len() + SECONDS_MAX) as u64 {
-            self.per_second.clear();
-            self.first_second = second;
-        }
-        while (second - self.first_second) as usize >= self.per_second.len() {
-            self.per_second.push_back(0);
-        }
-        while self.per_second.len() > SECONDS_MAX {
-            self.per_second.pop_front();
-            self.first_second += 1;
-        }
-        if let Some(count) = self.per_second.get_mut((second - self.first_second) as usize) {
-            *count += 1;
+        *self.per_second.entry(second).or_default() += 1;
+        let last = self.per_second.keys().next_back().copied().unwrap_or(second);
+        while let Some(first) = self.per_second.first_entry()
+            && last - *first.key() >= SECONDS_MAX as u64
+        {
+            first.remove();
         }
     }
 
@@ -239,13 +218,21 @@ impl Live {
             what: visible(&text::fault(fault), 200),
         };
         let nodes = self.header.iter().flat_map(|header| header.nodes.iter());
-        let last_complete = self.per_second.len().saturating_sub(2);
+        let ends = self
+            .per_second
+            .keys()
+            .next()
+            .zip(self.per_second.keys().next_back());
+        let chart = ends.into_iter().flat_map(|(first, last)| *first..=*last);
+        let per_second =
+            Vec::from_iter(chart.map(|second| self.per_second.get(&second).copied().unwrap_or(0)));
+        let last_complete = per_second.len().saturating_sub(2);
         Snapshot {
             phase: self.phase.map_or("starting", Phase::name),
             at: format!("{:.1} s", seconds(self.now_ns)),
             counts: self.counts,
-            per_second: self.per_second.iter().copied().collect(),
-            rate: self.per_second.get(last_complete).copied().unwrap_or(0),
+            rate: per_second.get(last_complete).copied().unwrap_or(0),
+            per_second,
             faults: self.faults.values().map(fault).collect(),
             nodes: nodes.take(SHOWN_MAX).map(|name| self.node(name)).collect(),
             events: self.events.iter().cloned().collect(),

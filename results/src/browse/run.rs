@@ -1,9 +1,8 @@
 //! The page for one run: its main facts and its files.
 
-use super::Badge;
 use super::runs::{RunEntry, encoded_path};
 use crate::document::Outcome;
-use crate::text::{count, file_size, visible};
+use crate::text::{command, count, file_size, visible};
 use askama::Template;
 
 /// A file of a run.
@@ -17,15 +16,11 @@ pub struct RunFile {
 
 #[derive(Template)]
 #[template(path = "run.html")]
-struct Page {
-    title: String,
-    badge: Badge,
-    sentence: String,
-    report: bool,
-    value: String,
-    again: String,
-    facts: Vec<(&'static str, String)>,
-    files: Vec<(String, String, String)>,
+struct Page<'a> {
+    entry: &'a RunEntry,
+    has_report: bool,
+    argv: &'a [String],
+    files: &'a [RunFile],
     left_out: usize,
 }
 
@@ -39,42 +34,12 @@ pub fn page(
     files: &[RunFile],
     left_out: usize,
 ) -> Result<String, askama::Error> {
-    let row = &entry.row;
-    let facts = vec![
-        ("System", visible(&row.system, 60)),
-        ("Workload", visible(&row.workload, 60)),
-        ("Faults", entry.faults(200)),
-        (
-            "Seed",
-            row.seed
-                .map_or_else(|| "unknown".to_owned(), |seed| seed.to_string()),
-        ),
-        ("Started", visible(&row.started_at, 40)),
-        ("Operations", count(row.operations)),
-        ("Main phase", format!("{:.1} s", row.duration_s)),
-        ("Directory", visible(&row.path.display().to_string(), 300)),
-    ];
-    let file = |file: &RunFile| {
-        (
-            encoded_path(&file.path),
-            visible(&file.path, 200),
-            file_size(file.bytes),
-        )
-    };
-    let again = match argv {
-        [] => String::new(),
-        argv => visible(&format!("harness {}", crate::text::command(argv)), 4000),
-    };
+    let has_verdict = entry.row.verdict.is_some_and(|verdict| verdict != Outcome::Error);
     Page {
-        title: visible(&format!("{}/{}", row.name, row.id), 200),
-        badge: entry.badge(),
-        sentence: visible(&row.sentence, 400),
-        report: row.verdict.is_some_and(|verdict| verdict != Outcome::Error)
-            || files.iter().any(|file| file.path == "report.html"),
-        value: format!("{}/{}", row.name, row.id),
-        again,
-        facts,
-        files: files.iter().map(file).collect(),
+        entry,
+        has_report: has_verdict || files.iter().any(|file| file.path == "report.html"),
+        argv,
+        files,
         left_out,
     }
     .render()

@@ -18,24 +18,20 @@ pub use edn::write_edn;
 pub use issue::{Repetition, issue};
 pub use perfetto::write_perfetto;
 
-/// Escapes invisible characters in JSON. They occur only inside strings, so the JSON value does not change.
-fn printable_json(json: &str) -> std::borrow::Cow<'_, str> {
-    if !json.contains(crate::text::is_hidden) {
-        return json.into();
-    }
-    let mut text = String::with_capacity(json.len() + 16);
-    for c in json.chars() {
-        match crate::text::is_hidden(c) {
-            true => text.push_str(&utf16_escapes(c)),
-            false => text.push(c),
+/// Escapes invisible characters as JSON and EDN do: `\u202e`, or two escapes for a surrogate pair. In JSON they
+/// occur only inside strings, so the value does not change.
+fn escape_hidden(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        if crate::text::is_hidden(c) {
+            escaped.extend(
+                c.encode_utf16(&mut [0; 2])
+                    .iter()
+                    .map(|unit| format!("\\u{unit:04x}")),
+            );
+        } else {
+            escaped.push(c);
         }
     }
-    text.into()
-}
-
-/// Escapes a character as in JSON and EDN: `\u202e`, or two escapes for a surrogate pair.
-fn utf16_escapes(c: char) -> String {
-    let mut units = [0; 2];
-    let units = c.encode_utf16(&mut units).iter();
-    units.map(|unit| format!("\\u{unit:04x}")).collect()
+    escaped
 }

@@ -209,16 +209,12 @@ pub(crate) fn prose_cell(text: &str) -> String {
 
 /// The changes that a subscription covers, and when their events arrived. The problem is in bold.
 fn stream_table(stream: &StreamRow) -> String {
-    let titles = STREAM_TITLES.join(" | ");
-    let mut table = vec![format!("| {titles} |"), "| --: | --- | --- | --- |".to_owned()];
-    table.extend(stream.changes.iter().map(|row| {
-        let cells = row.cells().map(|text| match row.is_problem {
-            true => format!("**{}**", cell(&text)),
-            false => cell(&text),
-        });
+    let rows = stream.changes.iter().map(|row| {
+        let bold = if row.is_problem { "**" } else { "" };
+        let cells = row.cells().map(|text| format!("{bold}{}{bold}", cell(&text)));
         format!("| {} |", cells.join(" | "))
-    }));
-    table.join("\n")
+    });
+    table(&format!("| {} |", STREAM_TITLES.join(" | ")), rows)
 }
 
 #[cfg(test)]

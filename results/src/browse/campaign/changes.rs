@@ -5,12 +5,11 @@
 
 use super::{Campaign, Finding};
 use crate::document::replays::wilson;
-use crate::text;
-use crate::text::encoded;
+use crate::text::{self, encoded};
 use askama::Template;
 
-/// How a violation changed from the older campaign to the newer one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How a violation changed from the older campaign to the newer one, in page order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
     New,
     MoreOften,
@@ -22,16 +21,6 @@ enum Change {
 }
 
 impl Change {
-    /// All changes, in page order.
-    const ALL: [Change; 6] = [
-        Change::New,
-        Change::MoreOften,
-        Change::LessOften,
-        Change::Gone,
-        Change::Same,
-        Change::NotComparable,
-    ];
-
     fn title(self) -> &'static str {
         match self {
             Change::New => "New",
@@ -47,14 +36,9 @@ impl Change {
 #[derive(Template)]
 #[template(path = "campaign_changes.html")]
 struct Page<'a> {
-    headline: String,
     heads: [&'a Campaign; 2],
-    groups: Vec<Group>,
-}
-
-struct Group {
-    title: &'static str,
-    lines: Vec<Line>,
+    /// The lines of each change that occurs.
+    groups: Vec<&'a [Line]>,
 }
 
 /// One violation, compared across both campaigns.
@@ -86,43 +70,23 @@ pub fn page(one: &Campaign, other: &Campaign) -> Result<String, askama::Error> {
         false => (other, one),
     };
     let mut lines = lines(older, newer);
-    let mut groups = Vec::new();
-    for change in Change::ALL {
-        let of_kind: Vec<Line> = lines.extract_if(.., |line| line.change == change).collect();
-        if !of_kind.is_empty() {
-            groups.push(Group {
-                title: change.title(),
-                lines: of_kind,
-            });
-        }
-    }
-    let changes: Vec<String> = groups
-        .iter()
-        .map(|group| format!("{}: {}", group.title, group.lines.len()))
-        .collect();
+    lines.sort_by_key(|line| line.change);
     Page {
-        headline: match changes.is_empty() {
-            true => "No violation in either campaign".to_owned(),
-            false => changes.join(" · "),
-        },
         heads: [older, newer],
-        groups,
+        groups: lines.chunk_by(|a, b| a.change == b.change).collect(),
     }
     .render()
 }
 
 /// Compares the violations, listing the newer campaign's violations first.
 fn lines(older: &Campaign, newer: &Campaign) -> Vec<Line> {
-    let mut lines = Vec::new();
-    for finding in &newer.findings {
-        lines.push(line(older, newer, find(older, finding), Some(finding)));
-    }
-    for finding in &older.findings {
-        if find(newer, finding).is_none() {
-            lines.push(line(older, newer, Some(finding), None));
-        }
-    }
-    lines.into_iter().flatten().collect()
+    let gone = older.findings.iter().filter(|it| find(newer, it).is_none());
+    newer
+        .findings
+        .iter()
+        .chain(gone)
+        .map(|it| line(older, newer, it))
+        .collect()
 }
 
 /// The same violation in another campaign.
@@ -133,13 +97,8 @@ fn find<'a>(campaign: &'a Campaign, wanted: &Finding) -> Option<&'a Finding> {
     })
 }
 
-fn line(
-    older: &Campaign,
-    newer: &Campaign,
-    before: Option<&Finding>,
-    after: Option<&Finding>,
-) -> Option<Line> {
-    let finding = after.or(before)?;
+fn line(older: &Campaign, newer: &Campaign, finding: &Finding) -> Line {
+    let (before, after) = (find(older, finding), find(newer, finding));
     // The number of runs with the violation, and the number of runs with a verdict.
     let rate = |campaign: &Campaign, found: Option<&Finding>| match found {
         Some(finding) => [finding.found, finding.runs],
@@ -160,7 +119,7 @@ fn line(
         0 => "not tested".to_owned(),
         _ => text::rate(found, runs),
     });
-    Some(Line {
+    Line {
         change,
         code: finding.code.clone(),
         place: finding.place(),
@@ -169,7 +128,7 @@ fn line(
         before,
         after,
         may_be_chance: matches!(change, Change::New | Change::Gone) && !rises && !falls,
-    })
+    }
 }
 
 /// The number of runs with a verdict for the system and workload of `finding`.
@@ -177,11 +136,8 @@ fn runs(campaign: &Campaign, finding: &Finding) -> usize {
     let tested = campaign.combinations.iter().filter(|combination| {
         (&combination.system, &combination.workload) == (&finding.system, &finding.workload)
     });
-    let [all, errors] = tested.fold([0, 0], |[all, errors], combination| {
-        let [runs, .., failed] = combination.runs;
-        [all + runs, errors + failed]
-    });
-    (all - errors) as usize
+    let counts = tested.map(|combination| combination.runs);
+    counts.map(|[all, .., errors]| (all - errors) as usize).sum()
 }
 
 /// Whether a rate has risen significantly: the 95 % confidence interval of the difference, derived from the

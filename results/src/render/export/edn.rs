@@ -14,8 +14,8 @@
 //! The export omits phases, node exits, primary changes, fault requests and subscriptions, which Jepsen's
 //! tools do not support.
 
+use super::escape_hidden;
 use super::events::{HistoryEvent, events};
-use super::utf16_escapes;
 use history::{EventType, Fault, FaultNote, FaultStep, History, Independent, Note, Phase};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -243,21 +243,12 @@ fn keyword(text: &str) -> String {
 }
 
 fn string(text: &str) -> String {
-    let mut quoted = String::with_capacity(text.len() + 2);
-    quoted.push('"');
-    for c in text.chars() {
-        match c {
-            '"' => quoted.push_str("\\\""),
-            '\\' => quoted.push_str("\\\\"),
-            '\n' => quoted.push_str("\\n"),
-            '\r' => quoted.push_str("\\r"),
-            '\t' => quoted.push_str("\\t"),
-            c if crate::text::is_hidden(c) => quoted.push_str(&utf16_escapes(c)),
-            c => quoted.push(c),
-        }
-    }
-    quoted.push('"');
-    quoted
+    let text = text.replace('\\', r"\\").replace('"', "\\\"");
+    let text = text
+        .replace('\n', r"\n")
+        .replace('\r', r"\r")
+        .replace('\t', r"\t");
+    format!("\"{}\"", escape_hidden(&text))
 }
 
 #[cfg(test)]

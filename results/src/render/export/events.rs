@@ -14,25 +14,14 @@ pub enum HistoryEvent<'a> {
     Note(u64, &'a Note),
 }
 
-/// An event and its position in the history.
-struct Numbered<'a> {
-    number: u32,
-    /// Whether the event sorts directly after the other event with the same number.
-    is_after: bool,
-    event: HistoryEvent<'a>,
-}
+/// An event, after its number and whether it sorts directly after the other event with the same number.
+type Numbered<'a> = (u32, bool, HistoryEvent<'a>);
 
 pub fn events(history: &History) -> Vec<HistoryEvent<'_>> {
     let mut numbered: Vec<Numbered<'_>> = Vec::with_capacity(history.events);
     let mut unnumbered: Vec<(u64, HistoryEvent<'_>)> = Vec::new();
     for (index, operation) in history.operations.iter().enumerate() {
-        let mut add = |number, kind| {
-            numbered.push(Numbered {
-                number,
-                is_after: false,
-                event: HistoryEvent::Operation(index, kind),
-            });
-        };
+        let mut add = |number, kind| numbered.push((number, false, HistoryEvent::Operation(index, kind)));
         add(operation.invoke, EventType::Invoke);
         match operation.outcome {
             Outcome::Ok if operation.complete != NEVER => add(operation.complete, EventType::Ok),
@@ -54,19 +43,15 @@ pub fn events(history: &History) -> Vec<HistoryEvent<'_>> {
             HistoryEvent::Note(..) => 0,
         };
         // If times run backwards, a completion still comes after its invocation.
-        numbered.push(Numbered {
-            number: free.max(invoke),
-            is_after: invoke > free,
-            event,
-        });
+        numbered.push((free.max(invoke), invoke > free, event));
     }
-    numbered.sort_by_key(|event| (event.number, event.is_after));
-    numbered.into_iter().map(|numbered| numbered.event).collect()
+    numbered.sort_by_key(|(number, is_after, _)| (*number, *is_after));
+    numbered.into_iter().map(|(.., event)| event).collect()
 }
 
 /// An ascending, effectively endless iterator over the unused event numbers.
 fn free_numbers(history: &History, numbered: &[Numbered<'_>]) -> impl Iterator<Item = u32> + use<> {
-    let mut taken: Vec<u32> = numbered.iter().map(|event| event.number).collect();
+    let mut taken: Vec<u32> = numbered.iter().map(|(number, ..)| *number).collect();
     taken.extend(history.watch_events.iter().map(|event| event.event));
     let subscriptions = history.subscriptions.iter();
     taken.extend(subscriptions.flat_map(|subscription| [subscription.invoke, subscription.complete]));

@@ -22,8 +22,7 @@ mod write;
 use crate::excerpts;
 use crate::run::Run;
 use crate::text::{self, visible};
-use checker::Violation;
-use history::{Operation, Outcome};
+use history::Outcome;
 use serde_json::json;
 use std::io::{self, Write};
 use write::{Event, Trace};
@@ -50,31 +49,22 @@ pub fn write_perfetto(run: &Run<'_>, out: &mut impl Write) -> io::Result<()> {
     for (index, node) in (0..).zip(&run.history.nodes) {
         trace.process(NODES + index, &visible(node, 60), 2 + i64::from(index))?;
     }
-    let mut all = run.history.operations.iter();
-    if all.any(|operation| node_pid(run, operation).is_none()) {
-        let pid = unknown_node_pid(run);
+    let nodes = run.history.nodes.len();
+    if run
+        .history
+        .operations
+        .iter()
+        .any(|it| usize::from(it.node) >= nodes)
+    {
+        let pid = NODES + nodes as u32;
         trace.process(pid, "clients", i64::from(pid))?;
     }
     phases(run, &mut trace)?;
     faults(run, &mut trace)?;
-    let flows = operations(run, &mut trace)?;
-    for flow in flows {
-        flow.write(&mut trace)?;
-    }
+    operations(run, &mut trace)?;
     counters::write(run, &mut trace)?;
     instants(run, &mut trace)?;
     trace.end(run.history.header.as_ref())
-}
-
-/// The trace process of the node that handled an operation.
-fn node_pid(run: &Run<'_>, operation: &Operation) -> Option<u32> {
-    let node = usize::from(operation.node);
-    (node < run.history.nodes.len()).then(|| NODES + u32::from(operation.node))
-}
-
-/// The trace process for operations without a known node.
-fn unknown_node_pid(run: &Run<'_>) -> u32 {
-    NODES + run.history.nodes.len() as u32
 }
 
 fn phases<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
@@ -119,18 +109,14 @@ fn faults<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
     Ok(())
 }
 
-/// The first violation with an explanation.
-fn violation<'a>(run: &Run<'a>) -> Option<&'a Violation> {
-    run.analysis.and_then(|analysis| analysis.violations.first())
-}
-
-/// Writes all operations, and returns the flows (arrows) for the ordering constraints of the first violation.
-fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<Vec<Flow>> {
+/// Writes all operations, and a flow (an arrow) for each reason of the first violation.
+fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
     let history = run.history;
     let end_ns = history.end_ns();
-    let core = violation(run).map_or(&[][..], |violation| &violation.core);
-    // Positions of the slices of the counterexample.
-    let mut anchors: Vec<Option<Anchor>> = vec![None; core.len()];
+    let violation = run.analysis.and_then(|analysis| analysis.violations.first());
+    let core = violation.map_or(&[][..], |violation| &violation.core);
+    // The thread of each slice of the counterexample, and a time within the slice, to which flows attach.
+    let mut anchors: Vec<Option<((u32, u32), u64)>> = vec![None; core.len()];
     for (number, operation) in history.operations.iter().enumerate() {
         let outcome = operation.outcome.name();
         let end_of_slice_ns = match operation.outcome {
@@ -138,7 +124,8 @@ fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<V
             Outcome::Info => end_ns,
         };
         let span = (operation.start_ns, end_of_slice_ns.max(operation.start_ns));
-        let pid = node_pid(run, operation).unwrap_or(unknown_node_pid(run));
+        // Operations without a known node go to the process after the nodes.
+        let pid = NODES + u32::from(operation.node).min(history.nodes.len() as u32);
         let client = history.client(operation);
         let thread = format!("client {client}, process {}", operation.process);
         let sort = i64::try_from(client).unwrap_or(i64::MAX).min(1 << 30);
@@ -162,52 +149,26 @@ fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<V
         });
         trace.put(&Event::slice(&name, outcome, (pid, tid), span, args))?;
         if let Some(index) = member {
-            anchors[index] = Some(Anchor {
-                thread: (pid, tid),
-                // A flow is attached to the slice that contains its time.
-                at_ns: span.0 + (span.1 - span.0).min(2000) / 2,
-            });
+            anchors[index] = Some(((pid, tid), span.0 + (span.1 - span.0).min(2000) / 2));
         }
     }
-    let reasons = violation(run).map_or(&[][..], |violation| &violation.reasons);
-    let flow = |(id, reason): (u32, &checker::Reason)| {
-        let mut ends = [anchors[reason.from]?, anchors[reason.to]?];
-        ends.sort_by_key(|end| end.at_ns);
-        (reason.from != reason.to).then(|| Flow {
-            id,
-            ends,
-            name: visible(&reason.sentence, CHARS_MAX),
-        })
-    };
-    Ok((1..).zip(reasons).filter_map(flow).collect())
-}
-
-/// End of a flow: a time on a thread, within a slice.
-#[derive(Clone, Copy)]
-struct Anchor {
-    thread: (u32, u32),
-    at_ns: u64,
-}
-
-/// An arrow for one ordering constraint of the violation. Flows cannot go back in time, so the arrow starts
-/// at the operation that began first.
-struct Flow {
-    id: u32,
-    ends: [Anchor; 2],
-    name: String,
-}
-
-impl Flow {
-    fn write<W: Write>(&self, trace: &mut Trace<'_, W>) -> io::Result<()> {
-        for (phase, end) in ["s", "f"].into_iter().zip(&self.ends) {
+    let reasons = (1..).zip(violation.iter().flat_map(|violation| &violation.reasons));
+    for (id, reason) in reasons.filter(|(_, reason)| reason.from != reason.to) {
+        let (Some(from), Some(to)) = (anchors[reason.from], anchors[reason.to]) else {
+            continue;
+        };
+        // Flows cannot go back in time, so the arrow starts at the operation that began first.
+        let ends = if from.1 <= to.1 { [from, to] } else { [to, from] };
+        let name = visible(&reason.sentence, CHARS_MAX);
+        for (phase, (thread, at_ns)) in ["s", "f"].into_iter().zip(ends) {
             trace.put(&Event {
-                id: Some(self.id),
+                id: Some(id),
                 bp: (phase == "f").then_some("e"),
-                ..Event::new(phase, &self.name, "reason", end.thread, end.at_ns)
+                ..Event::new(phase, &name, "reason", thread, at_ns)
             })?;
         }
-        Ok(())
     }
+    Ok(())
 }
 
 /// Writes exits and log lines of nodes.

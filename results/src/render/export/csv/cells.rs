@@ -5,7 +5,7 @@
 //! with semicolons as separators, `a;=1` becomes two cells. So these formula signs are escaped wherever a
 //! cell could begin. Plain numbers are harmless and stay unchanged.
 
-use crate::render::export::printable_json;
+use crate::render::export::escape_hidden;
 use crate::text::visible;
 
 /// Maximum length of a name or error.
@@ -28,9 +28,9 @@ pub fn text(text: &str) -> String {
 /// Escapes a JSON value. Formula signs inside strings become JSON escapes, so the value does not change.
 /// Outside strings, signs occur only in numbers.
 pub fn value(json: &str) -> String {
-    let json = printable_json(json);
+    let json = escape_hidden(json);
     let mut safe = String::with_capacity(json.len());
-    let mut rest = &*json;
+    let mut rest = json.as_str();
     while let Some((before, after)) = rest.split_once('"') {
         let (string, closing) = after.split_at(end_of_string(after));
         safe.push_str(before);

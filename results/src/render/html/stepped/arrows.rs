@@ -116,8 +116,7 @@ pub fn add_stub(story: &Story<'_>, diagram: &Diagram, broadcast: &Broadcast, y: 
     }
     let receivers = visible(&story.receivers(&lost), 32);
     spans.push(Span::plain(format!("to {receivers}")));
-    let titles: Vec<String> = lost.iter().take(8).map(|index| story.in_full(*index)).collect();
-    let label = Label::new(Kind::Lost, spans, y, titles.join("\n"));
+    let label = Label::new(Kind::Lost, spans, y, tooltip(story, &lost));
     let x = diagram.x(broadcast.from);
     // The stub avoids the side on which most arrows of its broadcast leave.
     let drawn = broadcast.messages.iter().filter(|index| has_arrow(**index));
@@ -147,17 +146,13 @@ pub fn add_stub(story: &Story<'_>, diagram: &Diagram, broadcast: &Broadcast, y: 
 
 /// The label, at height `y`, for the messages that a node sent to itself in one step.
 pub fn loopback_label(story: &Story<'_>, diagram: &Diagram, loopback: &Broadcast, y: f64) -> Label {
-    let spans = [
-        vec![Span::plain("↻ ")],
-        story.sequence(&loopback.messages, LABEL_COLUMNS_MAX),
-    ]
-    .concat();
-    let titles: Vec<String> = loopback
-        .messages
-        .iter()
-        .take(8)
-        .map(|index| story.in_full(*index))
-        .collect();
-    let label = Label::new(Kind::Loopback, spans, y, titles.join("\n"));
+    let mut spans = story.sequence(&loopback.messages, LABEL_COLUMNS_MAX);
+    spans.insert(0, Span::plain("↻ "));
+    let label = Label::new(Kind::Loopback, spans, y, tooltip(story, &loopback.messages));
     diagram.place(label, diagram.x(loopback.from), 0.0)
+}
+
+/// The first of several messages in full, one per line.
+fn tooltip(story: &Story<'_>, messages: &[usize]) -> String {
+    Vec::from_iter(messages.iter().take(8).map(|index| story.in_full(*index))).join("\n")
 }
