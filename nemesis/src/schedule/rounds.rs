@@ -37,6 +37,9 @@ const RESTART_SHARE: f64 = 0.3;
 /// The delay from the first proposal until a fault interrupts the race.
 const DURING_RACE_MS: (f64, f64) = (1.0, 20.0);
 
+/// The most draws for a fault that has to occur.
+const DRAWS_MAX: usize = 1_000;
+
 /// The end of a fault that lasts as long as its wave.
 const UNTIL_STOPPED_MS: u64 = 24 * 3_600_000;
 
@@ -68,7 +71,8 @@ pub fn supports(package: &Package) -> bool {
 }
 
 impl Schedule {
-    /// Generates the faults of a round-based run. The first round has no faults.
+    /// Generates the faults of a round-based run. The first round has no faults, and the second has every
+    /// kind, because slow nodes may have time for no further round.
     ///
     /// # Errors
     /// If a requested fault is impossible with these nodes, or does not fit into a round.
@@ -82,7 +86,16 @@ impl Schedule {
             }
             let mut rng = stream_of(package.kind(), request);
             for wave in WAVES..count(request.time_limit) * WAVES {
-                if let Some((start_ms, end_ms, fault)) = draw(package, request, wave % WAVES > 0, &mut rng)? {
+                let is_later = wave % WAVES > 0;
+                let mut drawn = draw(package, request, is_later, &mut rng)?;
+                if wave / WAVES == 1 {
+                    // Nodes that are down would not notice the other faults, so they go down in the later wave.
+                    drawn = match is_later == matches!(package.kind(), "kill" | "terminate") {
+                        true => draw_certain(package, request, is_later, rng.clone())?,
+                        false => drawn.filter(|_| is_later),
+                    };
+                }
+                if let Some((start_ms, end_ms, fault)) = drawn {
                     faults.push(PlannedFault::new(
                         wave * WAVE_MS + start_ms,
                         wave * WAVE_MS + end_ms,
@@ -120,6 +133,21 @@ impl Schedule {
 
 /// A fault with its start and end within a wave.
 type Timed = (u64, u64, Fault);
+
+/// Draws a fault that is active at the first proposal of its wave. A fault that is due later may come too late.
+fn draw_certain(
+    package: &Package,
+    request: &Request<'_>,
+    is_later: bool,
+    mut rng: ChaCha8Rng,
+) -> Result<Option<Timed>, Error> {
+    for _ in 0..DRAWS_MAX {
+        if let drawn @ Some((0, 1.., _)) = draw(package, request, is_later, &mut rng)? {
+            return Ok(drawn);
+        }
+    }
+    Ok(None)
+}
 
 /// Draws the fault of a package for one wave, if it has one.
 fn draw(
@@ -193,13 +221,17 @@ mod tests {
     use super::*;
 
     fn generate(faults: &str) -> Result<Schedule, Error> {
+        generate_with(faults, 1)
+    }
+
+    fn generate_with(faults: &str, seed: u64) -> Result<Schedule, Error> {
         Schedule::generate_rounds(&Request {
             packages: &crate::parse(faults).unwrap(),
             versions: &[],
             nodes: &["n1", "n2", "n3"].map(str::to_owned),
             interval: Duration::from_secs(1).into(),
             time_limit: Duration::from_secs(5),
-            seed: 1,
+            seed,
             failover: None,
         })
     }
@@ -227,6 +259,20 @@ mod tests {
             Schedule::from_json(&stored, &nodes, Duration::from_secs(5)),
             Ok(schedule)
         );
+    }
+
+    #[test]
+    fn the_second_round_has_every_kind_of_fault() {
+        for seed in 0..20 {
+            let schedule = generate_with("partition,kill,pause,packet", seed).unwrap();
+            let at_start = |wave| {
+                let mut wave = schedule.wave(wave);
+                wave.faults.retain(|fault| fault.start_ms == 0);
+                Vec::from_iter(wave.kinds().into_iter().map(str::to_owned))
+            };
+            assert_eq!(at_start(WAVES), ["partition", "pause", "packet"], "seed {seed}");
+            assert!(at_start(WAVES + 1).contains(&"kill".to_owned()), "seed {seed}");
+        }
     }
 
     #[test]
