@@ -1,7 +1,9 @@
 //! The operations that check a workload which the descriptor defines: samples of the workload itself.
 
 use super::script::{Script, Step};
-use crate::plan::workload::{Argument, Kind, PlannedOperation, TransactionLimits, WorkloadOptions};
+use crate::plan::workload::{
+    Argument, Kind, PlannedOperation, TransactionLimits, WorkloadOptions, is_update,
+};
 use serde_json::Value;
 
 /// Number of operations that are searched for samples of a rare function.
@@ -27,8 +29,9 @@ pub fn script(kind: &Kind) -> Script {
         steps.extend(updates.filter_map(|f| sample(f, round)));
         steps.push(verify.clone());
     }
+    let update = steps.iter().find(|step| is_update(step.f, &step.argument));
     Script {
-        update: steps[0].clone(),
+        update: update.unwrap_or(&steps[0]).clone(),
         steps,
         other_nodes: vec![verify.clone()],
         verify,

@@ -6,6 +6,7 @@ use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Attempt, PAUSE, Probe, Session, Until};
 use super::testbed::{Testbed, log_tail};
+use crate::plan::model;
 use crate::run::client::Failure;
 use anyhow::Result;
 use descriptor::Operations;
@@ -89,6 +90,7 @@ async fn run_when_serving(
             .probe_until_ok(testbed, &all_nodes, left, probe, Until::PermanentError)
             .await?;
         probe = Probe::Update;
+        let waited = begin.elapsed();
         let is_served = first.completion.kind == EventType::Ok;
         if is_served {
             session.home = first.node;
@@ -115,11 +117,11 @@ async fn run_when_serving(
             true => Duration::ZERO,
             false => testbed.recovery_timeout,
         };
-        if is_served && (session.home != 0 || begin.elapsed() > Duration::from_secs(1)) {
+        if is_served && (session.home != 0 || waited > Duration::from_secs(1)) {
             report.note(&format!(
                 "{} was the first node to serve a request, after {}",
                 session.node_name(session.home),
-                format_duration(begin.elapsed())
+                format_duration(waited)
             ));
         }
         return Ok((key, attempts));
@@ -144,8 +146,14 @@ async fn check_other_node(
 ) -> Result<StepResult> {
     let begin = Instant::now();
     for step in session.script.other_nodes.clone() {
+        // Only the descriptor knows which arguments its own functions accept.
+        let step = if model::is_custom(session.workload.kind.model) {
+            step
+        } else {
+            step.for_node(node)
+        };
         let attempt = loop {
-            let attempt = session.run(node, &step.for_node(node), key).await?;
+            let attempt = session.run(node, &step, key).await?;
             // This node may discover the leader later than the first node did. Enqueues are not retried,
             // because each element may be added only once.
             let is_final = (attempt.is_refusal() || attempt.is_from_follower()) && !testbed.may_be_electing();

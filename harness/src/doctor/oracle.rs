@@ -49,13 +49,10 @@ impl Oracle {
         let events = text.lines().filter_map(|line| serde_json::from_str(line).ok());
         let has_key = |event: &Event| event.key == Some(key.into());
         // Without subscriptions, the keys of the watch workload are plain registers.
-        let model = if model == Model::Watch {
-            Model::CasRegister.any()
-        } else {
-            model
-        };
+        let is_watch = model == Model::Watch;
+        let model = if is_watch { Model::CasRegister.any() } else { model };
         let as_register = |mut event: Event| {
-            if event.f == "delete" {
+            if is_watch && event.f == "delete" {
                 "write".clone_into(&mut event.f);
             }
             event

@@ -323,11 +323,17 @@ fn parse_response(line: &[u8], id: u64, argument: &Value) -> Result<Outcome, Pro
         return Err(Failure::Other
             .with_message("the client program answered ok without a value, which this operation needs"));
     }
+    // In a history, an unknown outcome without a reason counts as a timeout.
+    let default =
+        (answer.r#type == CompletionKind::Info).then(|| "the client program gave no reason".to_owned());
     let completion = Completion {
         kind: answer.r#type,
         value: value.filter(|_| answer.r#type == CompletionKind::Ok),
         captured: None,
-        error: answer.error.map(|error| visible(&error, EXCERPT_CHARS_MAX)),
+        error: answer
+            .error
+            .map(|error| visible(&error, EXCERPT_CHARS_MAX))
+            .or(default),
         redelivered: answer.redelivered,
         revision: answer.revision,
     };
@@ -363,7 +369,10 @@ mod tests {
             parse(r#"{"id": 7, "type": "fail", "error": "read only"}"#, json!(3)),
             r#"Fail None Some("read only")"#
         );
-        assert_eq!(parse(r#"{"id": 7, "type": "info"}"#, json!(3)), "Info None None");
+        assert_eq!(
+            parse(r#"{"id": 7, "type": "info"}"#, json!(3)),
+            "Info None Some(\"the client program gave no reason\")"
+        );
         assert_eq!(
             parse(r#"{"id": 7, "type": "expired", "error": "too late"}"#, json!("a")),
             r#"Fail None Some("expired: too late")"#
