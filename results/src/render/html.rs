@@ -3,7 +3,7 @@
 //! All HTML and SVG is rendered here, except for the interactive view of individual operations, which are
 //! embedded as data (`operations`) and drawn by the page's scripts. The page's content security policy
 //! forbids all requests. Text from the system under test is made printable by [`crate::text`] and escaped by
-//! the templates and by `svg`; it never becomes markup.
+//! the templates and by [`svg`]; it never becomes markup.
 //!
 //! Read next: `page` for the sections, `timeline` for the drawing of a counterexample, `stepped` for the
 //! diagram of a stepped round, `overview` for the plots of the whole run.
@@ -16,7 +16,7 @@ mod page;
 mod search_profile;
 mod standalone;
 mod stepped;
-mod svg;
+pub mod svg;
 mod timeline;
 
 pub use page::report_html;

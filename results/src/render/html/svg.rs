@@ -27,7 +27,7 @@ impl Svg {
         }
     }
 
-    pub fn width(&self) -> f64 {
+    pub(super) fn width(&self) -> f64 {
         self.width
     }
 
@@ -38,6 +38,7 @@ impl Svg {
         self.element("rect", class, &place, &tooltip(title));
     }
 
+    /// Adds a line.
     pub fn line(&mut self, class: &str, [x1, y1, x2, y2]: [f64; 4]) {
         let ends = format!(r#" x1="{x1:.1}" y1="{y1:.1}" x2="{x2:.1}" y2="{y2:.1}""#);
         self.element("line", class, &ends, "");
@@ -53,6 +54,7 @@ impl Svg {
         self.element("path", class, &format!(r#" d="{}""#, escaped(d)), &tooltip(title));
     }
 
+    /// Adds a circle.
     pub fn circle(&mut self, class: &str, [x, y, radius]: [f64; 3]) {
         self.element(
             "circle",
