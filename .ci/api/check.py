@@ -40,7 +40,11 @@ def check(root: Path, packages: list[str], file: Path, *, release: bool = False,
     found = list(problems(released, current)) if released or not release else []
     if release and not found:
         file.write_text(HEADER + unparse(current))
-    return found
+    if release or found:
+        return found
+    # An addition that is missing from the file could later be removed unnoticed.
+    added = sorted(path for path, facts in current.items() if path not in released or facts - released[path])
+    return [f"{path} is new or has grown; record it with --release" for path in added]
 
 
 def main() -> int:
