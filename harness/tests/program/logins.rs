@@ -61,6 +61,25 @@ answers = [{ match = "(.+)", outcome = "ok" }]
 }
 
 #[test]
+fn a_secret_that_spans_segments_is_in_neither_the_capture_nor_the_report() {
+    let place = Place::new();
+    // The proxies cut a stream into segments of at most 1,460 bytes.
+    place.write("token.txt", &"sesame".repeat(300));
+    let descriptor = isolated_nodes("decrees").replace("{value}}", r#"{value}, "by": "{file(token.txt)}"}"#);
+    place.write("system.toml", &descriptor);
+    let output = run(
+        &place,
+        "test system.toml --network proxy --nemesis none --steps off --node-count 2 --fail-fast --capture",
+    );
+    assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));
+    assert!(
+        place.read("report.html").contains("********"),
+        "the requests are shown"
+    );
+    assert_no_password(&place.store());
+}
+
+#[test]
 fn a_secret_is_in_no_file_or_output_and_a_replay_reads_it_again() {
     let place = Place::new();
     talkative_system(&place);

@@ -193,7 +193,7 @@ mod tests {
     fn a_secret_is_overwritten_wherever_two_segments_split_it() {
         let (text, masked) = (format!("pw={SECRET};"), "pw=**********;");
         // The later streams cross the end of a window, and the end of the sequence numbers.
-        let firsts = [1_000, WINDOW_BYTES - 7, u32::MAX - 7];
+        let firsts = [7 * WINDOW_BYTES / 2, WINDOW_BYTES - 7, u32::MAX - 7];
         for cut in 1..text.len() {
             let (head, tail) = text.as_bytes().split_at(cut);
             let segments = firsts.map(|first| [tcp(first, head), tcp(first.wrapping_add(cut as u32), tail)]);
