@@ -163,7 +163,6 @@ fn check_references(text: &str, roles: &[&str]) -> Result<(), String> {
         let problem = match inside.split_once('.').filter(|_| is_word) {
             Some(("login", "user" | "password")) => "needs [node.login]; use it there or in [when.login]",
             Some(("login", _)) => "does not exist; only {login.user} and {login.password} do",
-            Some(("settings", _)) => "does not work in the value of a setting",
             Some(("env" | "captured", _)) if Secret::split(rest).is_none() => {
                 "is not replaced, because its name may contain only letters, digits and _"
             }
@@ -201,11 +200,23 @@ fn entry_of(text: &Text<'_>) -> Option<(&'static str, Supported)> {
     entry.or(is_plain.then_some(("", Supported::Nothing)))
 }
 
+fn first_secret(text: &str) -> Option<String> {
+    Secret::all_in(text).next().map(|secret| secret.to_string())
+}
+
 fn check_text(text: &Text<'_>) -> Result<(), String> {
     let Some((key, supported)) = entry_of(text) else {
         return Ok(());
     };
-    let (text, names) = (text.text, supported.names());
+    let (mut text, names) = (text.text.to_owned(), supported.names());
+    while let Some(secret) = first_secret(&text) {
+        if !WITH_SECRETS.contains(&key) {
+            return Err(format!("{secret} is not replaced in this key"));
+        }
+        // The path of a file may contain {dir}.
+        text = text.replace(&secret, "");
+    }
+    let text = text.as_str();
     let is_sql = key.ends_with(".sql") || key.ends_with(".setup");
     let is_pointer = text.starts_with('/') && supported != Supported::Nothing && key.starts_with("answers.");
     let is_supported = |name: &str| {
@@ -221,12 +232,6 @@ fn check_text(text: &Text<'_>) -> Result<(), String> {
         if (placeholders::exists(name) || is_pointer && key != "answers.match") && !is_array {
             return Err(unknown_variable(name, names).to_string());
         }
-    }
-    if let Some(secret) = Secret::all_in(text)
-        .next()
-        .filter(|_| !WITH_SECRETS.contains(&key))
-    {
-        return Err(format!("{secret} is not replaced in this key"));
     }
     for rest in text.match_indices('{').map(|(start, _)| &text[start..]) {
         if let Some((role, _)) = split_role(rest) {

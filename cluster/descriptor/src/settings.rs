@@ -146,6 +146,12 @@ fn replace(text: &str, values: &BTreeMap<String, String>) -> Result<String, (usi
                 format!("unknown setting {{settings.{name}}}; define it in [settings]"),
             )
         })?;
+        if value.contains(PREFIX) {
+            return Err((
+                offset,
+                format!("settings.{name}: {{settings.NAME}} does not work in the value of a setting"),
+            ));
+        }
         filled.push_str(&rest[..begin]);
         filled.push_str(value);
         rest = after;

@@ -232,7 +232,10 @@ fn documents(root: &Value, schema: &Value, text: &str) -> Vec<Value> {
                 ("where", keys) if keys.get("read_only").is_some() => json!({"url": "http://a/"}),
                 _ => json!({}),
             };
-            table[key] = document;
+            table[key] = match document.get("a").filter(|_| key == "where") {
+                Some(condition) => json!({"/a": condition}),
+                None => document,
+            };
             found.push(table);
         }
     }
@@ -248,7 +251,10 @@ fn no_key_keeps_a_placeholder_literal() {
     let is_prose = |key: &&str| ["name", "description", "install", "settings", "when"].contains(key);
     let is_refused = |document: &Value| {
         let error = System::parse(&toml::to_string(document).unwrap(), "a.toml").unwrap_err();
-        error.reason.contains("{amount}") || error.reason.contains("{member_ip}")
+        // An override refuses the keys of the whole cluster.
+        ["{amount}", "{member_ip}", "whole cluster"]
+            .iter()
+            .any(|words| error.reason.contains(words))
     };
     let kept = documents.iter().filter(|document| {
         let key = document.as_object().unwrap().keys().next().unwrap();
