@@ -130,12 +130,17 @@ impl Round<'_> {
         if self.profile.needs_relays
             && let Some(relay) = self.find_held(|index, message, role| {
                 let is_rival = message.to != proposer && self.options.proposers.contains(&message.to);
-                let is_for_rival = self.options.learners.contains(&message.to)
-                    && self.options.learner_of(proposer) != Some(message.to);
-                role == Role::Relay && !is_rival && !is_for_rival && self.trace().is_ready(index)
+                let is_learner = self.options.learners.contains(&message.to);
+                role == Role::Relay && !is_rival && !is_learner && self.trace().is_ready(index)
             })
         {
             return self.deliver(relay).map(|()| true);
+        }
+        if self.profile.needs_relays {
+            let (own, all) = (self.options.learner_of(proposer), &self.options.learners);
+            if self.relay_to(own.as_slice(), proposer)? || self.relay_to(all, proposer)? {
+                return Ok(true);
+            }
         }
         if allowance.waits == 0 || allowance.time_ms == 0 {
             return Ok(false);
@@ -162,6 +167,20 @@ impl Round<'_> {
             }
         }
         Ok(true)
+    }
+
+    /// Delivers to `learners` all relays that a proposer has caused, so that the votes for another proposer cannot
+    /// decide first. Returns false if there are none.
+    fn relay_to(&mut self, learners: &[usize], proposer: usize) -> Played<bool> {
+        let steps = self.trace().steps.len();
+        while let Some(relay) = self.find_held(|message, sent, role| {
+            role == Role::Relay
+                && learners.contains(&sent.to)
+                && self.trace().origin(Action::Deliver { message }) == proposer
+        }) {
+            self.deliver(relay)?;
+        }
+        Ok(self.trace().steps.len() > steps)
     }
 
     pub(super) fn lose_requests(&mut self, proposer: usize, nodes: &[usize]) -> Played {
