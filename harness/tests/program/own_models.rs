@@ -262,3 +262,93 @@ fn the_seat_example_is_valid_unless_it_books_twice_and_its_run_needs_no_program(
     fs::write(place.latest().join("model.jsonl"), "").unwrap();
     assert!(err(&place.run(&["check", "latest"])).contains("--model ./PROGRAM"));
 }
+
+/// A register in a file, with a terminal. It exits unless exactly its first start has `--init`.
+const CELL: &str = r#"
+name = "cell"
+description = "a register that is not replicated"
+[node]
+command = ["sh", "-c", """
+if [ "$0" = --init ]; then mkdir cells || exit; fi
+cd cells || exit
+echo ready
+while read f key n; do
+  case $f in
+    set) echo $n > new && mv new $key; echo done;;
+    *) echo holds $(cat $key 2>/dev/null || echo 0);;
+  esac
+done"""]
+initial_args = ["--init"]
+working_dir = "{data}"
+ports = [7000]
+ready.log = "ready"
+[workload.cell]
+model = ["MODEL"]
+calls = [{ f = "put", weight = 2, argument = { n = { range = [1, 9] } } }, { f = "delete" }, { f = "read", weight = 3 }]
+put = { stdin = "set {key} {value.n}\n", answers = [{ match = "done", outcome = "ok" }] }
+delete = { stdin = "set {key} 0\n", answers = [{ match = "done", outcome = "ok" }] }
+read = { stdin = "get {key}\n", answers = [{ match = 'holds (\d+)', outcome = "ok" }] }
+"#;
+
+const CELL_MODEL: &str = r#"number() { rest=${line##*"\"$1\":"}; number=${rest%%[,\}]*}; }
+number state; state=$number
+case $line in
+    *'"put"'*) number n; state=$number ;;
+    *'"delete"'*) state=0 ;;
+    *'"read"'*'"output"'*) number output; [ $number = $state ] || state= ;;
+    *'"read"'*) ;;
+    *) state= ;;
+esac
+echo "{\"states\":[$state]}""#;
+
+fn cell(place: &Place) -> String {
+    place.write("cell.toml", &CELL.replace("MODEL", &model(place, CELL_MODEL)))
+}
+
+#[test]
+fn a_node_has_its_initial_arguments_only_before_the_doctor_kills_it() {
+    let place = Place::new();
+    let text = place.expect(0, &format!("doctor {} --node-count 1", cell(&place)));
+    assert!(text.contains("serves again after SIGKILL"), "{text}");
+}
+
+#[test]
+fn a_violation_among_several_nodes_is_replayed() {
+    let place = Place::new();
+    let options = "--node-count 2 --nemesis none --op-limit 30 --rate 300 --key-count 1 --concurrency 2";
+    place.expect(
+        1,
+        &format!(
+            "test {} {options} --client-timeout 10s --seed 1 --no-shrink",
+            cell(&place)
+        ),
+    );
+    place.expect(1, "replay latest");
+}
+
+#[test]
+fn a_client_program_gets_the_calls_of_a_workload() {
+    let place = Place::new();
+    // The only client keeps the register in its working directory.
+    let client = r#"number() { rest=${line##*"\"$1\":"}; number=${rest%%[,\}]*}; }
+        read -r line; echo '{"ready":true}'
+        while read -r line; do
+            number key; cell=cell$number; value=null
+            case $line in
+                *'"put"'*) number n; echo $number > $cell ;;
+                *'"delete"'*) rm -f $cell ;;
+                *) value=$(cat $cell 2>/dev/null || echo 0) ;;
+            esac
+            number id; echo "{\"id\":$number,\"type\":\"ok\",\"value\":$value}"
+        done"#;
+    let variant = format!(
+        "[workload.'cell/program']\nclient = ['sh', '{}']",
+        place.write("client.sh", client)
+    );
+    let path = cell(&place);
+    fs::write(&path, fs::read_to_string(&path).unwrap() + &variant).unwrap();
+    let options = "--node-count 1 --nemesis none --op-limit 30 --rate 300 --concurrency 1 --client-timeout 10s --seed 1";
+    let test = format!("test {path} --workload cell/program {options}");
+    let (_, results) = place.run_test(&Vec::from_iter(test.split(' ')));
+    assert_valid_history(&results, &["put", "delete", "read"]);
+}
