@@ -81,11 +81,6 @@ pub(crate) trait Checker: Sync {
     fn counterexample(&self, task: Task<'_>, violation: &Violation) -> Result<Vec<Event>, CheckError> {
         Ok(core_events(task.history, violation))
     }
-
-    /// The first error of a model that can fail. The error replaces every result of the other methods.
-    fn failure(&self) -> Option<String> {
-        None
-    }
 }
 
 /// The counterexample of a violation that needs no operations outside its core.

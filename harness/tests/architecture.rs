@@ -400,7 +400,7 @@ fn matching_lines(src: &str, allowed: &[&str], pattern: &Regex) -> Vec<String> {
 fn only_the_models_name_a_particular_model() {
     let names = Vec::from_iter(checker::AnyModel::all().map(checker::AnyModel::name)).join("|");
     let pattern = format!(
-        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|match .*model\.(name|noun|variant)\(\)"#
+        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|model\.(name|noun|variant)\(\) \{{"#
     );
     let pattern = Regex::new(&pattern).expect("the pattern is valid");
     for line in [
@@ -460,7 +460,7 @@ fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
         matching_lines("checker/src", &["compat/stored.rs"], &pattern),
         matching_lines("checker/evidence/src", &[], &pattern),
         // `ViolationRow::rule` reads the rule from `results.json`, which has no field for it.
-        matching_lines("results/src", &["document/violation.rs"], &pattern),
+        matching_lines("results/src", &["document/violation/display.rs"], &pattern),
         matching_lines("harness/src", &[], &pattern),
     ];
     assert_eq!(

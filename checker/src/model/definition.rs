@@ -5,6 +5,7 @@ use super::results::{CheckedResults, Update};
 use crate::{AnyModel, CheckError, Family, Kind, Promises};
 use history::History;
 use std::borrow::Cow;
+use std::sync::OnceLock;
 
 /// Everything about a model. A model starts from [`Definition::new`], and sets the fields that differ.
 pub(crate) struct Definition {
@@ -47,6 +48,8 @@ pub(crate) struct Definition {
     pub for_promises: fn(&mut Promises) -> Option<AnyModel>,
     /// The history in the form that the exported counterexamples of a sequential object need.
     pub for_export: fn(&History) -> Cow<'_, History>,
+    /// The first error of a model that can fail. The error replaces every result of `checker`.
+    pub failure: Option<&'static OnceLock<String>>,
     pub checker: &'static dyn Checker,
 }
 
@@ -75,6 +78,7 @@ impl Definition {
             for_history: |_| None,
             for_promises: |_| None,
             for_export: |history| Cow::Borrowed(history),
+            failure: None,
             checker,
         }
     }

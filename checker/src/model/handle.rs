@@ -7,6 +7,7 @@ use crate::{
     Violation, Watch,
 };
 use history::{Event, History};
+use std::sync::OnceLock;
 use std::time::Instant;
 
 /// Any model: a variant of [`Model`](crate::Model), a newer built-in model, or a [custom](AnyModel::custom) one.
@@ -199,20 +200,19 @@ impl AnyModel {
         {
             return Err(CheckError::unknown_function(model.name(), f, known).into());
         }
-        let (checker, settings) = (model.0.checker, &settings);
-        let result = job(
-            checker,
-            Task {
-                model,
-                history,
-                settings,
-            },
-        );
-        let model = model.name();
-        checker.failure().map_or_else(
-            || Ok(result?),
-            |problem| Err(AnyCheckError::Model { model, problem }),
-        )
+        let task = Task {
+            model,
+            history,
+            settings: &settings,
+        };
+        let result = job(model.0.checker, task);
+        match model.0.failure.and_then(OnceLock::get) {
+            Some(problem) => Err(AnyCheckError::Model {
+                model: model.name(),
+                problem: problem.clone(),
+            }),
+            None => Ok(result?),
+        }
     }
 
     /// Whether the model can parse all operations of a history.

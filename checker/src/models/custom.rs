@@ -53,13 +53,14 @@ impl AnyModel {
     /// Creates a model from a state machine. The machine is never dropped, so create each model only once.
     /// [`AnyModel::from_name`] does not find custom models.
     pub fn custom(name: &str, machine: impl StateMachine) -> AnyModel {
-        let checker = Box::leak(Box::new(Custom {
+        let checker: &Custom = Box::leak(Box::new(Custom {
             machine: Box::new(machine),
             failure: OnceLock::new(),
         }));
         AnyModel(Box::leak(Box::new(Definition {
             names: vec![&*name.to_owned().leak()].leak(),
             about: "a custom model",
+            failure: Some(&checker.failure),
             ..Definition::new(checker)
         })))
     }
@@ -93,10 +94,6 @@ impl ObjectType for Custom {
             reached: history.keys.iter().map(|_| metered::Reached::default()).collect(),
         };
         Ok(boxed(history, object))
-    }
-
-    fn failure(&self) -> Option<String> {
-        self.failure.get().cloned()
     }
 }
 

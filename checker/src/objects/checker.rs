@@ -18,11 +18,6 @@ pub(crate) trait ObjectType: Sync {
         history: &'h History,
         settings: &Settings,
     ) -> Result<BoxedCheck<'h>, CheckError>;
-
-    /// See [`Checker::failure`].
-    fn failure(&self) -> Option<String> {
-        None
-    }
 }
 
 /// An object type that needs only the history and the settings.
@@ -91,9 +86,5 @@ impl<T: ObjectType> Checker for T {
             return Ok(weaker::Objects::new(history, &*check, &by_key).counterexample(violation));
         }
         check.counterexample(violation, by_key.get(violation.key))
-    }
-
-    fn failure(&self) -> Option<String> {
-        ObjectType::failure(self)
     }
 }

@@ -243,3 +243,29 @@ fn long_histories_of_lagging_replicas_are_decided() {
         }
     }
 }
+
+#[test]
+fn a_violation_of_regularity_states_only_the_rule_of_regularity() {
+    for (model, update) in [(Model::CasRegister, "write"), (Model::Decree, "propose")] {
+        let events = [
+            ("invoke", update, "1"),
+            ("ok", update, "1"),
+            ("invoke", "read", "null"),
+            ("ok", "read", "null"),
+        ];
+        let line = |(kind, f, value)| format!(r#"{{"process":0,"type":"{kind}","f":"{f}","value":{value}}}"#);
+        let history = ::history::read_bytes(events.map(line).join("\n").as_bytes()).unwrap();
+        let rules = |consistency| -> Vec<String> {
+            let settings = Settings {
+                consistency,
+                ..Settings::default()
+            };
+            let violation = settings.check(&history, model).unwrap().violations.remove(0);
+            let rules = violation.detail.iter().filter_map(|it| crate::expected_rule(it));
+            rules.map(str::to_owned).collect()
+        };
+        let (usual, regular) = (rules(Consistency::Linearizable), rules(Consistency::Regular));
+        assert_eq!((usual.len(), regular.len()), (1, 1), "{model:?}");
+        assert_ne!(usual, regular);
+    }
+}
