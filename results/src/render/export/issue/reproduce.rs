@@ -6,6 +6,9 @@ use crate::redaction::Redaction;
 use crate::render::markdown::{code_block, fenced, prose};
 use crate::text::{command, visible};
 
+/// The most lines that are shown for the requests of one operation.
+const REQUEST_LINES_MAX: usize = 40;
+
 /// Maximum length of a quoted file.
 const FILE_CHARS_MAX: usize = 12_000;
 
@@ -50,11 +53,13 @@ pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &R
     if !repetition.requests.is_empty() {
         let requests = repetition.requests.iter();
         let requests = requests.map(|(label, request)| {
-            format!(
-                "# {}\n{}",
-                visible(label, 80),
-                visible(&redaction.apply(request), 1_000)
-            )
+            // An operation may have several requests or statements, and a comment before them.
+            let request = redaction.apply(request);
+            let lines = request
+                .lines()
+                .take(REQUEST_LINES_MAX)
+                .map(|line| visible(line, 1_000));
+            format!("# {}\n{}", visible(label, 80), Vec::from_iter(lines).join("\n"))
         });
         sections.push("The requests, with node names in place of addresses:".to_owned());
         sections.push(fenced(&requests.collect::<Vec<_>>().join("\n")));
