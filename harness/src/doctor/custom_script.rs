@@ -2,7 +2,7 @@
 
 use super::script::{Script, Step};
 use crate::plan::workload::{
-    Argument, Kind, PlannedOperation, TransactionLimits, WorkloadOptions, is_update,
+    Argument, FIRST_UNNUMBERED, Kind, PlannedOperation, TransactionLimits, WorkloadOptions, is_update,
 };
 use serde_json::Value;
 
@@ -19,7 +19,7 @@ pub fn script(kind: &Kind) -> Script {
     };
     let workload = kind.make_with(0, &options);
     let sample = |f: &str, skipped: usize| {
-        let operations = (0..DRAWS_MAX).map(|number| workload.operation(number));
+        let operations = (0..DRAWS_MAX).map(|number| workload.operation(FIRST_UNNUMBERED + number));
         operations.filter(|it| it.f == f).nth(skipped).map(step)
     };
     let verify = step(workload.final_ops(1).operation);
@@ -41,7 +41,7 @@ pub fn script(kind: &Kind) -> Script {
 
 fn step(operation: PlannedOperation) -> Step {
     let argument = match operation.argument {
-        Argument::Fixed(argument) => argument,
+        Argument::Unnumbered(argument) => argument,
         _ => Value::Null,
     };
     Step {

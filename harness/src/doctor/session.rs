@@ -9,7 +9,7 @@ use super::script::{KEY_DISTANCE, Script, Step, is_lock};
 use super::testbed::Testbed;
 use super::{Target, follower, hints};
 use crate::plan::model;
-use crate::plan::workload::{Argument, Kind, PlannedOperation, is_update};
+use crate::plan::workload::{Argument, Kind, PlannedOperation, is_update, numbered};
 use crate::recorder::Recorder;
 use crate::run::client::{Client, ClientSpec, DecreeResults, Exchange, Failure, KeyShift};
 use anyhow::{Context, Result};
@@ -292,7 +292,10 @@ impl Session {
     /// Executes one step through a node.
     pub async fn run(&mut self, node: usize, step: &Step, key: u64) -> Result<Attempt> {
         let mut step = match self.workload.is_keyless {
-            _ if model::is_custom(self.workload.kind.model) => step.clone(),
+            _ if model::is_custom(self.workload.kind.model) => Step {
+                argument: numbered(&step.argument),
+                ..step.clone()
+            },
             true => step.for_used_object(self.workload.kind.model, self.fresh_keys.saturating_sub(1)),
             false => step.for_object(key),
         };

@@ -33,6 +33,7 @@ mod watch;
 use bank::BankWorkload;
 use checker::{AnyModel, Capability, Model};
 pub use choice::{Chosen, choose, section};
+pub use custom::{FIRST_UNNUMBERED, numbered};
 pub use decrees::Decrees;
 use guarded::GuardedWorkload;
 use isolation::DataType;
@@ -101,7 +102,7 @@ impl PlannedOperation {
     /// Whether the operation changes the state if it succeeds.
     pub fn is_update(&self) -> bool {
         match &self.argument {
-            Argument::Fixed(argument) => is_update(self.f, argument),
+            Argument::Fixed(argument) | Argument::Unnumbered(argument) => is_update(self.f, argument),
             Argument::Replace(_) | Argument::Owner => true,
             Argument::Revision { .. } => false,
         }
@@ -120,6 +121,8 @@ pub fn is_update(f: &str, argument: &Value) -> bool {
 pub enum Argument {
     /// A value; null if the function has no argument.
     Fixed(Value),
+    /// A value of a custom workload that may be sent repeatedly, so each request needs [`numbered`].
+    Unnumbered(Value),
     /// Compare-and-set from the value that the client last saw to this value: `[seen, new]`. A client that
     /// has seen no value reads instead.
     Replace(Value),

@@ -7,13 +7,42 @@ use anyhow::{Result, ensure};
 use descriptor::{Call, Draw, System};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Probes and final operations are numbered from here, so that their unique values differ from the others.
-const FIRST_PROBE: u64 = 1_000_000_000;
-const FIRST_FINAL: u64 = 2_000_000_000;
+/// Operations from this number on are probes and final operations. Clients repeat them, so their unique values
+/// are filled in for each request.
+pub const FIRST_UNNUMBERED: u64 = 1_000_000_000;
+const FIRST_FINAL: u64 = 2 * FIRST_UNNUMBERED;
+
+/// The next unique value of such an operation.
+static NEXT_UNIQUE: AtomicU64 = AtomicU64::new(FIRST_UNNUMBERED + 1);
+
+/// Stands for a unique value. No argument contains this table otherwise, because a descriptor draws it.
+fn unique() -> Value {
+    json!({ "unique": true })
+}
+
+/// An [`Argument::Unnumbered`] with a number that no other request has.
+pub fn numbered(argument: &Value) -> Value {
+    let (mut argument, unique) = (argument.clone(), unique());
+    let number = NEXT_UNIQUE.fetch_add(1, Ordering::Relaxed);
+    let mut parts = vec![&mut argument];
+    while let Some(part) = parts.pop() {
+        if *part == unique {
+            *part = number.into();
+            continue;
+        }
+        match part {
+            Value::Array(items) => parts.extend(items),
+            Value::Object(fields) => parts.extend(fields.values_mut()),
+            _ => {}
+        }
+    }
+    argument
+}
 
 /// The kind of a workload, if the descriptor gives it a model. The kind is never freed.
 pub fn kind(workload: &str, system: &System) -> Result<Option<&'static Kind>> {
@@ -85,13 +114,20 @@ impl Custom {
 
 fn planned(call: &'static Call, key: u64, number: u64, rng: &mut ChaCha8Rng) -> PlannedOperation {
     let argument = call.argument.as_ref().map(|draw| value(draw, number, rng));
-    PlannedOperation::new(key, &call.f, Argument::Fixed(argument.unwrap_or_default()))
+    let argument = argument.unwrap_or_default();
+    let argument = if number < FIRST_UNNUMBERED {
+        Argument::Fixed(argument)
+    } else {
+        Argument::Unnumbered(argument)
+    };
+    PlannedOperation::new(key, &call.f, argument)
 }
 
 /// The TOML parser limits the depth of the recursion.
 fn value(draw: &Draw, number: u64, rng: &mut ChaCha8Rng) -> Value {
     match draw {
         Draw::Constant(constant) => constant.clone(),
+        Draw::Unique if number >= FIRST_UNNUMBERED => unique(),
         Draw::Unique => Value::from(number + 1),
         Draw::Range(low, high) => Value::from(rng.random_range(*low..=*high)),
         Draw::OneOf(choices) => {
@@ -126,10 +162,29 @@ impl Workload for Custom {
     }
 
     fn probe(&self, operations: u64, client: u64) -> PlannedOperation {
-        self.observe(*self.keys(operations).end(), FIRST_PROBE + client)
+        self.observe(*self.keys(operations).end(), FIRST_UNNUMBERED + client)
     }
 
     fn final_ops(&self, key: u64) -> FinalOps {
         FinalOps::once(self.observe(key, FIRST_FINAL + key))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_final_operation_has_a_new_unique_value_in_each_request() {
+        let text = "name = 'a'\ndescription = 'a'\nnode = { command = ['a'], ready.port = 1 }\n[workload.chat]\n\
+                    model = ['m']\nclient = ['c']\ncalls = [{ f = 'say', argument = { ids = [7, { unique = true }] } }]";
+        let kind = kind("chat", &System::parse(text, "a").unwrap()).unwrap().unwrap();
+        let Argument::Unnumbered(argument) = kind.make(1, 12, 8, &|_| false).final_ops(1).operation.argument
+        else {
+            panic!("the argument is fixed");
+        };
+        let [first, second] = [numbered(&argument), numbered(&argument)];
+        assert_eq!(first["ids"][0], 7);
+        assert!(first["ids"][1].as_u64().unwrap() < second["ids"][1].as_u64().unwrap());
     }
 }

@@ -224,7 +224,7 @@ mod tests {
             let plan = kind(workload).make(5, 12, 4, &|_| false);
             let arguments = (0..500).filter_map(|number| match plan.operation(number).argument {
                 Argument::Fixed(value) => value.as_i64(),
-                Argument::Replace(_) | Argument::Owner | Argument::Revision { .. } => None,
+                _ => None,
             });
             arguments.collect()
         };

@@ -1,7 +1,7 @@
 //! Turns a planned operation into a request, with the arguments that depend on the client's earlier results.
 
 use super::{Client, DecreeResults};
-use crate::plan::workload::{Argument, PlannedOperation, is_update};
+use crate::plan::workload::{Argument, PlannedOperation, is_update, numbered};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -51,6 +51,7 @@ impl Client {
         }
         match &operation.argument {
             Argument::Fixed(value) => request(f, value.clone()),
+            Argument::Unnumbered(value) => request(f, numbered(value)),
             Argument::Replace(new) => Request::replace(f, key, new, self.last_values.get(&key)),
             Argument::Revision { is_deletion } => {
                 request(f, self.spec.recorder.latest_revision(*is_deletion).into())
