@@ -84,7 +84,7 @@ pub struct Builder {
     unmatched: Unmatched,
     /// The line that is being read, from 1.
     pub line: usize,
-    times: TimeOrder,
+    pub times: TimeOrder,
     /// The unit of timestamps, if known yet.
     pub clock: Clock,
     /// A field that may name the node, for a remark if the events have no `node` field.
@@ -373,10 +373,6 @@ impl Builder {
         let Some(name) = name else { return Ok(u16::MAX) };
         let remedy = "it must be the name of a node";
         Ok(name_index(&mut self.history.nodes, name, "node", 1000, remedy)? as u16)
-    }
-
-    pub fn last_ns(&self) -> u64 {
-        self.times.last_ns()
     }
 
     pub fn finish(mut self) -> Result<Parsed, ReadError> {

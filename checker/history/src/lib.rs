@@ -21,6 +21,7 @@ mod fields;
 pub mod functions;
 pub mod holds;
 pub mod import;
+mod json_text;
 mod meaning;
 pub mod note;
 pub mod operation;

@@ -13,7 +13,9 @@
 //! # Ok::<(), transaction::StepError>(())
 //! ```
 
-use crate::syntax::json::split_value;
+pub use crate::json_text::elements;
+
+use crate::json_text::split_value;
 use crate::{Value, Values};
 use std::borrow::Cow;
 
@@ -153,16 +155,6 @@ impl<'a> Iterator for Steps<'a> {
     fn next(&mut self) -> Option<Self::Item> {
         (!self.rest.is_empty()).then(|| self.step())
     }
-}
-
-/// The JSON texts in the content of a list: a text from [`Values::json`] without its brackets.
-#[inline]
-pub fn elements(mut content: &str) -> impl Iterator<Item = &str> {
-    std::iter::from_fn(move || {
-        let (element, rest) = split_value(content)?;
-        content = rest.strip_prefix(',').unwrap_or(rest);
-        Some(element)
-    })
 }
 
 /// [`Values::rewritten`] may add trailing spaces.

@@ -166,7 +166,7 @@ impl Values {
     pub fn elements(&mut self, array: Value) -> Option<Vec<Value>> {
         let text = self.json(array).into_owned();
         let inner = text.strip_prefix('[')?.strip_suffix(']')?;
-        let elements = crate::transaction::elements(inner);
+        let elements = crate::json_text::elements(inner);
         Some(elements.map(|element| self.intern_normal(element)).collect())
     }
 

@@ -11,7 +11,7 @@ const REPORTED_MAX: usize = 10_000;
 #[derive(Debug, Default)]
 pub struct TimeOrder {
     first_ns: Option<u64>,
-    last_ns: u64,
+    pub last_ns: u64,
     pub out_of_order: Vec<OutOfOrderEvent>,
 }
 
@@ -33,10 +33,6 @@ impl TimeOrder {
         for event in &mut self.out_of_order {
             event.by_ns = event.by_ns.saturating_mul(unit_ns);
         }
-    }
-
-    pub fn last_ns(&self) -> u64 {
-        self.last_ns
     }
 
     #[cold]

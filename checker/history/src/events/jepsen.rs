@@ -72,7 +72,7 @@ pub struct Event<'a> {
 
 #[derive(Default)]
 pub struct Operations {
-    builder: Builder,
+    pub builder: Builder,
     keys: Keys,
     clients: Clients,
     first_final_read: Option<usize>,
@@ -105,7 +105,7 @@ impl Operations {
             return self.builder.skip_event();
         }
         // An event without a timestamp inherits the timestamp of the previous event.
-        let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.last_ns());
+        let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.times.last_ns);
         if event.is_final && event.kind == EventType::Invoke {
             self.first_final_read.get_or_insert(self.builder.history.events);
         }
@@ -178,15 +178,7 @@ impl Operations {
             }
         };
         // 0 means a missing timestamp, except at the start of the test.
-        Ok(Some(time_ns).filter(|time_ns| *time_ns > 0 || self.builder.last_ns() == 0))
-    }
-
-    pub fn mapping(&self) -> &Mapping {
-        &self.builder.mapping
-    }
-
-    pub fn events(&self) -> usize {
-        self.builder.history.events
+        Ok(Some(time_ns).filter(|time_ns| *time_ns > 0 || self.builder.times.last_ns == 0))
     }
 
     pub fn finish(self) -> Result<Parsed, ReadError> {

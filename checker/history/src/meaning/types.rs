@@ -1,7 +1,7 @@
 //! Numbers that come back as strings: a client writes 7, and the database returns `"7"`.
 
 use crate::functions::{self, Effect};
-use crate::syntax::json::string_length;
+use crate::json_text::string_length;
 use crate::value::normal;
 use crate::{History, ReadError, Value};
 use indexmap::IndexSet;

@@ -91,7 +91,7 @@ impl Reader for Log {
         if !rest.is_empty() {
             self.line(rest)?;
         }
-        if self.operations.events() == 0 {
+        if self.operations.builder.history.events == 0 {
             let problem = "the log has no events, such as `jepsen.util: 0 :invoke :read nil`";
             return Err(ReadError::at(self.lines.max(1), problem));
         }

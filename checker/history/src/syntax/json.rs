@@ -70,47 +70,6 @@ pub fn elements(json: &str) -> Vec<&str> {
     elements.into_iter().map(RawValue::get).collect()
 }
 
-/// Splits off the first value of a text that has no white space between its tokens.
-#[inline]
-pub fn split_value(text: &str) -> Option<(&str, &str)> {
-    let bytes = text.as_bytes();
-    let length = match bytes.first()? {
-        b'"' => string_length(bytes)?,
-        b'[' => nested_length(bytes, b'[', b']')?,
-        b'{' => nested_length(bytes, b'{', b'}')?,
-        b',' | b']' | b' ' => return None,
-        _ => memchr::memchr2(b',', b']', bytes).unwrap_or(bytes.len()),
-    };
-    Some(text.split_at(length))
-}
-
-/// The length of the JSON or EDN string at the beginning of `bytes`, including its quotes.
-pub fn string_length(bytes: &[u8]) -> Option<usize> {
-    let mut index = 1;
-    loop {
-        index += memchr::memchr2(b'"', b'\\', bytes.get(index..)?)?;
-        match bytes[index] {
-            b'"' => return Some(index + 1),
-            // The escaped character may be a quote.
-            _ => index += 2,
-        }
-    }
-}
-
-fn nested_length(bytes: &[u8], open: u8, close: u8) -> Option<usize> {
-    let (mut index, mut depth) = (0, 0usize);
-    loop {
-        index += memchr::memchr3(open, close, b'"', &bytes[index..])?;
-        match bytes[index] {
-            b'"' => index += string_length(&bytes[index..])? - 1,
-            byte if byte == open => depth += 1,
-            _ if depth == 1 => return Some(index + 1),
-            _ => depth -= 1,
-        }
-        index += 1;
-    }
-}
-
 struct Object<'a>(Members<'a>);
 
 #[derive(serde::Deserialize)]

@@ -4,7 +4,7 @@
 //! after the first ten.
 
 use super::visible;
-use crate::syntax::json::split_value;
+use crate::json_text::split_value;
 
 /// Number of characters that are shown before the first difference of two texts.
 const CONTEXT_CHARS: usize = 8;

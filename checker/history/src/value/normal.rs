@@ -5,7 +5,6 @@
 //! then be equal, and a stale read would look legal. This module therefore works on decimal digits
 //! and loses none.
 
-use crate::syntax::json::{elements, members};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
@@ -68,10 +67,16 @@ fn write(json: &RawValue, depth: usize, out: &mut String) -> Result<(), serde_js
 pub fn json(normal: &str) -> serde_json::Value {
     use serde_json::Value;
     match normal.as_bytes().first() {
-        Some(b'[') => elements(normal).into_iter().map(json).collect(),
+        Some(b'[') => {
+            let elements = serde_json::from_str::<Vec<&RawValue>>(normal).unwrap_or_default();
+            elements.into_iter().map(|element| json(element.get())).collect()
+        }
         Some(b'{') => {
-            let fields = members(normal).into_iter().flatten();
-            fields.map(|(name, value)| (name, json(value))).collect()
+            let fields = serde_json::from_str::<BTreeMap<String, &RawValue>>(normal).unwrap_or_default();
+            fields
+                .into_iter()
+                .map(|(name, value)| (name, json(value.get())))
+                .collect()
         }
         _ => {
             let parsed: Value = serde_json::from_str(normal).unwrap_or_default();

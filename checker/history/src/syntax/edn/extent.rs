@@ -1,7 +1,7 @@
 //! Finds the end of an EDN form by its brackets, strings, comments and character literals.
 
 use crate::error::{Problem, ReadError};
-use crate::syntax::json::string_length;
+use crate::json_text::string_length;
 
 /// Maximum nesting depth. Events need three or four levels.
 const DEPTH_MAX: usize = 64;
