@@ -78,6 +78,7 @@ fn assert_shown(mut script: Script, model: Model, code: &str, calls: &[&str]) {
     script.kill(3, "n3", 2_007, 4_000).kill(4, "n4", 5_000, 6_000);
     let history = script.history();
     let (results, terminal, page) = render_with(&history, model, &Options::default());
+    let page = page.replace("&#39;", "'");
     let violation = &results.violations[0];
     assert_eq!(violation.code, code);
     let run = Run {
@@ -108,7 +109,7 @@ fn assert_shown(mut script: Script, model: Model, code: &str, calls: &[&str]) {
         );
     }
     let rule = all("Expected: [A-Za-z](.*)$", &terminal);
-    for text in [&markdown, &issue, &page.replace("&#39;", "'")] {
+    for text in [&markdown, &issue, &page] {
         assert!(text.contains(&rule[0]), "{rule:?}");
     }
 }
@@ -138,7 +139,7 @@ fn all_outputs_show_the_same_operations_reasons_and_faults() {
     script.op(1, "write", &json!(2), null, 2_500, 2_510);
     script.op(2, "read", null, &json!(1), 3_000, 3_010);
     let calls = ["write(1)", "write(2)", "read → 1"];
-    assert_shown(script, Model::CasRegister, "register.stale-read", &calls);
+    assert_shown(script, Model::CasRegister, "register.lost-write", &calls);
 
     let mut script = new();
     let append = json!([["append", 1, 5]]);

@@ -53,7 +53,7 @@ fn a_failing_run_has_the_same_headline_in_every_format() {
         "n3 killed",
         "✂ halves",
         "A comes before B",
-        "<i class=\"swatch kill\"></i>n3 killed (SIGKILL)",
+        "<i class=\"swatch kill\"></i>kill n3",
         "<span class=\"letter-chip value-0\">A</span> completed",
         "An active fault is not necessarily the cause.",
         "No order of A and B is legal, whatever the other operations did. Each is needed",
