@@ -57,7 +57,7 @@ pub(crate) struct Elements<'a> {
     pub calls: &'a [CollectionCall],
     /// Sorted by the invocation of their additions.
     pub all: Vec<Element>,
-    /// Removals that found the collection empty, in invocation order, with their first and last possible point.
+    /// Removals that found the collection empty, in invocation order, with their first and last point.
     pub empties: Vec<(u32, (u32, u32))>,
     /// Removals with an unknown outcome, in invocation order.
     pub unknown: Vec<u32>,

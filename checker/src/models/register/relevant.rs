@@ -41,7 +41,6 @@ pub fn relevant(core: &[&CallOf<Register>], free: &[&CallOf<Register>]) -> Vec<u
     });
     let found = leading_to(found.into_iter(), swaps);
     // Updates that replace a mismatched value by one that the core ignores count as one kind.
-
     let kind = |op: Op| match op {
         Op::Write(new) | Op::Cas(_, new) if found.contains(&new) => Some(Kind::Same(op)),
         Op::Write(new) if mismatched.contains(&new) => Some(Kind::Same(op)),

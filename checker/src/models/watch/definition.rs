@@ -15,7 +15,7 @@ pub(crate) static WATCH: Definition = Definition {
     property: "delivered as promised",
     capabilities: &[Capability::Anomalies, Capability::Subscriptions],
     functions: Some(&["write", "delete", "txn", "read", "compact", "put", "get"]),
-    updates: updates! { "write": WRITE; "delete": DELETE; "txn": ALWAYS; "compact": ALWAYS },
+    updates: updates! { "write": WRITE; "put": WRITE; "delete": DELETE; "txn": ALWAYS; "compact": ALWAYS },
     validate_foreign: refuse_delete_options,
     // The operations alone would also fit a register.
     inference: Inference::Decisive {

@@ -207,3 +207,17 @@ fn events_without_operations_cannot_be_compared() {
 fn chance(rng: &mut StdRng, share: f64) -> bool {
     rng.random_bool(share)
 }
+
+#[test]
+fn a_put_that_returned_false_is_as_ambiguous_as_a_write() {
+    for f in ["write", "put"] {
+        let checked = |result: &str| {
+            let lines = [("invoke", "1"), ("ok", result)].map(|(kind, value)| {
+                format!(r#"{{"process":0,"type":"{kind}","f":"{f}","key":"x","value":{value}}}"#)
+            });
+            check(&read(&lines), Model::Watch)
+        };
+        assert!(checked("null").is_ok(), "{f}");
+        assert!(checked("false").is_err(), "{f}");
+    }
+}

@@ -72,7 +72,7 @@ impl Backtrack {
         self.attempts == ALL_UNKNOWN_ATTEMPT && self.is_near(completed)
     }
 
-    /// Whether the search is before the last dead end, or so shortly after it that more configurations are kept.
+    /// Whether the search is before the last dead end, or shortly after it.
     fn is_near(&self, completed: usize) -> bool {
         let step = self.attempts.checked_sub(1).and_then(|index| STEPS.get(index));
         completed < self.dead_end_at + step.map_or(0, |(distance, _)| distance / 2)
