@@ -56,8 +56,8 @@ fn changed(place: &Place, from: &str, to: &str) -> String {
     path
 }
 
-/// Runs `harness doctor`, and checks that it leaves no files and processes, and that its lines fit a terminal.
-/// Joins the lines that were wrapped.
+/// Runs `harness doctor`, and checks that it leaves no files and processes. Joins the lines of each item
+/// of evidence.
 fn doctor(place: &Place, descriptor: &str, more: &[&str]) -> Output {
     let directory = place.directory.path().join("tmp");
     fs::create_dir_all(&directory).unwrap();
@@ -67,7 +67,6 @@ fn doctor(place: &Place, descriptor: &str, more: &[&str]) -> Output {
     assert!(left.is_empty(), "{left:?}");
     assert_eq!(processes_of(place), Vec::<String>::new());
     let text = out(&output);
-    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
     let continuation = regex::Regex::new(r"\n(?: {14}|  )(\S)").unwrap();
     output.stdout = continuation.replace_all(&text, " $1").into_owned().into_bytes();
     output

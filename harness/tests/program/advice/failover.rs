@@ -27,7 +27,6 @@ fn the_successor_is_timed_and_a_rule_is_suggested_unless_it_is_false() {
         let output = place.run(&["doctor", &path, "--node-count", "2"]);
         let text = out(&output);
         assert!(output.status.success(), "{text}");
-        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         let text = one_line(&text);
         assert!(
             text.contains("after the kill of n") && !text.contains("no node serves"),

@@ -177,6 +177,12 @@ fn numbers_in_strings_are_reported_with_their_encoding() {
             "– skipped the rest of cas-register",
         ],
     );
+    // A narrow terminal keeps the rule on one line, so that it can be copied.
+    let narrow = crate::summary::in_80_columns(&place, 255, &format!("doctor {texts} --node-count 1"));
+    assert!(
+        narrow.contains("set value =\n              { at = .., encoding = \"text\" } in"),
+        "{narrow}"
+    );
     // The quoted response is escaped and truncated.
     assert!(text.contains("n1 log    "), "{text}");
     let escapes = descriptor(&place, "escapes");
