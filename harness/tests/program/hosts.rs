@@ -125,6 +125,18 @@ fn an_attached_cluster_is_tested_repeatedly_without_a_restart() {
         "{output_text}"
     );
 
+    // A service skips the setup, so a request must not be sent without the value that the setup captures.
+    let hook = "[[node.hook]]\non = 'setup'\nurl = 'http://{ip}:7000/'\ncapture.path = ''\n";
+    let paxos = include_str!("../../../cluster/systems/paxos.toml").replace("/decrees/", "/{captured.path}/");
+    std::fs::write(lab.path("hook.toml"), format!("{paxos}\n{hook}")).unwrap();
+    let mut test = lab.harness("test hook.toml --hosts hosts.toml --yes --nemesis none");
+    let output_text = err(&test.output().unwrap());
+    let words = Vec::from_iter(output_text.split_whitespace()).join(" ");
+    assert!(
+        words.contains("no hook has captured path, because an attached service"),
+        "{output_text}"
+    );
+
     // With a start command, the services can be killed, and they are running again however the run ends.
     lab.write_hosts(&format!(
         "attach = {{ port = 7000, start = \"{}\" }}",
