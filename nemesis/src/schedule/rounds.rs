@@ -37,6 +37,9 @@ const RESTART_SHARE: f64 = 0.3;
 /// The delay from the first proposal until a fault interrupts the race.
 const DURING_RACE_MS: (f64, f64) = (1.0, 20.0);
 
+/// The number of rounds after the first that have every kind of fault.
+const CERTAIN_ROUNDS: u64 = 2;
+
 /// The most draws for a fault that has to occur.
 const DRAWS_MAX: usize = 1_000;
 
@@ -71,7 +74,7 @@ pub fn supports(package: &Package) -> bool {
 }
 
 impl Schedule {
-    /// Generates the faults of a round-based run. The first round has no faults, and the second has every
+    /// Generates the faults of a round-based run. The first round has no faults, and the next two have every
     /// kind, because slow nodes may have time for no further round.
     ///
     /// # Errors
@@ -88,7 +91,7 @@ impl Schedule {
             for wave in WAVES..count(request.time_limit) * WAVES {
                 let is_later = wave % WAVES > 0;
                 let mut drawn = draw(package, request, is_later, &mut rng)?;
-                if wave / WAVES == 1 {
+                if wave / WAVES <= CERTAIN_ROUNDS {
                     // Nodes that are down would not notice the other faults, so they go down in the later wave.
                     drawn = match is_later == matches!(package.kind(), "kill" | "terminate") {
                         true => draw_certain(package, request, is_later, rng.clone())?,
@@ -134,7 +137,7 @@ impl Schedule {
 /// A fault with its start and end within a wave.
 type Timed = (u64, u64, Fault);
 
-/// Draws a fault that is active at the first proposal of its wave. A fault that is due later may come too late.
+/// Draws a fault for a whole wave. A shorter fault may come too late, or miss a node that starts with its proposal.
 fn draw_certain(
     package: &Package,
     request: &Request<'_>,
@@ -142,8 +145,8 @@ fn draw_certain(
     mut rng: ChaCha8Rng,
 ) -> Result<Option<Timed>, Error> {
     for _ in 0..DRAWS_MAX {
-        if let drawn @ Some((0, 1.., _)) = draw(package, request, is_later, &mut rng)? {
-            return Ok(drawn);
+        if let Some((0, 1.., fault)) = draw(package, request, is_later, &mut rng)? {
+            return Ok(Some((0, WAVE_MS, fault)));
         }
     }
     Ok(None)
