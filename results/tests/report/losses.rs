@@ -195,3 +195,26 @@ fn a_lost_element_has_an_interval_too() {
         ([0.2, 0.81], &json!(5))
     );
 }
+
+#[test]
+fn a_versioned_compare_and_set_does_not_count_as_a_write_of_null() {
+    let mut script = script("versioned-register");
+    let swap = json!({"version": 1, "value": "b"});
+    script.op(0, "write", &json!("a"), &json!({"version": 1}), 100, 110);
+    script.op(0, "cas", &swap, &json!({"version": 2}), 200, 400);
+    script.op(1, "write", &json!("c"), &json!({"version": 3}), 300, 410);
+    script.op(
+        0,
+        "read",
+        &Value::Null,
+        &json!({"value": "c", "version": 3}),
+        500,
+        510,
+    );
+    script.phase(9_000, "final");
+    for at_ms in [9_100, 9_200, 9_300] {
+        script.op(0, "read", &Value::Null, &Value::Null, at_ms, at_ms + 10);
+    }
+    let (results, ..) = documents(&script, &[]);
+    assert_eq!(results.losses.map(|losses| losses.count), Some(1));
+}

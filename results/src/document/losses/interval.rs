@@ -86,15 +86,20 @@ impl<'a> Object<'a> {
 
     /// The last read must have returned a value that is older than an acknowledged update.
     fn of_register(&self, last: &'a Operation) -> Option<Interval<'a>> {
-        let written =
-            |update: &Operation| swapped_in(self.history, update).unwrap_or_else(|| self.json(update.input));
+        // The argument of a versioned compare-and-set is not a pair, and its value is unknown here.
+        let written = |update: &Operation| match swapped_in(self.history, update) {
+            Some(new) => self.json(update.input).is_array().then_some(new),
+            None => Some(self.json(update.input)),
+        };
         let old = self.json(last.output);
         let update = self.updates().rfind(|update| update.precedes(last))?;
-        let mut sources = self.updates().filter(|other| written(other) == old);
+        let mut sources = self
+            .updates()
+            .filter(|other| written(other).as_ref() == Some(&old));
         if !sources.all(|source| source.precedes(update)) {
             return None;
         }
-        let value = written(update);
+        let value = written(update)?;
         let returns = |read: &Operation, value: &Value| self.json(read.output) == *value;
         let (seen, missed) =
             self.enclose(update, |read| returns(read, &value), |read| returns(read, &old))?;
