@@ -130,7 +130,8 @@ fn an_attached_cluster_is_tested_repeatedly_without_a_restart() {
     let paxos = include_str!("../../../cluster/systems/paxos.toml").replace("/decrees/", "/{captured.path}/");
     std::fs::write(lab.path("hook.toml"), format!("{paxos}\n{hook}")).unwrap();
     let mut test = lab.harness("test hook.toml --hosts hosts.toml --yes --nemesis none");
-    let output_text = err(&test.output().unwrap());
+    let output = test.output().unwrap();
+    let output_text = out(&output) + &err(&output);
     let words = Vec::from_iter(output_text.split_whitespace()).join(" ");
     assert!(
         words.contains("no hook has captured path, because an attached service"),
