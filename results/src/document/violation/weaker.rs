@@ -6,7 +6,7 @@ use checker::{Family, Kind, Severity, Violation};
 use history::timeline::phase_start_ns;
 use history::{History, Note, Outcome, Phase, functions};
 
-const MAY_BE_LOST: &str = "No final read rules out that data was lost.";
+const MAY_BE_LOST: &str = "The object has no final read, so a value that looks stale may be lost.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
 pub fn still(history: &History, violation: &Violation) -> Vec<String> {
@@ -61,9 +61,9 @@ fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) ->
         return Vec::new();
     }
     // Only a final read tells a stale value from a lost one. On a regular object, no read has missed an update.
-    if lacks_final_read && !is_none_kept && !decided.contains(&Guarantee::Regular(Answer::Holds)) {
-        return vec![MAY_BE_LOST.to_owned()];
-    }
+    let may_be_lost =
+        lacks_final_read && !is_none_kept && !decided.contains(&Guarantee::Regular(Answer::Holds));
+    let warning = may_be_lost.then(|| MAY_BE_LOST.to_owned());
     let scope = still.of.filter(|_| !is_none_kept).map(|operations| {
         format!(
             "This covers only the {} operations up to the violation; any other may take effect at any time or never.",
@@ -71,7 +71,7 @@ fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) ->
         )
     });
     let sentences = decided.iter().map(|model| model.sentence());
-    scope.into_iter().chain(sentences).collect()
+    warning.into_iter().chain(scope).chain(sentences).collect()
 }
 
 fn answer(model: Guarantee) -> Answer {
@@ -148,14 +148,12 @@ mod tests {
     #[test]
     fn only_a_final_read_shows_that_a_value_was_stale_and_not_lost() {
         let only_stale = Guarantee::OrderedSequential(Answer::Holds).sentence();
-        assert!(after_a_missed_write(&[("final", 0), ("read", 1)]).contains(&only_stale));
+        assert_eq!(after_a_missed_write(&[("final", 0), ("read", 1)])[0], only_stale);
         assert!(after_a_missed_write(&[("final", 0), ("read", 0)]).is_empty());
         // As after `--fail-fast`, and after final reads that all failed.
-        assert_eq!(after_a_missed_write(&[("tear-down", 0)]), [MAY_BE_LOST]);
-        assert_eq!(
-            after_a_missed_write(&[("final", 0), ("tear-down", 0)]),
-            [MAY_BE_LOST]
-        );
+        for ending in [&[("tear-down", 0)][..], &[("final", 0), ("tear-down", 0)]] {
+            assert_eq!(after_a_missed_write(ending)[0], MAY_BE_LOST);
+        }
     }
 
     #[test]
