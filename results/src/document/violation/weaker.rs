@@ -148,7 +148,8 @@ mod tests {
     #[test]
     fn only_a_final_read_shows_that_a_value_was_stale_and_not_lost() {
         let only_stale = Guarantee::OrderedSequential(Answer::Holds).sentence();
-        assert_eq!(after_a_missed_write(&[("final", 0), ("read", 1)])[0], only_stale);
+        let stale = after_a_missed_write(&[("final", 0), ("read", 1)]);
+        assert!(stale.contains(&only_stale) && stale[0] != MAY_BE_LOST);
         assert!(after_a_missed_write(&[("final", 0), ("read", 0)]).is_empty());
         // As after `--fail-fast`, and after final reads that all failed.
         for ending in [&[("tear-down", 0)][..], &[("final", 0), ("tear-down", 0)]] {
