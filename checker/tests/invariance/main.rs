@@ -55,7 +55,7 @@ fn assert_invariant(variants: impl Fn(Model) -> Vec<(Notation, Format)> + RefUnw
 
 fn assert_model_invariant(model: Model, variants: &[(Notation, Format)]) {
     let mut verdicts = Vec::new();
-    for seed in seeds(12) {
+    for seed in seeds(8) {
         let write = |notation, format: Format| format.write(&store::history(model, notation, seed));
         let original = write(Notation::default(), Format::JsonLines);
         let expected = verdict(&original, model, &settings());

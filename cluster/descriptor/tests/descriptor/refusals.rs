@@ -49,7 +49,10 @@ fn type_errors_for_tables_do_not_leak_rust_type_names() {
     );
     let mut refusals = 0;
     for text in [PAXOS, ETCD, include_str!("../../../systems/patroni.toml")] {
-        let valid: Value = toml::from_str(text).unwrap();
+        let mut valid: Value = toml::from_str(text).unwrap();
+        // The other workloads have the same kinds of tables.
+        let workloads = valid["workload"].as_table_mut().unwrap();
+        workloads.retain(|name, _| ["decree", "register", "multi-key", "watch"].contains(&name));
         for wrong in [Value::from("x"), Value::Array(Vec::new())] {
             for broken in with_each_table_replaced(&valid, &wrong) {
                 if let Err(error) = System::parse(&toml::to_string(&broken).unwrap(), "kv.toml") {
