@@ -11,8 +11,6 @@ concurrency:
   group: gate-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 env:
-  # Incremental compilation only helps builds that follow.
-  CARGO_INCREMENTAL: "0"
   # As in .ci/run, lets the lints and the tests share their macros and build scripts.
   CARGO_PROFILE_DEV_BUILD_OVERRIDE_CODEGEN_UNITS: "16"
 jobs:

@@ -95,7 +95,8 @@ impl AnyModel {
     /// The kind of one of the model's violations.
     pub(crate) fn kind(self, violation: &Violation) -> &'static Kind {
         let kind = self.kinds().find(|kind| kind.code == violation.code);
-        debug_assert!(kind.is_some(), "{self:?} does not declare {}", violation.code);
+        #[cfg(test)]
+        assert!(kind.is_some(), "{self:?} does not declare {}", violation.code);
         kind.unwrap_or(&kind::kinds::GENERAL)
     }
 

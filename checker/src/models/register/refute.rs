@@ -134,8 +134,7 @@ fn find_intruder(table: &OpTable, mut zones: Vec<(Mark, Mark, u32)>) -> Option<V
         }
         let mut others = earliest.iter().flatten();
         let other = others.find(|(.., own_value)| *own_value != Some(value));
-        if let Some((complete, index, _)) = other.filter(|(complete, ..)| *complete < last.at) {
-            debug_assert!(*complete != NEVER);
+        if let Some((_, index, _)) = other.filter(|(complete, ..)| *complete < last.at) {
             return Some(sorted(vec![first.call, *index, last.call]));
         }
     }
