@@ -14,7 +14,6 @@
 
 use super::op_table::{Action, Entry, INITIAL, OpTable};
 use super::zones::{Mark, NONE};
-use history::NEVER;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Writer {
