@@ -113,7 +113,7 @@ struct RawHook {
     /// The values of {captured.NAME}, by name.
     #[serde(default)]
     capture: BTreeMap<CaptureName, Capture>,
-    /// The time limit of all attempts together. Default: that of [node.ready].
+    /// The time limit of all attempts together. Default: the limit of [node.ready].
     #[schemars(with = "Option<u32>", range(max = 3_600_000))]
     timeout_ms: Option<Milliseconds>,
 }

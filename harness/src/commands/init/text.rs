@@ -13,7 +13,7 @@ pub enum Channel {
 }
 
 const HEADER: &str = "\
-# Replace these made-up requests and responses with those of your system. The first rule whose `match` is found in
+# Replace these made-up requests and responses with your real ones. The first rule whose `match` is found in
 # the response decides, and its group in parentheses is the result. A response that matches no rule has an unknown
 # outcome. Use \"fail\" only if an update had no effect and never will.
 ";

@@ -61,7 +61,7 @@ impl<'a> Faults<'a> {
 
     /// Selects the faults of a violation. Without a violation, selects the last faults of the run.
     pub fn new(results: &'a Results, violation: Option<&ViolationRow>, events_max: usize) -> Faults<'a> {
-        // A stepped round has no faults, and those of earlier rounds do not affect it.
+        // A stepped round has no faults, and earlier faults do not affect it.
         if violation.is_some() && results.stepped_violation() == violation {
             return Faults::default();
         }
