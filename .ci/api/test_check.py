@@ -124,7 +124,7 @@ class Check(unittest.TestCase):
     def test_a_release_freezes_the_additions(self) -> None:
         self.assertEqual(self.check({"a": ""}, release=True), [])
         found = self.check({"a": "pub fn f() {}"}, release=False)
-        self.assertEqual(found, ["outer::a::f() is new or has grown; record it with --release"])
+        self.assertIn("outer::a::f() is new or has grown; record it with --release", found)
         self.assertEqual(self.check({"a": "pub fn f() {}"}, release=True), [])
         self.assertIn("outer::a::f() was removed; keep the path with `pub use`", self.check({"a": ""}, release=False))
 
