@@ -178,6 +178,11 @@ impl Cluster {
         &self.shared.start_groups
     }
 
+    /// The directory that contains `nodes`.
+    pub fn directory(&self) -> &std::path::Path {
+        &self.shared.spec.dir
+    }
+
     /// The name of the signal that [`Cluster::terminate`] sends, such as `SIGTERM`.
     pub fn stop_signal(&self) -> &'static str {
         self.shared.spec.system.node.stop_signal().name()

@@ -8,12 +8,14 @@
 //! of the history, and [`Recorder::failed`] ends the run.
 //!
 //! Read next: `subscriptions` for the events that subscribers receive; `extra_responses` for systems that
-//! respond twice.
+//! respond twice; `excerpt` for checks of the latest operations.
 
+mod excerpt;
 mod extra_responses;
 mod subscriptions;
 
 use crate::process::mutex::lock;
+pub use excerpt::Excerpt;
 use extra_responses::ExtraResponses;
 use history::timeline::FaultSpan;
 use history::{
@@ -66,6 +68,11 @@ struct State {
     is_finished: bool,
     /// Whether events are left out of the history and the counters.
     is_discarding: bool,
+    /// The latest operations, even if the history leaves them out, and whether further operations are added.
+    excerpt: Excerpt,
+    keeps_excerpt: bool,
+    /// During stepped rounds: the exits that wait for [`Recorder::take_exits`].
+    held_exits: Option<Vec<(String, String)>>,
     phase: Phase,
     tally: Tally,
     /// The node that most recently became the primary.
@@ -111,6 +118,9 @@ impl Recorder {
     ) -> io::Result<Recorder> {
         let file = File::options().write(true).create_new(true).open(path)?;
         let state = State {
+            excerpt: Excerpt::new(header.clone(), promises.clone(), setup.clone()),
+            keeps_excerpt: false,
+            held_exits: None,
             writer: Writer::with_setup(file, header, promises, setup.clone())?,
             failure: None,
             is_finished: false,
@@ -153,6 +163,9 @@ impl Recorder {
         let mut state = lock(&self.state);
         state.tally.operations.invoked += u64::from(!state.is_discarding);
         self.write_now(&mut state, &mut event);
+        if state.keeps_excerpt {
+            state.excerpt.push(&event, None);
+        }
         PendingOperation {
             invocation: event,
             is_redelivery: false,
@@ -173,10 +186,13 @@ impl Recorder {
         let start_ns = event.time;
         (event.kind, event.value, event.error) = (kind, value, error.map(masked));
         let mut state = lock(&self.state);
+        event.time = self.now_ns();
+        if state.keeps_excerpt {
+            state.excerpt.push(&event, operation.cause);
+        }
         if state.is_discarding {
             return;
         }
-        event.time = self.now_ns();
         match kind {
             EventType::Ok => {
                 let latency = Duration::from_nanos(event.time - start_ns);
@@ -303,13 +319,52 @@ fn invocation(process: u64, f: &str, key: Option<u64>, value: Value, node: &str)
 }
 
 impl Recorder {
-    /// Records what the search of stepped rounds has recognised and reached.
-    pub fn note_search(&self, report: &steps::SearchReport) {
+    /// Forgets the operations in memory. With `keeps`, the operations from now on stay there for [`Recorder::excerpt`].
+    pub fn restart_excerpt(&self, keeps: bool) {
+        let mut state = lock(&self.state);
+        state.excerpt.clear();
+        state.keeps_excerpt = keeps;
+    }
+
+    /// The operations on some keys since [`Recorder::restart_excerpt`].
+    pub fn excerpt(&self, keys: &[u64]) -> Excerpt {
+        let all = &lock(&self.state).excerpt;
+        let has_key = |event: &&Event| {
+            event
+                .key
+                .as_ref()
+                .and_then(Value::as_u64)
+                .is_some_and(|key| keys.contains(&key))
+        };
+        all.with_events(all.events.iter().filter(has_key).cloned().collect())
+    }
+
+    /// While exits are held, only [`Recorder::record_exit`] puts one into the history. Stepping itself can make a
+    /// correct node exit.
+    pub fn hold_exits(&self, holds: bool) {
+        lock(&self.state).held_exits = holds.then(Vec::new);
+    }
+
+    /// The name and the status of each node that has exited since the last call.
+    pub fn take_exits(&self) -> Vec<(String, String)> {
+        lock(&self.state)
+            .held_exits
+            .as_mut()
+            .map(std::mem::take)
+            .unwrap_or_default()
+    }
+
+    pub fn record_exit(&self, node: String, status: String) {
+        let mut state = lock(&self.state);
+        let (time_ns, note) = (self.now_ns(), Note::Exit { node, status });
+        self.write(&mut state, |writer| writer.note(time_ns, &note));
+    }
+
+    /// Records a note of a kind that [`Note`] lacks.
+    pub fn note_extension(&self, kind: &str, value: &impl Serialize) {
         let mut state = lock(&self.state);
         let time_ns = self.now_ns();
-        self.write(&mut state, |writer| {
-            writer.extension_note(time_ns, steps::SearchReport::NOTE, report)
-        });
+        self.write(&mut state, |writer| writer.extension_note(time_ns, kind, value));
     }
 }
 
@@ -323,11 +378,7 @@ impl nemesis::Journal for Recorder {
     }
 
     fn name_fault(&self, name: &FaultName) {
-        let mut state = lock(&self.state);
-        let time_ns = self.now_ns();
-        self.write(&mut state, |writer| {
-            writer.extension_note(time_ns, FaultName::NOTE, name)
-        });
+        self.note_extension(FaultName::NOTE, name);
     }
 
     fn note(&self, mut note: Note) {
@@ -340,6 +391,9 @@ impl nemesis::Journal for Recorder {
         }
         let mut state = lock(&self.state);
         let time_ns = self.now_ns();
+        if let (Some(held), Note::Exit { node, status }) = (&mut state.held_exits, &note) {
+            return held.push((node.clone(), status.clone()));
+        }
         if let Note::Fault(fault) = &note {
             match fault.step {
                 FaultStep::Installed => state.tally.faults.push((fault.id, fault.fault.clone(), time_ns)),

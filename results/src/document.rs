@@ -53,7 +53,7 @@ pub use context::{AnswerRow, ChangeRow, changes};
 pub use counts::{FunctionRow, Latency, Operations};
 pub use coverage::{CoverageRow, KindRow, NoQuorum, Recovery};
 use crash_points::CrashPoints;
-pub use crashes::CrashRow;
+pub use crashes::{CrashRow, crash_signature};
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::ErrorRow;
 pub use faults::FaultRow;
@@ -169,6 +169,9 @@ pub struct Results {
     /// messages and nodes are referred to by their index, which starts at 0. Absent for other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<steps::Trace>,
+    /// Whether the history has a stall of a stepped round that counts.
+    #[serde(skip)]
+    pub(crate) has_stepped_stall: bool,
     /// Elements of queues, sets and lists, grouped by fate (lost, stale, and so on). Absent for other
     /// objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -4,9 +4,10 @@
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
 //! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours, `text`
-//! for the numbered list. `render::html::stepped` draws the diagram.
+//! for the numbered list, `ending` for stalls and crashes. `render::html::stepped` draws the diagram.
 
 mod check;
+mod ending;
 mod json;
 mod labels;
 mod outline;
@@ -129,7 +130,7 @@ impl<'a> Story<'a> {
             "These steps are from another execution of the round, which returned other values.";
         let other_values = self.values.differ_from_headline.then(|| other_values.to_owned());
         let untested = "Some messages arrive late or twice without a mark, because no replay has shown whether the \
-                        violation needs that.";
+                        finding needs that.";
         let untested = self
             .anomalies
             .iter()
@@ -251,7 +252,7 @@ impl<'a> Story<'a> {
 
     /// A log line without its timestamp.
     pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
-        let text = values::one_line(&TIMESTAMP.replace(&without_escaped_codes(text), ""));
+        let text = values::one_line(&without_timestamp(text));
         values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
     }
 
@@ -333,6 +334,11 @@ impl<'a> Story<'a> {
         });
         crashes.max_by_key(|kind| *kind == Crash::PowerFailure)
     }
+}
+
+/// A log line without its colours and the time at its start.
+pub(crate) fn without_timestamp(line: &str) -> String {
+    TIMESTAMP.replace(&without_escaped_codes(line), "").into_owned()
 }
 
 /// The letters of a log line, without its numbers and punctuation.

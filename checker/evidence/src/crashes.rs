@@ -46,7 +46,7 @@ fn signal_name(ending: &Ending) -> Option<&str> {
 }
 
 /// Whether the exit can only be explained by a bug in the program.
-fn is_bug(ending: &Ending) -> bool {
+pub fn is_bug(ending: &Ending) -> bool {
     let signal = signal_name(ending);
     BUG_SIGNALS.iter().any(|(_, name)| signal == Some(name))
 }

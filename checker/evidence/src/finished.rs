@@ -123,6 +123,9 @@ fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponse
 
 /// The rule for a run without final operations: `--fail-fast` stopped it, or there were none.
 fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> Rule {
+    if let Some(missing) = missed_by_interrupt(history) {
+        return Rule::new(NAME, false, format!("the run was interrupted before {missing}"));
+    }
     let is_early =
         |(_, note): &(u64, Note)| matches!(note, Note::Stop(StopReason::Violation | StopReason::Stall));
     if !history.notes.iter().any(is_early) {
@@ -132,8 +135,32 @@ fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Cover
     let value = "the run was stopped early, before its final reads".to_owned();
     if has_reason {
         Rule::not_applicable(NAME, value)
+    } else if timeline::phase_start_ns(history, Phase::Run).is_none() {
+        let value = "a stepped round seemed to be a violation, but the final check does not confirm that; please report this \
+                     defect of the harness, and use --steps off";
+        Rule::new(NAME, false, value)
     } else {
         Rule::new(NAME, false, value)
+    }
+}
+
+/// What an interrupt in the stepped rounds has kept a run from. A search without timed faults may end at any time.
+fn missed_by_interrupt(history: &History) -> Option<&'static str> {
+    let is_interrupted = history
+        .notes
+        .iter()
+        .any(|(_, note)| *note == Note::Stop(StopReason::Interrupt));
+    if !is_interrupted || timeline::phase_start_ns(history, Phase::Run).is_some() {
+        None
+    } else if !history.header.as_ref()?.nemesis.is_empty() {
+        Some("its timed faults")
+    } else {
+        match crate::search_report(history) {
+            None => Some("the end of its steps"),
+            Some(report) => {
+                (!report.plans_not_played.is_empty()).then_some("the search had played each plan")
+            }
+        }
     }
 }
 

@@ -35,9 +35,9 @@ pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
 pub use finished::{RunFacts, Writer};
-pub use progress::{final_stall, stall};
+pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
-pub use rounds::search_report;
+pub use rounds::{STEPS_FIT, search_report, stepped_stall};
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;
 
@@ -62,6 +62,9 @@ pub fn rules(
     rules.extend(has_main_phase.then(|| operations::every_function_worked(coverage)));
     rules.extend(operations::nothing_answered(history));
     rules.extend(finished::run_finished(history, analysis, run, coverage, writer));
+    rules.extend(rounds::steps_fit(history));
+    let stall = stepped_stall(history);
+    rules.extend(stall.as_ref().map(rounds::stalled));
     rules.extend(rounds::messages_held(history, has_main_phase));
     if is_stepped && analysis.model.has(Capability::DecidedOnce) {
         rules.push(rounds::stepped(history, has_main_phase));
@@ -85,7 +88,7 @@ pub fn rules(
     let has_decisions = decided.as_ref().is_some_and(|rule| rule.ok);
     rules.extend(decided);
     if requested.is_empty() {
-        rules.extend(progress::without_faults(&coverage.progress));
+        rules.extend(progress::without_faults(&coverage.progress).filter(|_| stall.is_none()));
         rules.extend(silent_nodes::stopped_answering(history));
     } else {
         rules.push(faults::took_effect(requested, coverage));
@@ -93,7 +96,11 @@ pub fn rules(
         rules.extend(upgrades::succeeded(&coverage.faults));
         if !history.setup.rounds {
             rules.push(faults::worked_under_faults(requested, coverage));
-            rules.push(progress::under_faults(&coverage.progress));
+            rules.extend(
+                stall
+                    .is_none()
+                    .then(|| progress::under_faults(&coverage.progress)),
+            );
         }
         // A run that was cut off during recovery did not wait for its nodes.
         if recorded::last_phase(history) != Some(Phase::Recover) {

@@ -6,7 +6,8 @@ use crate::Rule;
 use crate::coverage::{Failover, Progress, Stall};
 use history::text::{count, names, seconds, times, visible};
 
-const NAME: &str = "progress";
+/// Name of the rule.
+pub const NAME: &str = "progress";
 
 /// Describes the longest period without a success while a majority was up and connected.
 pub fn stall(progress: &Progress) -> Option<String> {

@@ -2,14 +2,57 @@
 //! because the cluster of a round is too short-lived for those rules.
 
 use crate::Rule;
-use history::text::{count, counted};
-use history::{History, Outcome};
-use steps::{SearchReport, Shortfall};
+use history::text::{count, counted, listed, visible};
+use history::{History, Operation, Outcome};
+use steps::{MISFIT_NOTE, SearchReport, Shortfall, StallNote};
 
 /// What the search of stepped rounds has reported. `None` if the history has no such note.
 pub fn search_report(history: &History) -> Option<SearchReport> {
     let mut notes = history.extension_notes().iter();
     notes.rfind(|note| note.kind == SearchReport::NOTE)?.value().ok()
+}
+
+/// Name of the rule that a step file fits its program.
+pub const STEPS_FIT: &str = "steps-fit";
+
+/// Fails if the replay of a step file has tested nothing.
+pub fn steps_fit(history: &History) -> Option<Rule> {
+    let mut notes = history.extension_notes().iter();
+    let reason: String = notes.rfind(|note| note.kind == MISFIT_NOTE)?.value().ok()?;
+    Some(Rule::new(
+        STEPS_FIT,
+        false,
+        format!(
+            "the step file does not fit this program: {}",
+            visible(&reason, 400)
+        ),
+    ))
+}
+
+/// The stall of a stepped round. If stepping never worked, the stall counts only if no update ever succeeded.
+pub fn stepped_stall(history: &History) -> Option<StallNote> {
+    let mut notes = history.extension_notes().iter();
+    let stall: StallNote = notes.rfind(|note| note.kind == StallNote::NOTE)?.value().ok()?;
+    let is_success =
+        |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
+    (!stall.is_doubtful || !history.operations.iter().any(is_success)).then_some(stall)
+}
+
+/// The failed rule of progress for a stall.
+pub fn stalled(stall: &StallNote) -> Rule {
+    let names = |nodes: &[String]| listed(&Vec::from_iter(nodes.iter().map(|node| visible(node, 40))), "and");
+    let circumstance = match &stall.silent[..] {
+        [] => "all nodes were connected".to_owned(),
+        silent @ [_] => format!("they were connected and only {} was silent", names(silent)),
+        silent => format!("they were connected and only {} were silent", names(silent)),
+    };
+    let value = format!(
+        "no {} succeeded on {} for {} s, although {circumstance}",
+        visible(&stall.function, 40),
+        names(&stall.nodes),
+        stall.elapsed_ms / 1000
+    );
+    Rule::new(crate::progress::NAME, false, value)
 }
 
 /// The search of stepped rounds has held a message. A run with a main phase does not depend on that.

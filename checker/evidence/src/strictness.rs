@@ -35,6 +35,7 @@ impl Strictness {
                 rule,
                 "checker-finished"
                     | "something-judged"
+                    | crate::STEPS_FIT
                     | "every-operation-worked"
                     | "final-reads"
                     | "upgrades-succeeded"
@@ -46,7 +47,12 @@ impl Strictness {
             // objects, any prefix of a run can be checked.
             Strictness::Off => matches!(
                 rule,
-                "checker-finished" | "something-judged" | "final-reads" | standstill::NAME | elements::NAME
+                "checker-finished"
+                    | "something-judged"
+                    | crate::STEPS_FIT
+                    | "final-reads"
+                    | standstill::NAME
+                    | elements::NAME
             ),
         }
     }

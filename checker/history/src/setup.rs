@@ -14,6 +14,9 @@ pub struct Setup {
     /// The roles of the nodes. Empty if all nodes are alike.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<Role>,
+    /// How many nodes of each voting role the system can do without. Absent for any minority.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerated_failures: Option<usize>,
     /// Whether each key is a round. All nodes start each round without data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rounds: bool,
@@ -93,12 +96,24 @@ impl Setup {
 
     /// The groups of `nodes`, each with the number of its nodes that a quorum needs.
     pub fn quorum<'a>(&'a self, nodes: &'a [String]) -> Vec<(&'a [String], usize)> {
+        let voters = |count: usize| {
+            (count / 2 + 1).max(count.saturating_sub(self.tolerated_failures.unwrap_or(count)))
+        };
         if self.roles.is_empty() {
-            vec![(nodes, nodes.len() / 2 + 1)]
+            vec![(nodes, voters(nodes.len()))]
         } else {
             self.roles
                 .iter()
-                .map(|role| (&role.nodes[..], role.needed()))
+                .map(|role| {
+                    (
+                        &role.nodes[..],
+                        if role.votes {
+                            voters(role.nodes.len())
+                        } else {
+                            role.needed()
+                        },
+                    )
+                })
                 .collect()
         }
     }

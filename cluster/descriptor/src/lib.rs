@@ -109,6 +109,9 @@ pub struct System {
     #[serde(rename = "failover_ms")]
     #[schemars(with = "Option<u32>", range(min = 1, max = 600_000))]
     pub failover: Option<Failover>,
+    /// The number of voting nodes that may be down or cut off while the others keep serving, if that is less than any
+    /// minority. 0 for a system that needs all its nodes.
+    pub tolerated_failures: Option<u8>,
     /// If false, a test has stepped rounds only with `--steps on` or `--steps only`. Default: true.
     pub steps: Option<bool>,
     /// The number of nodes, or their names. --nodes and --node-count override it. Default: n1 to n5.

@@ -11,7 +11,6 @@ use crate::cli::{Cli, Part, RunArgs, first_line};
 use anyhow::{Context, Result, bail};
 use clap::parser::ValueSource;
 use clap::{Arg, Args, CommandFactory};
-use results::store::STEPS_FILE;
 use results::text::visible;
 use results::{RunDir, RunInfo};
 use std::ffi::OsStr;
@@ -26,7 +25,7 @@ pub fn arguments(run: &RunDir, info: &RunInfo, part: Part) -> Result<Vec<String>
     let shown = run.path().display();
     let argv = validated(&info.argv)
         .with_context(|| format!("cannot replay {shown}: invalid `argv` in its options.json"))?;
-    let steps = Some(run.file(STEPS_FILE)).filter(|steps| steps.is_file());
+    let steps = run.step_file();
     let schedule = steps.unwrap_or_else(|| run.file("schedule.json"));
     if !schedule.is_file() {
         bail!(

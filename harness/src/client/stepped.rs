@@ -11,12 +11,20 @@ use tokio::sync::{oneshot, watch};
 pub type StepSignal = watch::Sender<Vec<String>>;
 
 impl Client {
-    /// Like [`Client::perform`], but gives up with an unknown outcome when the sender of `give_up` is dropped.
+    /// Like [`Client::perform`], but gives up when the sender of `give_up` is dropped. Drops `starting` once the client
+    /// program is ready.
     pub async fn perform_until(
         &mut self,
         operation: &PlannedOperation,
-        give_up: oneshot::Receiver<()>,
+        mut give_up: oneshot::Receiver<()>,
+        starting: impl Send,
     ) -> EventType {
+        tokio::select! {
+        biased;
+        // After an error, the operation tries again and records the reason.
+        _ = self.open() => drop(starting),
+        _ = &mut give_up => return EventType::Fail,
+        }
         self.give_up = Some(give_up);
         let outcome = self.perform(operation).await;
         self.give_up = None;

@@ -108,7 +108,7 @@ impl Source {
         };
         if let (Source::Run(run), None) = (self, &smallest)
             && !analysis.results.faults.is_empty()
-            && !analysis.results.has_violating_steps()
+            && analysis.results.stepped_finding().is_none()
         {
             let run = run.path().display();
             eprintln!(

@@ -77,9 +77,9 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     };
     let mut document = Document::new(info.id, &failure, &case);
     let exit_code = child::block_on(async |stop| {
-        let (began, is_stepped) = (Instant::now(), results.has_violating_steps());
+        let (began, is_stepped) = (Instant::now(), results.stepped_finding().is_some());
         if is_stepped || round.is_some() {
-            say(is_quiet, "shrinking the violation as a stepped round");
+            say(is_quiet, "shrinking the failure as a stepped round");
             let attempt = stepped::shrink(&run, &start, &setup, &store, &stop).await?;
             (document.smallest, document.runs) = (attempt.smallest, attempt.runs);
         }

@@ -5,13 +5,13 @@
 //! outcomes, it replaces the last outcome with candidates built from the inputs in the history, and keeps the
 //! candidates that the checker accepts. That is fast enough for histories of a few operations.
 
-use anyhow::{Context, Result};
+use crate::recorder::{Excerpt, Recorder};
+use crate::run::analysis::complete_settings;
 use checker::{AnyModel, Limits, Model, Options, Verdict};
 use history::functions::is_read_only;
 use history::transaction::Action;
 use history::{Event, EventType};
 use serde_json::{Value, json};
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,11 +25,7 @@ const INPUTS_MAX: usize = 16;
 #[derive(Clone, Debug)]
 pub struct Oracle {
     model: AnyModel,
-    has_own_values: bool,
-    /// For a model program, the header line of the history, which has the number of clients and gives the names of
-    /// functions no meaning. Otherwise empty.
-    header: Arc<[u8]>,
-    events: Vec<Event>,
+    excerpt: Excerpt,
 }
 
 /// The correct outcome of an operation.
@@ -46,13 +42,10 @@ pub enum Expected {
 }
 
 impl Oracle {
-    /// Reads the operations on `key` from a history file, which may still grow. `ignored` has the event numbers
-    /// of the completions of operations to leave out.
-    pub fn from_file(path: &Path, model: AnyModel, key: u64, ignored: &[u64]) -> Result<Oracle> {
-        let text = std::fs::read_to_string(path).context("cannot read the history")?;
-        // This skips the header and everything else that is not an operation.
-        let events = text.lines().filter_map(|line| serde_json::from_str(line).ok());
-        let has_key = |event: &Event| event.key == Some(key.into());
+    /// Takes the operations on `key` from a recorder. `ignored` has the event numbers of the completions of operations
+    /// to leave out.
+    pub fn new(recorder: &Recorder, model: AnyModel, key: u64, ignored: &[u64]) -> Oracle {
+        let mut excerpt = recorder.excerpt(&[key]);
         // Without subscriptions, the keys of the watch workload are plain registers.
         let is_watch = model == Model::Watch;
         let model = if is_watch { Model::CasRegister.any() } else { model };
@@ -63,23 +56,16 @@ impl Oracle {
             event
         };
         // Operations run one at a time, so each invocation is followed by its completion.
-        let events: Vec<Event> = events.filter(has_key).map(as_register).collect();
+        let events: Vec<Event> = excerpt.events.drain(..).map(as_register).collect();
         let operations = events.chunks(2);
         let kept = operations.filter(|pair| !pair.iter().any(|event| ignored.contains(&event.index)));
-        let first_line = text.split_inclusive('\n').next().unwrap_or_default();
-        let start = history::read_bytes(first_line.as_bytes()).context("cannot read the history")?;
-        let header = if start.has_own_model() { first_line } else { "" };
-        Ok(Oracle {
-            model,
-            has_own_values: start.setup.own_values,
-            header: header.as_bytes().into(),
-            events: without_earlier_failures(kept.flatten().cloned().collect()),
-        })
+        excerpt.events = without_earlier_failures(kept.flatten().cloned().collect());
+        Oracle { model, excerpt }
     }
 
     /// The event that ended the last operation.
     pub fn last(&self) -> Option<&Event> {
-        self.events.last()
+        self.excerpt.events.last()
     }
 
     /// The checker's explanation if the history is incorrect.
@@ -87,20 +73,17 @@ impl Oracle {
         /// The bank model tolerates stale reads for a while. The doctor does not, so events are spaced
         /// further apart than that.
         const EVENT_SPACING_NS: u64 = 2 * history::timeline::CATCH_UP_NS;
-        let mut lines = Vec::from(&*self.header);
-        for (number, event) in (1..).zip(&self.events) {
-            let mut event = event.clone();
-            if self.model == Model::Bank {
-                event.time = number * EVENT_SPACING_NS;
-            }
-            serde_json::to_writer(&mut lines, &event).expect("an event is plain JSON");
-            lines.push(b'\n');
+        let mut excerpt = self.excerpt.clone();
+        for (number, event) in (1..)
+            .zip(&mut excerpt.events)
+            .filter(|_| self.model == Model::Bank)
+        {
+            event.time = number * EVENT_SPACING_NS;
         }
-        let mut history = match history::read_bytes(&lines) {
+        let history = match excerpt.history() {
             Ok(history) => history,
             Err(error) => return Some(error.to_string()),
         };
-        history.setup.own_values = self.has_own_values;
         let options = Options {
             limits: Limits {
                 time: Some(CHECK_TIME_MAX),
@@ -110,9 +93,7 @@ impl Oracle {
             strict_fail: true,
             ..Options::default()
         };
-        let mut settings = checker::Settings::from(options);
-        // Add a header, as in the history of a run.
-        settings.allows_extra_results = true;
+        let settings = complete_settings(options.into(), &history);
         match self.model.check(&history, &settings) {
             Ok(analysis) if analysis.verdict == Verdict::Invalid => {
                 let violation = analysis.violations.into_iter().next();
@@ -136,10 +117,10 @@ impl Oracle {
         if crate::model_program::is_custom(self.model) {
             return Expected::Described("a result that the model allows");
         }
-        if self.has_own_values {
+        if self.excerpt.setup().own_values {
             return Expected::Described("the decision");
         }
-        let Some((last, before)) = self.events.split_last() else {
+        let Some((last, before)) = self.excerpt.events.split_last() else {
             return Expected::Unknown;
         };
         let invocation = before.iter().rev().find(|event| event.process == last.process);
@@ -180,7 +161,7 @@ impl Oracle {
     /// release that is repeated after a timeout is an example.
     pub fn may_fail(&self) -> bool {
         let mut completed = self.clone();
-        if let Some((_, before)) = completed.events.split_last_mut() {
+        if let Some((_, before)) = completed.excerpt.events.split_last_mut() {
             for event in before.iter_mut().filter(|event| event.kind == EventType::Info) {
                 event.kind = EventType::Ok;
             }
@@ -190,13 +171,9 @@ impl Oracle {
 
     /// Whether the history is correct only if an operation of unknown outcome took effect.
     pub fn shows_effect_of_unknown(&self) -> bool {
-        let known = self.events.chunks(2);
+        let known = self.excerpt.events.chunks(2);
         let known = known.filter(|pair| pair.iter().all(|event| event.kind != EventType::Info));
-        let without = Oracle {
-            header: Arc::clone(&self.header),
-            events: known.flatten().cloned().collect(),
-            ..*self
-        };
+        let without = self.with(&Vec::from_iter(known.flatten().cloned()), &[]);
         self.violation().is_none() && without.violation().is_some()
     }
 
@@ -204,31 +181,32 @@ impl Oracle {
     pub fn returns_unproposed_value(&self) -> bool {
         let result = self.last().map(|last| &last.value);
         let is_plain = result.is_some_and(|result| result.is_number() || result.is_string());
-        is_plain && !self.has_own_values && result.is_some_and(|result| !self.inputs().contains(result))
+        is_plain
+            && !self.excerpt.setup().own_values
+            && result.is_some_and(|result| !self.inputs().contains(result))
     }
 
     /// The histories in which one successful operation has an unknown outcome instead, each with the function of
     /// that operation. If this history is correct, they all are.
     pub fn with_unknown_outcomes(&self) -> impl Iterator<Item = (&str, Oracle)> {
         let successes = self
+            .excerpt
             .events
             .iter()
             .enumerate()
             .filter(|(_, event)| event.kind == EventType::Ok);
         successes.map(|(index, event)| {
-            let mut relaxed = self.clone();
-            (relaxed.events[index].kind, relaxed.events[index].value) = (EventType::Info, Value::Null);
-            // A process ends with an unknown outcome.
-            for (number, event) in (0..).zip(&mut relaxed.events) {
-                event.process = number / 2;
-            }
+            let relaxed = Oracle {
+                excerpt: self.excerpt.with_unknown_outcome(index),
+                ..*self
+            };
             (event.f.as_str(), relaxed)
         })
     }
 
     /// Whether the last operation is wrong, but would have been correct before some of the earlier operations.
     pub fn is_outdated(&self) -> bool {
-        let Some((before, last)) = self.events.split_last_chunk::<2>() else {
+        let Some((before, last)) = self.excerpt.events.split_last_chunk::<2>() else {
             return false;
         };
         let is_correct_after = |events: usize| self.with(&before[..events], last).violation().is_none();
@@ -237,14 +215,17 @@ impl Oracle {
 
     /// Whether the history would be correct if the last operation of `later` replaced the last operation.
     pub fn accepts_last_of(&self, later: &Oracle) -> bool {
-        let parts = self.events.split_last_chunk::<2>().zip(later.events.last_chunk());
+        let parts = self
+            .excerpt
+            .events
+            .split_last_chunk::<2>()
+            .zip(later.excerpt.events.last_chunk::<2>());
         parts.is_some_and(|((before, _), last)| self.with(before, last).violation().is_none())
     }
 
-    fn with(&self, before: &[Event], last: &[Event; 2]) -> Oracle {
+    fn with(&self, before: &[Event], last: &[Event]) -> Oracle {
         Oracle {
-            header: Arc::clone(&self.header),
-            events: [before, last].concat(),
+            excerpt: self.excerpt.with_events([before, last].concat()),
             ..*self
         }
     }
@@ -252,7 +233,7 @@ impl Oracle {
     /// Whether the history would be correct with this outcome of the last operation.
     fn accepts(&self, kind: EventType, value: Value) -> bool {
         let mut changed = self.clone();
-        if let Some(last) = changed.events.last_mut() {
+        if let Some(last) = changed.excerpt.events.last_mut() {
             last.kind = kind;
             last.value = value;
         }
@@ -284,16 +265,16 @@ impl Oracle {
         }
         candidates.push(json!([]));
         // On an object with a long history, the current state may come from an older input.
-        let mut earlier = self.events.iter().rev().skip(1);
+        let mut earlier = self.excerpt.events.iter().rev().skip(1);
         let last_read = earlier.find(|event| event.kind == EventType::Ok && event.f == "read");
         candidates.extend(last_read.map(|event| event.value.clone()));
-        candidates.extend((0..=self.events.len()).map(|number| json!(number)));
+        candidates.extend((0..=self.excerpt.events.len()).map(|number| json!(number)));
         candidates
     }
 
     /// The balances of a bank: the last balances read, adjusted by the successful transfers since.
     fn balances(&self) -> Option<Value> {
-        let before = &self.events[..self.events.len().saturating_sub(1)];
+        let before = &self.excerpt.events[..self.excerpt.events.len().saturating_sub(1)];
         let is_read = |event: &Event| event.f == "read" && event.kind == EventType::Ok;
         let read = before
             .iter()
@@ -321,7 +302,11 @@ impl Oracle {
                 inputs.push(value.clone());
             }
         };
-        let invocations = self.events.iter().filter(|event| event.kind == EventType::Invoke);
+        let invocations = self
+            .excerpt
+            .events
+            .iter()
+            .filter(|event| event.kind == EventType::Invoke);
         for event in invocations {
             match (&event.value, event.f.as_str()) {
                 (Value::Array(steps), "txn") => steps.iter().for_each(|step| add(&step[2])),
@@ -358,7 +343,11 @@ impl Oracle {
 
     /// The states that a list may have had: the prefixes of the elements appended to it.
     fn lists(&self, key: &Value) -> Vec<Value> {
-        let invocations = self.events.iter().filter(|event| event.kind == EventType::Invoke);
+        let invocations = self
+            .excerpt
+            .events
+            .iter()
+            .filter(|event| event.kind == EventType::Invoke);
         let steps = invocations.filter_map(|event| event.value.as_array()).flatten();
         let appends = steps.filter(|step| Action::of(step) == Some(Action::Append) && step[1] == *key);
         let elements: Vec<&Value> = appends.map(|step| &step[2]).collect();
@@ -368,7 +357,11 @@ impl Oracle {
 
     /// A number greater than all numbers in the history.
     fn unused_number(&self) -> i64 {
-        let numbers = self.events.iter().filter_map(|event| event.value.as_i64());
+        let numbers = self
+            .excerpt
+            .events
+            .iter()
+            .filter_map(|event| event.value.as_i64());
         numbers.max().unwrap_or(0).saturating_add(1)
     }
 }
@@ -410,11 +403,10 @@ mod tests {
         for (number, event) in (0..).zip(&mut events) {
             (event.index, event.time) = (number, number);
         }
+        let header = super::super::session::header("test", model.any(), &["n1".to_owned()], CHECK_TIME_MAX);
         Oracle {
-            header: Arc::default(),
             model: model.any(),
-            has_own_values: false,
-            events,
+            excerpt: Excerpt::new(header, Default::default(), Default::default()).with_events(events),
         }
     }
 

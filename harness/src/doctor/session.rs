@@ -190,7 +190,7 @@ impl Session {
         let nodes: Vec<String> = servers.map(|node| node.name.clone()).collect();
         // Notes describe faults, and the doctor does not need them.
         let (notes, _) = mpsc::unbounded_channel();
-        let header = header(&workload, &nodes, target.timeout);
+        let header = header(&workload.name, workload.kind.model, &nodes, target.timeout);
         let recipe = target
             .system
             .workloads
@@ -206,6 +206,7 @@ impl Session {
             notes,
         )
         .context("cannot record the operations")?;
+        recorder.restart_excerpt(true);
         let spec = ClientSpec {
             decrees: recipe.map(|recipe| Arc::new(DecreeResults::new(recipe, cluster))),
             steps: None,
@@ -350,7 +351,12 @@ impl Session {
         let client = &mut self.clients[node];
         client.perform(&operation).await;
         let exchange = client.exchange().cloned().unwrap_or_default();
-        let oracle = Oracle::from_file(&self.history, self.workload.kind.model, key, &self.stale_reads)?;
+        let oracle = Oracle::new(
+            &self.spec.recorder,
+            self.workload.kind.model,
+            key,
+            &self.stale_reads,
+        );
         if model_program::is_custom(self.workload.kind.model) {
             // A failure of the model program must not look like a wrong response of the node.
             oracle.violation();
@@ -461,13 +467,18 @@ impl Session {
     }
 }
 
-fn header(workload: &Workload, nodes: &[String], timeout: Duration) -> Header {
+pub(super) fn header(
+    workload: &str,
+    model: checker::AnyModel,
+    nodes: &[String],
+    timeout: Duration,
+) -> Header {
     Header {
         schema: history::SCHEMA.to_owned(),
         run: "doctor".to_owned(),
         system: String::new(),
-        workload: workload.name.clone(),
-        model: workload.kind.model.name().to_owned(),
+        workload: workload.to_owned(),
+        model: model.name().to_owned(),
         seed: 0,
         nodes: nodes.to_vec(),
         clients: nodes.len() as u64,

@@ -71,15 +71,15 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
         notes,
     );
     let recorder = recorder.context("cannot record the operations")?;
-    trial(&plan, &testbed.cluster, &Arc::new(recorder), dir)
+    trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"))
 }
 
 fn describe(trial: &Trial, report: &mut Report) {
     let search = &trial.report;
     report.pass("the nodes become idle with held messages and stopped clocks");
     let summary = visible(&search.summary(), 300);
-    if trial.has_violation {
-        report.note("a stepped round has already ended in a violation; `harness test` shows it");
+    if trial.has_finding {
+        report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");
     } else if let Some(shortfall) = search.shortfall() {
         let reason = fallback(&search.explain(shortfall));
         // Many stores have no leader that could change.
@@ -90,7 +90,7 @@ fn describe(trial: &Trial, report: &mut Report) {
     }
     if search.protocol.is_some() || search.log.is_some_and(|log| log.leader_changes > 0) {
         report.pass(&format!("the search can aim: {summary}"));
-    } else if !trial.has_violation {
+    } else if !trial.has_finding {
         report.note("the search has not recognised the two phases of Paxos, so it will take random steps");
     }
 }

@@ -69,6 +69,7 @@ impl Plan {
         };
         let mut setup = Setup::default();
         setup.roles = self.system.ordered_roles().into_iter().map(role).collect();
+        setup.tolerated_failures = self.system.tolerated_failures.map(usize::from);
         setup.rounds = self.mode == Mode::Rounds;
         setup.first_stepped_key = self.stepping.as_ref().map(|stepping| stepping.key(1));
         setup.reads_may_lag = self.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag);

@@ -10,10 +10,10 @@ use anyhow::{Result, bail};
 use checker::{Consistency, Model};
 use cluster::{Capabilities, Need};
 use descriptor::{NodeInfo, System};
-use nemesis::Package;
+use nemesis::{Package, Target};
 use serde_json::Value;
 use std::time::Duration;
-use steps::{KEYS_PER_ROUND, Operation, Script, Store};
+use steps::{KEYS_PER_ROUND, Operation, Quorums, Script, Store};
 
 /// The least time that timed rounds keep by default, and that the main phase of a system with keys keeps.
 const TIMED_ROUNDS_MIN: Duration = Duration::from_secs(5);
@@ -120,9 +120,10 @@ impl Stepping {
     }
 
     /// Whether the steps of a round begin as soon as the nodes are ready, so that they include the first election.
-    pub fn starts_cold(&self) -> bool {
+    /// Nodes with a start order may still have to join their cluster then.
+    pub fn starts_cold(&self, has_start_order: bool) -> bool {
         match &self.task {
-            Task::Search(_) => self.is_store,
+            Task::Search(_) => self.is_store && !has_start_order,
             Task::Replay(script) => script.starts_cold(),
         }
     }
@@ -282,6 +283,80 @@ fn store(plan: &Plan) -> Result<Store> {
     }
 }
 
+/// Whether the requested faults end connections between the nodes. A partition alone only delays their data.
+pub fn breaks_connections(config: &RunConfig) -> bool {
+    let resets = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "reset"));
+    has_fault(config, "kill") || has_fault(config, "terminate") || config.nemesis.packages.iter().any(resets)
+}
+
+/// Whether a kind of fault is not limited to a role, or the node has that role.
+fn is_exposed(plan: &Plan, kind: &str, node: &NodeInfo) -> bool {
+    plan.config
+        .nemesis
+        .roles
+        .get(kind)
+        .is_none_or(|role| node.is_named(role))
+}
+
+fn is_fixed_primary(plan: &Plan, node: &NodeInfo) -> bool {
+    plan.system
+        .node
+        .primary
+        .as_ref()
+        .is_some_and(|primary| primary.is_fixed)
+        && node.name == plan.nodes[0]
+}
+
+fn may_kill(plan: &Plan, node: &NodeInfo) -> bool {
+    let is_hit = |target: &Target| match target {
+        Target::One | Target::Minority | Target::Majority | Target::All => true,
+        Target::Node(name) => *name == node.name,
+        // No step asks the nodes for their primary.
+        Target::Primary => is_fixed_primary(plan, node),
+    };
+    let hits = |package: &Package| {
+        let Package::Process("kill", forms) = package else {
+            return false;
+        };
+        // Beside other forms, `steady` only sets their length.
+        let mut targeted = forms
+            .iter()
+            .filter(|form| forms.len() == 1 || form.name() != nemesis::package::process::STEADY);
+        targeted.any(|form| is_hit(&form.target))
+    };
+    is_exposed(plan, "kill", node) && plan.config.nemesis.packages.iter().any(hits)
+}
+
+/// The nodes that have to make progress while a partition silences the others. Clients need all `learners`.
+fn quorums(plan: &Plan, learners: &[usize]) -> Option<Quorums> {
+    let config = &plan.config;
+    // A proposal that starts its node cannot be repeated.
+    if !has_fault(config, "partition") || !config.evidence.counts("progress") || plan.operations.start_nodes()
+    {
+        return None;
+    }
+    let (all, setup) = (|| 0..plan.nodes.len(), plan.history_setup());
+    let role = |(names, needed): (&[String], usize)| {
+        (
+            all().filter(|&node| names.contains(&plan.nodes[node])).collect(),
+            needed,
+        )
+    };
+    let is_required = |node: &usize| {
+        let info = &plan.layout[*node];
+        learners.contains(node) || is_fixed_primary(plan, info) || !is_exposed(plan, "partition", info)
+    };
+    Some(Quorums {
+        roles: setup.quorum(&plan.nodes).into_iter().map(role).collect(),
+        required: all().filter(is_required).collect(),
+        failover_ms: plan
+            .system
+            .failover
+            .map_or(0, |failover| failover.0.as_millis() as u64),
+        must_reconnect: breaks_connections(config),
+    })
+}
+
 /// What the search may do. It always delays and loses messages; all other faults must be among the requested faults.
 ///
 /// # Errors
@@ -299,7 +374,7 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
             .filter(|index| is_selected(&layout[*index]))
             .collect()
     };
-    let killed_role = config.nemesis.roles.get("kill");
+
     let readers = indexes(&|node| plan.operations.has(read) && node.serves(read));
     let has_learners = update == "propose"
         && !plan.operations.returns_value(update)
@@ -307,10 +382,11 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
             .iter()
             .any(|node| node.serves(update) && !node.serves("read"));
     Ok(steps::Options {
+        quorums: quorums(plan, if has_learners { &readers } else { &[] }),
         learners: if has_learners { readers.clone() } else { Vec::new() },
         readers,
         proposers: indexes(&|node| node.serves(update)),
-        crashable: indexes(&|node| killed_role.is_none_or(|role| node.is_named(role))),
+        crashable: indexes(&|node| may_kill(plan, node)),
         proposals_start_nodes: plan.operations.start_nodes(),
         may_reset: true,
         may_duplicate: config.nemesis.packages.iter().any(duplicates),

@@ -1,16 +1,17 @@
 //! Stepped rounds: the messages between the nodes are held and their clocks are stopped, so that one thing happens at
 //! a time. They come before the main phase, which then starts on nodes without data.
 //!
-//! The crate `steps` chooses the steps. This module performs them, and stores the shrunk round after a violation.
+//! The crate `steps` chooses the steps. This module performs them, and stores the shrunk round after a finding.
 //!
 //! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients,
 //! `search` for the series of rounds, `setbacks` for nodes that get stuck, `content` for the text of a message,
-//! `receipts` and `handshakes` for messages that are no steps.
+//! `receipts` and `handshakes` for messages that are no steps, `oracle` for violations and crashes.
 
 mod calls;
 mod content;
 mod handshakes;
 mod nodes;
+mod oracle;
 mod receipts;
 mod search;
 mod setbacks;
@@ -34,12 +35,16 @@ use nodes::Nodes;
 use results::RunDir;
 use results::store::{STEPS_FILE, TRACE_FILE};
 use results::text::visible;
+use search::Hunt;
 use std::time::{Duration, Instant};
 use stepper::ClusterStepper;
-use steps::{Options, Script, Search, SearchReport, Shortfall, Stepper, Trace, conclude};
+use steps::{
+    Finding, MISFIT_NOTE, Options, Script, Search, SearchReport, Shortfall, StallNote, Stepper, Trace,
+    conclude,
+};
 use tokio::sync::watch;
 
-/// The time for shrinking a violation, unless `--shrink-budget` sets it.
+/// The time for shrinking a finding, unless `--shrink-budget` sets it.
 const SHRINK_TIME: Duration = Duration::from_secs(25);
 /// The share of that time in which the search may remove moves, before single steps are removed.
 const SIMPLIFICATION_SHARE: f64 = 0.4;
@@ -47,6 +52,9 @@ const SIMPLIFICATION_SHARE: f64 = 0.4;
 const EXPERIMENT_SHARE: f64 = 0.25;
 /// The time in which the search of a store has to change the leader, unless the run has nothing else to do.
 const LEADER_CHANGE_TIME: Duration = Duration::from_secs(7);
+/// After a stall or a crash, the search looks for a wrong answer for this long, or with `--fail-fast` for this long.
+const FURTHER_TIME: Duration = Duration::from_secs(30);
+const FURTHER_TIME_TO_FAIL_FAST: Duration = Duration::from_secs(3);
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
 const REPLAY_EXPERIMENTS_MAX: usize = 4;
 
@@ -63,22 +71,24 @@ pub struct SteppedRounds<'a> {
 }
 
 impl SteppedRounds<'_> {
-    /// Runs the rounds, and returns whether one had a violation. Blocks the thread, and leaves the nodes down.
+    /// Runs the rounds, and returns whether a finding ends the run. Blocks the thread, and leaves the nodes down.
     ///
     /// # Errors
     /// If a file cannot be written, or the nodes cannot be stepped and the run has nothing else to do.
     pub fn run(&self, clients: &mut Vec<Client>) -> Result<bool> {
         let prepared = stepping::search_options(self.plan, self.stepping)
             .and_then(|options| Ok((options, Nodes::new(self.cluster, &self.spec.framing)?)));
-        let (has_violation, obstacle) = match prepared {
+        let (finding, obstacle) = match prepared {
             Ok((options, nodes)) => self.play(options, nodes, clients)?,
-            Err(obstacle) => (false, Some(obstacle)),
+            Err(obstacle) => (None, Some(obstacle)),
         };
         if let Some(decrees) = self.decrees() {
             decrees.check_reset()?;
             decrees.next_round();
         }
-        match obstacle.filter(|_| !has_violation) {
+        let ends_run = finding == Some(Finding::Violation)
+            || finding.is_some() && (self.plan.config.fail_fast || self.stepping.is_whole_run);
+        match obstacle.filter(|_| !ends_run) {
             Some(obstacle) if self.stepping.is_whole_run => {
                 return Err(obstacle.context("cannot step the nodes"));
             }
@@ -90,50 +100,62 @@ impl SteppedRounds<'_> {
             }
             None => {}
         }
-        Ok(has_violation)
+        Ok(ends_run)
     }
 
-    /// Returns whether a round had a violation, and the reason why the nodes could not be stepped any further.
+    /// Returns what the rounds have found, and the reason why the nodes could not be stepped any further.
     fn play(
         &self,
         options: Options,
         nodes: Nodes<'_>,
         clients: &mut Vec<Client>,
-    ) -> Result<(bool, Option<anyhow::Error>)> {
+    ) -> Result<(Option<Finding>, Option<anyhow::Error>)> {
         let calls = Calls::new(self.plan, self.stepping.update, self.cluster, self.spec, clients)?;
-        let mut stepper = ClusterStepper::new(self.plan, self.stepping, nodes, calls, self.stop.clone());
+        let mut stepper = ClusterStepper::new(
+            self.plan,
+            self.stepping,
+            nodes,
+            calls,
+            options.clone(),
+            self.stop.clone(),
+        );
         let (trace, search) = match &self.stepping.task {
             Task::Search(duration) => {
-                let search = self.search(&mut stepper, options, *duration);
-                let trace = Some(stepper.trace().clone()).filter(|trace| trace.is_violation);
-                (trace, Some(search))
+                let hunt = self.search(&mut stepper, options, *duration);
+                (hunt.found, Some(hunt.search))
             }
             Task::Replay(script) => (self.replay(&mut stepper, &options, script), None),
         };
-        let mut report = search.as_ref().map(Search::report);
+        let (mut report, recorder) = (search.as_ref().map(Search::report), &self.spec.recorder);
         stepper.end_round();
-        let has_violation = trace.as_ref().is_some_and(|trace| trace.is_violation);
-        let obstacle = stepper.take_obstacle();
-        if let Some(trace) = trace {
+        let (mut finding, obstacle) = (trace.as_ref().and_then(Trace::finding), stepper.take_obstacle());
+        if let Some(trace) = &trace {
             // Saved first, in case the run is killed during the shrinking.
-            self.save(&trace)?;
-            if has_violation && search.is_some() {
-                self.spec.recorder.note(Note::Stop(StopReason::Violation));
+            self.save(trace)?;
+        }
+        if let Some(trace) = trace.filter(Trace::has_finding) {
+            if trace.is_violation && search.is_some() {
+                recorder.note(Note::Stop(StopReason::Violation));
             }
-            if has_violation {
-                let has_data = stored::has_data(self.directory.path(), &self.plan.nodes);
-                let trace = self.explain(&mut stepper, trace, search.as_ref());
-                self.save(&trace)?;
-                if let Some(report) = &mut report {
-                    report.restarts_without_data = stored::restarts_without_data(&trace, &has_data);
-                }
+            let has_data = stored::has_data(self.directory.path(), &self.plan.nodes);
+            let is_doubtful = report
+                .as_ref()
+                .is_some_and(|it| !stepper.has_served() || it.rounds_with_messages == 0);
+            let trace = self.explain(&mut stepper, trace, search.as_ref());
+            self.save(&trace)?;
+            if let Some(stall) = StallNote::of(&trace, is_doubtful) {
+                recorder.note_extension(StallNote::NOTE, &stall);
+                finding.take_if(|_| is_doubtful);
+            }
+            if let Some(report) = report.as_mut().filter(|_| trace.is_violation) {
+                report.restarts_without_data = stored::restarts_without_data(&trace, &has_data);
             }
         }
         if let Some(report) = report.filter(|report| report.rounds > 0) {
-            self.spec.recorder.note_search(&report);
+            recorder.note_extension(SearchReport::NOTE, &report);
         }
         *clients = stepper.into_clients()?;
-        Ok((has_violation, obstacle))
+        Ok((finding, obstacle))
     }
 
     /// The values of the rounds, if each round has new nodes.
@@ -150,19 +172,29 @@ impl SteppedRounds<'_> {
     }
 
     /// Plays rounds until one is a violation, the time is up, or the rounds turn out to test nothing.
-    fn search(&self, stepper: &mut ClusterStepper<'_>, options: Options, duration: Duration) -> Search {
+    fn search(&self, stepper: &mut ClusterStepper<'_>, options: Options, duration: Duration) -> Hunt {
         self.progress.phase("steps", Some(duration));
-        let (start, mut search) = (Instant::now(), Search::new(options, self.plan.seed));
+        let further_time = if self.plan.config.fail_fast {
+            FURTHER_TIME_TO_FAIL_FAST
+        } else {
+            FURTHER_TIME
+        };
+        let (start, mut hunt) = (
+            Instant::now(),
+            Hunt::new(Search::new(options, self.plan.seed), further_time),
+        );
         self.progress.round(1);
         let is_store = self.stepping.is_store;
         if is_store && !self.stepping.is_whole_run {
             let shortfall =
-                self.try_leader_change(&mut search, stepper, start + duration.min(LEADER_CHANGE_TIME));
-            if stepper.trace().is_violation || stepper.has_stopped() {
-                return search;
+                self.try_leader_change(&mut hunt, stepper, start + duration.min(LEADER_CHANGE_TIME));
+            if hunt.finding() == Some(Finding::Violation) || stepper.has_stopped() {
+                return hunt;
             } else if let Some(shortfall) = shortfall {
-                note_fallback(&search.report(), shortfall);
-                return search;
+                if hunt.found.is_none() || !stepper.has_served() {
+                    note_fallback(&hunt.search.report(), shortfall);
+                }
+                return hunt;
             }
         }
         // An unfinished round of a store has tested something too.
@@ -172,27 +204,27 @@ impl SteppedRounds<'_> {
             search::LAST_ROUND_TIME
         };
         stepper.set_deadline(start + duration + overtime);
-        search::play_rounds(&mut search, stepper, |search, rounds| {
+        hunt.play_rounds(stepper, |search, rounds| {
             self.progress.round(rounds + 1);
             !self.needs_second_round() && (start.elapsed() >= duration || self.gives_up(&search.report()))
         });
-        search
+        hunt
     }
 
     /// Plays rounds of a store until a write has been read after a change of leader. Otherwise returns what is missing.
     fn try_leader_change(
         &self,
-        search: &mut Search,
+        hunt: &mut Hunt,
         stepper: &mut ClusterStepper<'_>,
         deadline: Instant,
     ) -> Option<Shortfall> {
         stepper.set_deadline(deadline);
-        search::play_rounds(search, stepper, |search, rounds| {
+        hunt.play_rounds(stepper, |search, rounds| {
             self.progress.round(rounds + 1);
             let report = search.report();
             report.shortfall().is_none() || report.lasting_shortfall().is_some()
         });
-        search.report().shortfall()
+        hunt.search.report().shortfall()
     }
 
     /// Whether timed faults are a better use of the remaining time. If so, prints the reason.
@@ -211,17 +243,19 @@ impl SteppedRounds<'_> {
         if self.needs_second_round() {
             replayed = steps::replay(script, stepper).ok()?;
         }
-        let comparison = Some(match replayed.first_difference {
+        let comparison = Some(match replayed.first_difference() {
             Some(difference) => format!("The execution differed from the step file. {difference}"),
             None => "Every step happened as in the step file.".to_owned(),
         });
-        let trace = stepper.trace().clone();
-        conclude(stepper, options).ok()?;
-        let trace = if stepper.trace().is_violation {
-            stepper.trace().clone()
-        } else {
-            trace
-        };
+        let mut trace = stepper.trace().clone();
+        if !trace.has_finding() {
+            conclude(stepper, options).ok()?;
+            if stepper.trace().has_finding() {
+                trace = stepper.trace().clone();
+            } else if let Some(misfit) = replayed.misfit(script, stepper.trace()) {
+                self.spec.recorder.note_extension(MISFIT_NOTE, &misfit);
+            }
+        }
         Some(Trace { comparison, ..trace })
     }
 
@@ -235,9 +269,9 @@ impl SteppedRounds<'_> {
             return trace;
         }
         let (start, duration) = (Instant::now(), config.shrink_time().unwrap_or(SHRINK_TIME));
-        let found = trace.steps.len();
-        let report = |trace: &Trace| self.progress.shrunk(found, trace.steps.len());
-        stepper.begin_repetitions();
+        let found = trace.clone();
+        let report = |trace: &Trace| self.progress.shrunk(found.lead_up(), trace.lead_up());
+        stepper.begin_repetitions(&trace);
         self.spec.recorder.discard_during(|| {
             if shrinks {
                 self.progress.phase("shrink", Some(duration));
@@ -248,6 +282,8 @@ impl SteppedRounds<'_> {
                 }
                 stepper.set_deadline(start + duration.mul_f64(1.0 - EXPERIMENT_SHARE));
                 trace = steps::shrink_and_report(&trace, stepper, report);
+                stepper.set_deadline(Instant::now() + duration.max(SHRINK_TIME));
+                trace = steps::confirm_stall(&trace, stepper).unwrap_or_else(|| found.clone());
             }
             stepper.set_deadline(
                 start
@@ -264,7 +300,7 @@ impl SteppedRounds<'_> {
     }
 
     fn save(&self, trace: &Trace) -> Result<()> {
-        self.directory.write_json(TRACE_FILE, trace)?;
+        self.directory.write_json(TRACE_FILE, &trace.sampled())?;
         let path = self.directory.file(STEPS_FILE);
         std::fs::write(&path, Script::from_trace(trace).to_json())
             .with_context(|| format!("cannot write {}", path.display()))

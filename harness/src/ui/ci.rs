@@ -70,7 +70,7 @@ pub fn publish(runs: &[(&Results, Option<&str>)], junit: Option<&Path>, summary:
         // stdout may contain a JSON document, and GitHub reads stderr too.
         let invalid = runs
             .iter()
-            .find(|(results, _)| results.verdict == Outcome::Invalid);
+            .find(|(results, _)| results.verdict == Outcome::Invalid || results.is_finding());
         if let Some(line) = invalid.and_then(|(results, _)| annotation(results)) {
             eprintln!("{line}");
         }

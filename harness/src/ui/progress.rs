@@ -132,12 +132,12 @@ impl Progress {
     /// Shows that a violation with `found` steps is being shrunk, and that `left` steps remain.
     pub fn shrunk(&self, found: usize, left: usize) {
         let status = format!(
-            "violation found: {} of its {} remain",
+            "failure found: {} of its {} remain",
             count(left),
             counted(found, "step")
         );
         if self.console.style == Style::Lines && lock(&self.phase).status.is_none() {
-            eprintln!("violation found, with {}", counted(found, "step"));
+            eprintln!("failure found, with {}", counted(found, "step"));
         }
         lock(&self.phase).status = Some(status);
     }

@@ -4,6 +4,7 @@
 //! one shape, whatever their ballots, keys and timestamps. The shape of binary content is its size.
 //! Formats such as gob, pickle and MessagePack also have names between their bytes, which say more than the size.
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use crate::trace::Message;
@@ -89,6 +90,30 @@ impl Content {
 
     pub(crate) fn has_shape_of(&self, other: &Content) -> bool {
         self.binary_size == other.binary_size && (self.binary_size.is_some() || self.words == other.words)
+    }
+
+    /// A number that the messages of one type share, however many entries they carry.
+    pub(crate) fn type_hash(&self) -> u64 {
+        hash((BTreeSet::from_iter(&self.words), self.tag()))
+    }
+
+    /// The words of a text.
+    pub(crate) fn words(&self) -> &[u64] {
+        if self.is_binary() { &[] } else { &self.words }
+    }
+
+    pub(crate) fn is_binary(&self) -> bool {
+        self.binary_size.is_some()
+    }
+
+    /// Whether this text has all words of another text, as a message with a further field has.
+    pub(crate) fn extends(&self, other: &Content) -> bool {
+        !other.words().is_empty() && other.words.iter().all(|word| self.words().contains(word))
+    }
+
+    /// Whether another text is a few words and numbers of this text.
+    pub(crate) fn is_quoted_by(&self, fragment: &Content) -> bool {
+        2 * fragment.tokens.len() <= self.tokens.len() && self.includes(fragment)
     }
 
     /// Whether this content has every word that both of two others have.

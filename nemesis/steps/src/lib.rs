@@ -2,13 +2,16 @@
 //! at a time.
 //!
 //! This crate decides and records what happens, and does no I/O. A [`Stepper`] performs the steps on real nodes.
-//! [`Search`] looks for a violation, [`shrink()`] makes the violation small, and a [`Script`] stores its steps for
+//! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`Script`] stores its steps for
 //! [`replay()`].
 //!
-//! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search`.
+//! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
+//! `progress`.
 
 mod content;
+mod finding;
 pub mod payload;
+mod progress;
 mod reigns;
 mod replay;
 mod script;
@@ -17,12 +20,13 @@ mod shrink;
 mod stepper;
 mod trace;
 
+pub use finding::{Exit, Finding, ProgressCheck, StallNote};
 pub use reigns::{Reign, reigns};
-pub use replay::{Difference, Replayed, replay};
+pub use replay::{Difference, MISFIT_NOTE, Replayed, replay};
 pub use script::{Script, ScriptError};
-pub use search::{LogReport, Protocol, Search, SearchReport, Shortfall, conclude};
-pub use shrink::{anomalies, shrink, shrink_and_report, test_anomalies};
-pub use stepper::{Options, Stepper, Stopped, Store};
+pub use search::{LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
+pub use shrink::{anomalies, confirm_stall, shrink, shrink_and_report, test_anomalies};
+pub use stepper::{Options, Quorums, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, Operation, Outcome, Step, Trace,
 };

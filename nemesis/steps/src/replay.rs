@@ -1,12 +1,16 @@
 //! Follows a script as far as the nodes allow, and notes where the execution first differs from it.
 //!
-//! `matching` finds the message that a step means, and `difference` has the wording.
+//! `matching` finds the message that a step means, `difference` has the wording, and `fit` decides whether the
+//! script still tests anything.
 
 mod difference;
+mod fit;
 mod matching;
 
 pub use difference::Difference;
+pub use fit::MISFIT_NOTE;
 
+use crate::progress::{self, Rigour, Service};
 use crate::script::{Handling, Instruction, Pattern, Script};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Fate, Outcome, Trace};
@@ -18,42 +22,62 @@ const EXTRA_WAITS_MAX: usize = 6;
 /// The longest wait for a message that the recorded round had without a wait.
 const LATE_MESSAGE_MS: u64 = 1000;
 
-/// The result of a replay. The stepper has the trace, which says whether the violation recurred.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The result of a replay. The stepper has the trace, which says whether the finding recurred.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replayed {
-    /// `None` if every step was possible, with the recorded messages and results.
-    pub first_difference: Option<Difference>,
+    differences: Vec<Difference>,
+    /// The number of steps that have found their message.
+    handled: usize,
+    /// Whether the first binary message had its recorded tag. Otherwise the tag is a key or an ID, not a type.
+    has_stable_tags: Option<bool>,
     /// For each step of the trace, the position of the script's step that it was performed for.
     pub(crate) origins: Vec<usize>,
 }
 
-/// Begins a round and follows the script, until the script ends or the trace is a violation. Skips the steps that
-/// are impossible.
-pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
-    replay_changed(script, &[], stepper)
+impl Replayed {
+    /// `None` if every step has happened, with the recorded messages and results.
+    pub fn first_difference(&self) -> Option<&Difference> {
+        self.differences.first()
+    }
 }
 
-/// Replays a recorded script in which some steps of the `changed` nodes have been removed.
+/// Begins a round and follows the script, until the script ends or the trace has a finding. Skips the steps that
+/// are impossible.
+pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
+    follow(script, &[], Rigour::Confirmed, stepper)
+}
+
+/// Replays a recorded script in which some steps of the `changed` nodes have been removed. A stall is not confirmed.
 pub(crate) fn replay_changed(
     script: &Script,
     changed: &[usize],
     stepper: &mut impl Stepper,
 ) -> Result<Replayed, Stopped> {
+    follow(script, changed, Rigour::Quick, stepper)
+}
+
+fn follow(
+    script: &Script,
+    changed: &[usize],
+    rigour: Rigour,
+    stepper: &mut dyn Stepper,
+) -> Result<Replayed, Stopped> {
     stepper.begin_round()?;
-    let replayed = Replayed {
-        first_difference: None,
-        origins: Vec::new(),
-    };
     let mut replay = Replay {
         script,
         changed,
+        rigour,
         stepper,
         position: 0,
-        has_stable_tags: None,
-        replayed,
+        replayed: Replayed::default(),
     };
-    while replay.position < script.steps.len() && !replay.stepper.trace().is_violation {
+    while replay.position < script.steps.len() {
+        if replay.stepper.trace().has_finding() {
+            replay.note(Kind::NotReached);
+            break;
+        }
         replay.follow_step()?;
+        replay.note_origins();
         replay.check_results();
         replay.position += 1;
     }
@@ -66,43 +90,57 @@ struct Replay<'a> {
     stepper: &'a mut dyn Stepper,
     /// The position of the current step in the script.
     position: usize,
-    /// Whether the first binary message had its recorded tag. Otherwise the tag is a key or an ID, not a type.
-    has_stable_tags: Option<bool>,
+    rigour: Rigour,
     replayed: Replayed,
 }
 
 impl Replay<'_> {
     fn follow_step(&mut self) -> Result<(), Stopped> {
         let instruction = &self.script.steps[self.position].instruction;
-        let name = match instruction {
-            Instruction::Handle(handling, pattern) => return self.handle(*handling, pattern),
-            Instruction::Propose { node, .. }
-            | Instruction::Read { node }
-            | Instruction::Call { node, .. }
-            | Instruction::Wait { node, .. }
-            | Instruction::Crash { node, .. } => node,
-        };
-        let Some(node) = self.stepper.trace().nodes.iter().position(|known| known == name) else {
-            self.note(Kind::UnknownNode(name.clone()));
-            return Ok(());
-        };
+        let mut nodes = Vec::new();
+        for name in instruction.nodes() {
+            let Some(node) = self.stepper.trace().nodes.iter().position(|known| known == name) else {
+                self.note(Kind::UnknownNode(name.clone()));
+                return Ok(());
+            };
+            nodes.push(node);
+        }
+        let (node, options) = (nodes[0], self.stepper.options());
+        let is_call = matches!(
+            instruction,
+            Instruction::Propose { .. } | Instruction::Read { .. } | Instruction::Call { .. }
+        );
+        if is_call && !options.proposers.contains(&node) && !options.readers.contains(&node) {
+            self.note(Kind::NotServed(self.stepper.trace().nodes[node].clone()));
+        }
         match *instruction {
+            Instruction::Handle(handling, ref pattern) => self.handle(handling, pattern),
             Instruction::Propose { value, .. } => self.perform(Action::Propose { node, value }),
+            Instruction::Read { .. } => self.perform(Action::Read { node }),
+            Instruction::Call { ref operation, .. } => self.stepper.call(node, operation),
             Instruction::Crash { kind, .. } => self.perform(Action::Crash { node, kind }),
             Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
-            Instruction::Call { ref operation, .. } => {
-                self.stepper.call(node, operation)?;
-                self.replayed.origins.push(self.position);
+            Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
+            Instruction::Serve { limit_ms, .. } => {
+                if progress::check(self.stepper, &nodes, limit_ms, None, self.rigour)? == Service::Undecided {
+                    self.note(Kind::Undecided);
+                }
                 Ok(())
             }
-            _ => self.perform(Action::Read { node }),
         }
     }
 
+    /// Attributes the new steps of the trace to the current step of the script.
+    fn note_origins(&mut self) {
+        self.replayed
+            .origins
+            .resize(self.stepper.trace().steps.len(), self.position);
+    }
+
     fn perform(&mut self, action: Action) -> Result<(), Stopped> {
-        if !self.stepper.trace().is_violation {
+        if !self.stepper.trace().has_finding() {
             self.stepper.perform(action)?;
-            self.replayed.origins.push(self.position);
+            self.note_origins();
         }
         Ok(())
     }
@@ -131,7 +169,7 @@ impl Replay<'_> {
     fn wait_for_sender(&mut self, pattern: &Pattern) -> Result<bool, Stopped> {
         let mut nodes = self.stepper.trace().nodes.iter();
         let sender = nodes.position(|name| *name == pattern.from);
-        let is_expected = pattern.sent_in.is_some() && self.replayed.first_difference.is_none();
+        let is_expected = pattern.sent_in.is_some() && self.replayed.differences.is_empty();
         let Some(node) = sender.filter(|node| is_expected && !self.changed.contains(node)) else {
             return Ok(false);
         };
@@ -149,11 +187,14 @@ impl Replay<'_> {
         let message = trace.messages[index].clone();
         let content = matching::comparable(&message, pattern);
         if let Some(tag) = pattern.content().and_then(|expected| expected.tag()) {
-            self.has_stable_tags.get_or_insert(content.tag() == Some(tag));
+            self.replayed
+                .has_stable_tags
+                .get_or_insert(content.tag() == Some(tag));
         }
         let differs = pattern.content().is_some_and(|expected| {
             // A step that was written by hand may give only a part of the text.
-            let is_part = pattern.sent_in.is_none() && content.includes(&expected);
+            let is_part =
+                pattern.sent_in.is_none() && content.includes(&expected) || content.is_quoted_by(&expected);
             let keys = (self.script.key, trace.key);
             !is_part
                 && (self.has_other_tag(&content, &expected)
@@ -167,6 +208,7 @@ impl Replay<'_> {
                 actual: Pattern::of(&message, trace),
             });
         }
+        self.replayed.handled += 1;
         if handling == Handling::Duplicate && message.connection.is_some() {
             self.note(Kind::NoDatagram(pattern.clone()));
             return Ok(());
@@ -214,8 +256,6 @@ impl Replay<'_> {
 
     fn note(&mut self, kind: Kind) {
         let step = self.script.steps[self.position].number;
-        self.replayed
-            .first_difference
-            .get_or_insert(Difference { step, kind });
+        self.replayed.differences.push(Difference { step, kind });
     }
 }

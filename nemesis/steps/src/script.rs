@@ -38,11 +38,34 @@ pub(crate) struct ScriptStep {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Instruction {
-    Propose { node: String, value: i64 },
-    Read { node: String },
-    Call { node: String, operation: Operation },
-    Wait { node: String, limit_ms: u64 },
-    Crash { node: String, kind: Crash },
+    Propose {
+        node: String,
+        value: i64,
+    },
+    Read {
+        node: String,
+    },
+    Call {
+        node: String,
+        operation: Operation,
+    },
+    Wait {
+        node: String,
+        limit_ms: u64,
+    },
+    Crash {
+        node: String,
+        kind: Crash,
+    },
+    WaitTogether {
+        nodes: Vec<String>,
+        limit_ms: u64,
+    },
+    /// A progress check, with its first span.
+    Serve {
+        nodes: Vec<String>,
+        limit_ms: u64,
+    },
     Handle(Handling, Pattern),
 }
 
@@ -74,45 +97,62 @@ impl Script {
         let handle = |handling, index: usize| {
             Instruction::Handle(handling, Pattern::of(&trace.messages[index], trace))
         };
-        let steps = trace.steps.iter().enumerate().map(|(index, step)| ScriptStep {
-            number: index + 1,
-            instruction: match step.action {
-                Action::Propose { node, value } => Instruction::Propose {
-                    node: name(node),
-                    value,
+        let names = |nodes: &[usize]| nodes.iter().copied().map(name).collect();
+        let steps = trace.steps[..trace.lead_up()]
+            .iter()
+            .enumerate()
+            .map(|(index, step)| ScriptStep {
+                number: index + 1,
+                instruction: match step.action {
+                    Action::Propose { node, value } => Instruction::Propose {
+                        node: name(node),
+                        value,
+                    },
+                    Action::Read { node } => Instruction::Read { node: name(node) },
+                    Action::Call { node } => Instruction::Call {
+                        node: name(node),
+                        operation: (trace.calls.iter().find(|call| call.started == index))
+                            .expect("the step has started a call")
+                            .operation(),
+                    },
+                    Action::Wait { limit_ms, .. } if !step.waiting.is_empty() => Instruction::WaitTogether {
+                        nodes: names(&step.waiting),
+                        limit_ms,
+                    },
+                    Action::Wait { node, limit_ms } => Instruction::Wait {
+                        node: name(node),
+                        limit_ms,
+                    },
+                    Action::Crash { node, kind } => Instruction::Crash {
+                        node: name(node),
+                        kind,
+                    },
+                    Action::Deliver { message } => handle(Handling::Deliver, message),
+                    Action::Duplicate { message } => handle(Handling::Duplicate, message),
+                    Action::Drop { message } => handle(Handling::Drop, message),
+                    Action::DeliverAndCutPower { message } => handle(Handling::DeliverAndCutPower, message),
                 },
-                Action::Read { node } => Instruction::Read { node: name(node) },
-                Action::Call { node } => Instruction::Call {
-                    node: name(node),
-                    operation: (trace.calls.iter().find(|call| call.started == index))
-                        .expect("the step has started a call")
-                        .operation(),
-                },
-                Action::Wait { node, limit_ms } => Instruction::Wait {
-                    node: name(node),
-                    limit_ms,
-                },
-                Action::Crash { node, kind } => Instruction::Crash {
-                    node: name(node),
-                    kind,
-                },
-                Action::Deliver { message } => handle(Handling::Deliver, message),
-                Action::Duplicate { message } => handle(Handling::Duplicate, message),
-                Action::Drop { message } => handle(Handling::Drop, message),
-                Action::DeliverAndCutPower { message } => handle(Handling::DeliverAndCutPower, message),
+                returns: (trace.calls.iter().filter(|call| call.ended == Some(index)))
+                    .filter_map(|call| match &call.outcome {
+                        Outcome::Ok(value) => Some((call.started + 1, value.clone())),
+                        _ => None,
+                    })
+                    .collect(),
+            });
+        // As single steps, the check would lose its deliveries to shrinking, and then every program would stall.
+        let check = trace.progress_check.as_ref().map(|check| ScriptStep {
+            number: check.first_step + 1,
+            instruction: Instruction::Serve {
+                nodes: names(&check.nodes),
+                limit_ms: check.span_ms,
             },
-            returns: (trace.calls.iter().filter(|call| call.ended == Some(index)))
-                .filter_map(|call| match &call.outcome {
-                    Outcome::Ok(value) => Some((call.started + 1, value.clone())),
-                    _ => None,
-                })
-                .collect(),
+            returns: Vec::new(),
         });
         Script {
             key: trace.key,
             seed: trace.seed,
             starts_cold: trace.starts_cold,
-            steps: steps.collect(),
+            steps: steps.chain(check).collect(),
         }
     }
 
@@ -197,13 +237,16 @@ impl ScriptStep {
 }
 
 impl Instruction {
-    fn nodes(&self) -> Vec<&String> {
+    pub(crate) fn nodes(&self) -> Vec<&String> {
         match self {
             Instruction::Propose { node, .. }
             | Instruction::Read { node }
             | Instruction::Call { node, .. }
             | Instruction::Wait { node, .. }
             | Instruction::Crash { node, .. } => vec![node],
+            Instruction::WaitTogether { nodes, .. } | Instruction::Serve { nodes, .. } => {
+                nodes.iter().collect()
+            }
             Instruction::Handle(_, pattern) => vec![&pattern.from, &pattern.to],
         }
     }

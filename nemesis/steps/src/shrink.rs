@@ -1,4 +1,4 @@
-//! Makes a violation small, by replaying it with fewer steps.
+//! Makes the round of a finding small, by replaying it with fewer steps.
 //!
 //! A replay can take more than a second, so each try counts: `cuts` guesses from the `causes` which steps are
 //! needless, and `odds` combines those guesses. A replay skips the steps that have become impossible, so its trace
@@ -24,19 +24,19 @@ const CONFIRMATIONS: usize = 3;
 /// The most earlier results that may replace an unreliable result.
 const FALLBACKS_MAX: usize = 3;
 
-/// Returns the smallest violation found, when nothing more can be removed or the stepper has stopped. That is
-/// `trace` itself if no smaller round is a violation.
+/// Returns the smallest round with the finding of `trace`, when nothing more can be removed or the stepper has stopped.
+/// A stall in a smaller round still needs [`confirm_stall`].
 pub fn shrink(trace: &Trace, stepper: &mut impl Stepper) -> Trace {
     shrink_and_report(trace, stepper, |_| {})
 }
 
-/// Like [`shrink`], and calls `report` with each smaller violation.
+/// Like [`shrink`], and calls `report` with each smaller round.
 pub fn shrink_and_report(trace: &Trace, stepper: &mut impl Stepper, report: impl Fn(&Trace)) -> Trace {
     let mut best = trace.clone();
     let mut larger = Vec::new();
-    let mut odds = Odds::new(best.steps.len());
+    let mut odds = Odds::new(best.lead_up() + 1);
     loop {
-        let cuts = odds.choose(cuts::propose(&best));
+        let cuts = odds.choose(cuts::propose(&best.before_check()));
         if cuts.is_empty() {
             return confirm(best, larger, stepper);
         }
@@ -44,7 +44,7 @@ pub fn shrink_and_report(trace: &Trace, stepper: &mut impl Stepper, report: impl
         let Ok(replayed) = replay_changed(&script, &changed_nodes(&cuts, &best), stepper) else {
             return best;
         };
-        if stepper.trace().is_violation && size(stepper.trace()) < size(&best) {
+        if stepper.trace().repeats(trace) && size(stepper.trace()) < size(&best) {
             larger.push(std::mem::replace(&mut best, stepper.trace().clone()));
             report(&best);
             odds.record_success(
@@ -59,15 +59,28 @@ pub fn shrink_and_report(trace: &Trace, stepper: &mut impl Stepper, report: impl
     }
 }
 
+/// Replays a shrunk stall with the whole progress check. `None` if the nodes were only slow, or the time is up.
+pub fn confirm_stall(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
+    if trace
+        .progress_check
+        .as_ref()
+        .is_none_or(|check| check.confirms_from.is_some())
+    {
+        return Some(trace.clone());
+    }
+    replay(&Script::from_trace(trace), stepper).ok()?;
+    stepper.trace().repeats(trace).then(|| stepper.trace().clone())
+}
+
 /// Returns the smallest trace that replays reliably. A cut can have succeeded by luck, such as a short back-off.
 /// `larger` has the earlier results, the smallest last. If no trace passes in time, returns `best`.
 fn confirm(best: Trace, larger: Vec<Trace>, stepper: &mut impl Stepper) -> Trace {
     'candidates: for candidate in std::iter::once(&best).chain(larger.iter().rev().take(FALLBACKS_MAX)) {
         let script = Script::from_trace(candidate);
         for _ in 0..CONFIRMATIONS {
-            if replay(&script, stepper).is_err() {
+            if replay_changed(&script, &[], stepper).is_err() {
                 break 'candidates;
-            } else if !stepper.trace().is_violation {
+            } else if !stepper.trace().repeats(candidate) {
                 continue 'candidates;
             }
         }
@@ -132,19 +145,23 @@ fn size(trace: &Trace) -> usize {
         } => 5,
         Action::DeliverAndCutPower { .. } => 7,
     };
-    trace.steps.iter().map(|step| weight(step.action)).sum()
+    trace.steps[..trace.lead_up()]
+        .iter()
+        .map(|step| weight(step.action))
+        .sum()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stepper::Stopped;
+    use crate::stepper::{Options, Stopped};
     use crate::trace::Step;
 
     /// A wait of node 1 is a violation after another step, and once without one.
     struct Lucky {
         trace: Trace,
         has_luck: bool,
+        options: Options,
     }
 
     impl Stepper for Lucky {
@@ -163,6 +180,7 @@ mod tests {
                 action,
                 elapsed_ms: 1,
                 log: Vec::new(),
+                waiting: Vec::new(),
             });
             Ok(())
         }
@@ -170,6 +188,20 @@ mod tests {
         fn call(&mut self, _: usize, _: &crate::Operation) -> Result<(), Stopped> {
             Err(Stopped)
         }
+
+        fn options(&self) -> &Options {
+            &self.options
+        }
+
+        fn wait_together(&mut self, _: &[usize], _: u64) -> Result<(), Stopped> {
+            Err(Stopped)
+        }
+
+        fn skip_time(&mut self, _: u64) -> Result<(), Stopped> {
+            Err(Stopped)
+        }
+
+        fn set_progress_check(&mut self, _: Option<crate::ProgressCheck>) {}
 
         fn trace(&self) -> &Trace {
             &self.trace
@@ -181,6 +213,7 @@ mod tests {
         let mut stepper = Lucky {
             trace: Trace::default(),
             has_luck: true,
+            options: Options::default(),
         };
         stepper.begin_round().unwrap();
         for node in [0, 0, 1] {

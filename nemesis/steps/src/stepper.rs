@@ -1,8 +1,9 @@
 //! The interface between the code that chooses steps and the nodes that perform them.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::trace::{Action, Operation, Trace};
+use crate::finding::ProgressCheck;
+use crate::trace::{Action, Call, Operation, Trace};
 
 /// A system that runs one step at a time.
 pub trait Stepper {
@@ -20,6 +21,24 @@ pub trait Stepper {
 
     /// The record of the current round.
     fn trace(&self) -> &Trace;
+
+    /// What the steps may do.
+    fn options(&self) -> &Options;
+
+    /// Performs an [`Action::Wait`] in which the timers of several nodes fire, in the order of their deadlines, until one
+    /// of these nodes sends a message or responds. Overdue timers fire in the order of `nodes`.
+    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped>;
+
+    /// Moves all clocks without a step, as if all nodes had been paused.
+    fn skip_time(&mut self, ms: u64) -> Result<(), Stopped>;
+
+    /// Sets [`Trace::progress_check`].
+    fn set_progress_check(&mut self, check: Option<ProgressCheck>);
+
+    /// Whether a node is known to store its state. After a restart, any other node may rightly abstain.
+    fn stores_state(&self, _node: usize) -> bool {
+        true
+    }
 }
 
 /// The stepper performs no more steps: the time is up, or a node cannot be stepped. The stepper knows the reason.
@@ -28,7 +47,7 @@ pub trait Stepper {
 pub struct Stopped;
 
 /// What the steps of a run may do.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Options {
     /// The operations of a store with many keys. `None` for a decree.
     pub store: Option<Store>,
@@ -50,6 +69,21 @@ pub struct Options {
     pub may_kill: bool,
     /// Whether a node may lose power.
     pub may_cut_power: bool,
+    /// The sets of nodes that have to make progress. `None` if the search does not check progress.
+    pub quorums: Option<Quorums>,
+}
+
+/// The promise of a system to make progress without some of its nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Quorums {
+    /// The nodes of each role, and how many of them the system needs.
+    pub roles: Vec<(Vec<usize>, usize)>,
+    /// The nodes that are never silent, such as a fixed primary.
+    pub required: Vec<usize>,
+    /// The time that the descriptor allows for a failover, or 0.
+    pub failover_ms: u64,
+    /// Whether the requested faults break connections, so that the nodes have to replace them.
+    pub must_reconnect: bool,
 }
 
 /// The operations that the search of a replicated log may use.
@@ -69,7 +103,50 @@ pub enum Store {
     },
 }
 
+impl Store {
+    pub(crate) fn read(&self, key: u64) -> Operation {
+        let (function, argument) = match self {
+            Store::Registers { .. } => ("read".to_owned(), Value::Null),
+            Store::Objects { read, .. } => read.clone(),
+        };
+        Operation {
+            function,
+            key,
+            argument,
+        }
+    }
+
+    pub(crate) fn is_read(&self, call: &Call) -> bool {
+        match self {
+            Store::Registers { .. } => call.function == "read",
+            Store::Objects { read, .. } => call.function == read.0,
+        }
+    }
+
+    /// An update that differs from the earlier updates of the round.
+    pub(crate) fn write(&self, trace: &Trace, key: u64) -> Operation {
+        let number = trace.calls.iter().filter(|call| !self.is_read(call)).count();
+        let (function, argument) = match self {
+            // With these last digits, a reader does not mistake a value for a ballot such as 201.
+            Store::Registers { .. } => ("write".to_owned(), json!(106 + number / 4 * 10 + number % 4)),
+            Store::Objects { updates, .. } => updates[number % updates.len()].clone(),
+        };
+        Operation {
+            function,
+            key,
+            argument,
+        }
+    }
+}
+
 impl Options {
+    /// Whether a call is a proposal, a write or another update.
+    pub fn is_update(&self, call: &Call) -> bool {
+        self.store
+            .as_ref()
+            .map_or(call.argument.is_some(), |store| !store.is_read(call))
+    }
+
     pub(crate) fn may_crash(&self) -> bool {
         (self.may_kill || self.may_cut_power) && !self.crashable.is_empty()
     }

@@ -6,6 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::finding::{Exit, ProgressCheck};
+
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Trace {
@@ -36,6 +38,12 @@ pub struct Trace {
     /// The offset of the key whose calls are the violation.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub violated_key: u64,
+    /// The exit of a node in the last step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit: Option<Exit>,
+    /// The progress check that is running, or that the finding needs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress_check: Option<ProgressCheck>,
     /// The messages of a violation that arrive late or twice. Empty if the run had no experiments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub anomalies: Vec<Anomaly>,
@@ -62,6 +70,10 @@ pub struct Step {
     pub elapsed_ms: u64,
     /// What the nodes logged during the step.
     pub log: Vec<LogLine>,
+    /// For a wait of several nodes: these nodes, in the order in which their overdue timers fired. The action names the
+    /// node that ended the wait.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<usize>,
 }
 
 /// What the harness does in a step.
@@ -282,6 +294,33 @@ impl Trace {
             && (message.connection.is_none() || !self.messages[..index].iter().any(is_ahead))
     }
 
+    /// The messages that were sent or copied in a step.
+    pub fn sent_in(&self, step: usize) -> impl Iterator<Item = &Message> {
+        let first = self.messages.partition_point(|message| message.sent < step);
+        self.messages[first..]
+            .iter()
+            .take_while(move |message| message.sent == step)
+    }
+
+    /// The offset of a key that no call has used, as long as there is one.
+    pub(crate) fn unused_key(&self) -> u64 {
+        let last = self.calls.iter().map(|call| call.key).max();
+        last.map_or(1, |last| last + 1).min(KEYS_PER_ROUND - 1)
+    }
+
+    /// Whether a node has crashed and restarted.
+    pub fn has_restarted(&self, node: usize) -> bool {
+        (0..self.steps.len()).any(|step| self.is_restart(step) && self.actor(step) == Some(node))
+    }
+
+    /// The messages at which a step has reset a TCP connection.
+    pub fn resets(&self) -> impl Iterator<Item = &Message> {
+        self.steps.iter().filter_map(|step| match step.action {
+            Action::Drop { message } => Some(&self.messages[message]).filter(|it| it.connection.is_some()),
+            _ => None,
+        })
+    }
+
     /// The message that arrives in a step.
     pub fn delivered(&self, step: usize) -> Option<usize> {
         match self.steps[step].action {
@@ -332,11 +371,8 @@ impl Trace {
         else {
             return false;
         };
-        let first = self.messages.partition_point(|message| message.sent < step);
-        let mut sent = self.messages[first..]
-            .iter()
-            .take_while(|message| message.sent == step);
-        sent.any(|message| message.from == cause.to && ![cause.from, cause.to].contains(&message.to))
+        self.sent_in(step)
+            .any(|message| message.from == cause.to && ![cause.from, cause.to].contains(&message.to))
     }
 
     /// A step, the step that sent its message, and so on, up to a call, timer or crash.

@@ -75,7 +75,8 @@ impl AdviceRow {
         coverage: &Coverage,
         failed: &[&Rule],
     ) -> Vec<AdviceRow> {
-        let is_missing_evidence = results.verdict == Outcome::Unknown && results.unknown.is_none();
+        let is_missing_evidence =
+            results.verdict == Outcome::Unknown && results.unknown.is_none() && !results.is_finding();
         let Some(info) = results.run.as_ref().filter(|_| is_missing_evidence) else {
             return Vec::new();
         };
@@ -131,7 +132,8 @@ impl Results {
 }
 
 /// Causes that distort all other measurements, so that further advice would be a guess.
-const ROOT_CAUSES: [&str; 7] = [
+const ROOT_CAUSES: [&str; 8] = [
+    "step-file",
     "late-service",
     "open-files",
     "failed-restart",
@@ -162,6 +164,11 @@ impl Run<'_> {
             "stepped-messages-held" | "stepped-writes-read" => {
                 Some(AdviceRow::new("stepping", "", "--steps off"))
             }
+            evidence::STEPS_FIT => Some(AdviceRow::new(
+                "step-file",
+                "",
+                "correct the messages in the step file, or put the bug back and record new steps with --steps only",
+            )),
             "progress" | "worked-under-faults" => stalls::in_main_phase(self, rule),
             "recovered" | "final-reads" | "objects-answered" => stalls::at_the_end(self),
             // A run without a final phase was cut off.

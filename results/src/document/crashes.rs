@@ -8,7 +8,7 @@ use crate::log_file::{End, last_output};
 use crate::text::{line, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, RULE};
-use history::exit::Ending;
+use history::exit::{Ending, NodeExit};
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -63,6 +63,9 @@ pub struct CrashRow {
     pub sentence: String,
     /// Last lines that the program had written to its log. May be empty.
     pub log: Vec<String>,
+    /// The panic or failed assertion in that log, or the last line before a deliberate exit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
     /// A signature shared by crashes with the same cause: how the program ended and the log line that says
     /// why, with numbers removed.
     pub signature: String,
@@ -90,6 +93,7 @@ impl CrashRow {
             code: if crash.is_bug { CODE } else { RULE }.to_owned(),
             sentence: format!("{}.", crash.sentence()),
             log: Vec::new(),
+            message: None,
             signature: crash.cause(),
         }
     }
@@ -117,17 +121,36 @@ impl CrashRow {
         self.log = excerpt(output, reason);
         // A program that a signal killed had no warning, so its last line is unrelated to the crash.
         let stopped_on_purpose = self.status.is_some() || self.signal.as_deref() == Some("SIGABRT");
-        let reason = match reason {
-            // A Rust panic prints the location on one line and the message on the next.
-            Some(line) if output[line].ends_with(':') => output[line..].iter().take(2).collect(),
-            Some(line) => vec![&output[line]],
-            None => output.last().filter(|_| stopped_on_purpose).into_iter().collect(),
-        };
-        for line in reason {
-            self.signature.push_str(" · ");
-            self.signature.push_str(VARYING.replace_all(line, "#").trim());
-        }
+        let lines = fatal_lines(output, stopped_on_purpose);
+        self.signature += &without_numbers(lines);
+        self.message = (!lines.is_empty()).then(|| lines.join(" ").trim().to_owned());
     }
+}
+
+/// The lines that say why a program ended.
+fn fatal_lines(output: &[String], stopped_on_purpose: bool) -> &[String] {
+    match output.iter().rposition(|line| is_panic(line)) {
+        // A Rust panic prints the location on one line and the message on the next.
+        Some(line) if output[line].ends_with(':') => &output[line..output.len().min(line + 2)],
+        Some(line) => &output[line..=line],
+        None if stopped_on_purpose => &output[output.len().saturating_sub(1)..],
+        None => &[],
+    }
+}
+
+fn without_numbers(lines: &[String]) -> String {
+    lines
+        .iter()
+        .map(|line| format!(" · {}", VARYING.replace_all(line, "#").trim()))
+        .collect()
+}
+
+/// A text that exits with the same status and cause share. `output` is the end of the program's stderr.
+pub fn crash_signature(status: &str, output: &[String]) -> String {
+    without_numbers(fatal_lines(
+        output,
+        matches!(NodeExit::parse(status).ending, Ending::Status(_)),
+    ))
 }
 
 fn is_panic(line: &str) -> bool {

@@ -39,6 +39,10 @@ impl Replay {
 pub struct Replays {
     /// Number of replays.
     pub attempted: usize,
+    /// `stall` or `crash`, if the original run was unknown for that reason. A replay with the same reason then counts
+    /// like a violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
     /// Number of replays with a violation.
     pub invalid: usize,
     /// Number of replays that reproduced the original violation, with the same code or with one of
@@ -61,16 +65,23 @@ impl Replays {
     /// no replays.
     pub fn sum(replays: &[Replay], code: &str) -> Option<Replays> {
         let count = |is_counted: &dyn Fn(&Replay) -> bool| replays.iter().filter(|it| is_counted(it)).count();
-        let is_same = |it: &Replay| it.verdict == Outcome::Invalid && is_same_bug(code, &it.code);
+        let failure = match code {
+            evidence::PROGRESS => Some("stall"),
+            evidence::crashes::RULE => Some("crash"),
+            _ => None,
+        };
+        let has_failed = |it: &Replay| it.verdict == Outcome::Invalid || failure.is_some() && it.code == code;
+        let is_same = |it: &Replay| has_failed(it) && is_same_bug(code, &it.code);
         let mut other_symptoms = BTreeMap::new();
         for other in replays.iter().filter(|it| is_same(it) && it.code != code) {
             *other_symptoms.entry(other.code.clone()).or_default() += 1;
         }
-        let invalid = count(&|it| it.verdict == Outcome::Invalid);
+        let invalid = count(&has_failed);
         let error = count(&|it| it.verdict == Outcome::Error);
         let decided = replays.len() - error;
         (!replays.is_empty()).then(|| Replays {
             attempted: replays.len(),
+            failure: failure.map(str::to_owned),
             invalid,
             same_code: count(&is_same),
             other_symptoms,
@@ -95,13 +106,18 @@ impl Replays {
             (all, same) if all == same => ", of the same kind".to_owned(),
             (_, same) => format!(", {} of the same kind", count(same)),
         };
+        let failure = match &self.failure {
+            None => "violation".to_owned(),
+            Some(failure) if self.invalid == self.same_code => visible(failure, 20),
+            Some(failure) => format!("{} or a violation", visible(failure, 20)),
+        };
         let symptoms = if self.other_symptoms.is_empty() {
             String::new()
         } else {
             format!(" It also appeared as {}.", listed(&self.symptoms(), "and"))
         };
         format!(
-            "{} of {} had a violation{kind} (95 % interval: {:.0} to {:.0} %).{symptoms}{errors}",
+            "{} of {} had a {failure}{kind} (95 % interval: {:.0} to {:.0} %).{symptoms}{errors}",
             count(self.invalid),
             counted(decided, "replay"),
             low * 100.0,

@@ -1,12 +1,15 @@
 //! Adds the record of a stepped round to the results.
 
-use super::{Results, ViolationRow};
+use super::verdict::FINDING;
+use super::{Outcome, Results, ViolationRow};
 use crate::story::{self, Story};
-use crate::text::{capitalized, line};
+use crate::text::{capitalized, line, visible};
 use checker::AnyModel;
+use evidence::crashes;
+use history::exit::NodeExit;
 use std::io::ErrorKind;
 use std::path::Path;
-use steps::{KEYS_PER_ROUND, Trace};
+use steps::{Finding, KEYS_PER_ROUND, Trace};
 
 /// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
 pub const STEPS_FILE: &str = "steps.json";
@@ -22,6 +25,8 @@ impl Results {
     pub fn add_steps(&mut self, directory: &Path) {
         match read(directory) {
             Ok(None) => {}
+            // The timed part has shown that the nodes stalled only because they were stepped.
+            Ok(Some(trace)) if trace.finding() == Some(Finding::Stall) && !self.has_stepped_stall => return,
             Ok(Some(mut trace)) => {
                 // Cutting a text first could leave a part of a secret that no longer matches.
                 self.redaction.trace(&mut trace);
@@ -29,6 +34,7 @@ impl Results {
                 trace.comparison = trace.comparison.map(|text| line(&text));
                 self.remarks.extend(trace.comparison.clone());
                 self.steps = Some(trace);
+                self.describe_exit();
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
             }
             Err(problem) => {
@@ -42,6 +48,67 @@ impl Results {
         if directory.join(STEPS_FILE).is_file() {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
         }
+    }
+
+    /// Puts the step and the node's message into the headline of a crash.
+    fn describe_exit(&mut self) {
+        let (Some(Finding::Crash), Some(trace), Some(row)) =
+            (self.stepped_finding(), &self.steps, self.crashes.first())
+        else {
+            return;
+        };
+        let (Some(exit), step) = (&trace.exit, trace.steps.len()) else {
+            return;
+        };
+        let event = if trace.progress_check.is_some() {
+            "crashed in a progress check".to_owned()
+        } else if trace.is_failed_restart() {
+            format!("could not restart in step {step}")
+        } else {
+            format!("crashed in step {step}")
+        };
+        let ending = crashes::describe(&NodeExit::parse(&exit.status).ending);
+        let program = row
+            .program
+            .as_ref()
+            .map_or(String::new(), |name| format!("{}, ", visible(name, 40)));
+        let message = row.message.as_ref().map_or(".".to_owned(), |text| {
+            format!(": {}", visible(&story::without_timestamp(text), 200))
+        });
+        self.reason.sentence = line(&format!(
+            "{} {event} ({program}{ending}){message}",
+            visible(&row.node, 40)
+        ));
+        if self.verdict == Outcome::Unknown {
+            FINDING.clone_into(&mut self.reason.kind);
+            // The other rules have failed because of the crash.
+            self.reason.detail = Vec::from_iter(self.reason.detail.pop());
+            self.advice.clear();
+        }
+    }
+
+    /// Whether the run is unknown because a stepped round has found a stall or an exit, and not because evidence is missing.
+    pub fn is_finding(&self) -> bool {
+        self.reason.kind == FINDING
+    }
+
+    /// What the run's steps end in, if that is the reason for the verdict.
+    pub fn stepped_finding(&self) -> Option<Finding> {
+        let (trace, code) = (self.steps.as_ref()?, self.reason.code.as_str());
+        trace.finding().filter(|finding| match finding {
+            Finding::Violation => self.has_violating_steps(),
+            Finding::Stall => self.is_finding() && code == evidence::PROGRESS,
+            Finding::Crash => trace.exit.as_ref().is_some_and(|exit| {
+                // Crashes that only a bug explains come first, whenever they happened.
+                let is_bug = crashes::is_bug(&NodeExit::parse(&exit.status).ending);
+                code == if is_bug { crashes::CODE } else { crashes::RULE }
+            }),
+        })
+    }
+
+    /// Whether the run's steps repeat the run. Otherwise its timed faults have the reason for the verdict.
+    pub fn is_repeated_by_steps(&self) -> bool {
+        self.stepped_finding().is_some() || self.phase_s(history::Phase::Run.name()).is_none()
     }
 
     /// Whether the run has the steps of a round that ends in a violation.
@@ -81,6 +148,11 @@ impl Results {
 
     /// `Decree 7, step by step`
     pub(crate) fn story_title(&self, story: &Story<'_>) -> String {
+        match story.trace.finding() {
+            Some(Finding::Stall) => return "The stall, step by step".to_owned(),
+            Some(Finding::Crash) => return "The crash, step by step".to_owned(),
+            Some(Finding::Violation) | None => {}
+        }
         let noun = AnyModel::from_name(&self.model).map_or("key", AnyModel::noun);
         let key = story.trace.key.saturating_add(story.trace.violated_key);
         format!("{} {key}, step by step", capitalized(noun))

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 /// Reason for a verdict.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReasonGiven {
-    /// `violation`, `checker-limit`, `evidence`, `error` or `none`.
+    /// `violation`, `checker-limit`, `evidence`, `error` or `none`; `finding` for a stall or an exit in a stepped round.
     pub kind: String,
     /// Kind of violation, such as `register.stale-read`, or the failed evidence rule. Otherwise empty.
     pub code: String,
@@ -30,12 +30,16 @@ pub struct ReasonGiven {
     pub detail: Vec<String>,
 }
 
+/// The kind of reason of an unknown run whose stepped rounds have found a stall or an exit.
+pub const FINDING: &str = "finding";
+
 /// The rule that the checker decided every object.
 const CHECKER_FINISHED: &str = "checker-finished";
 
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
-const CAUSES: [&[&str]; 8] = [
+const CAUSES: [&[&str]; 9] = [
     &[crashes::RULE],
+    &[evidence::STEPS_FIT],
     &["upgrades-succeeded", CHECKER_FINISHED, "something-judged"],
     &["run-finished"],
     &["recovered"],
@@ -89,6 +93,18 @@ pub fn decide(
         return (Outcome::Invalid, reason);
     }
     let failed = failed_rules(rules, strictness);
+    if let Some(stall) = evidence::stepped_stall(history).filter(|stall| !stall.is_doubtful)
+        && let Some(rule) = failed.iter().find(|rule| rule.rule == evidence::PROGRESS)
+    {
+        let detail = vec![
+            stall_advice(&stall),
+            format!("No violation was found in {operations}."),
+        ];
+        return (
+            Outcome::Unknown,
+            reason(FINDING, &rule.rule, as_sentence(rule), detail),
+        );
+    }
     if let Some(first) = failed.first() {
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
@@ -100,6 +116,15 @@ pub fn decide(
     let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(coverage)));
     let sentence = valid_sentence(history, analysis, coverage);
     (Outcome::Valid, reason("none", "", sentence, detail))
+}
+
+/// The keys with which a descriptor can say that a stall is no bug.
+fn stall_advice(stall: &steps::StallNote) -> String {
+    let slow = "If the system may take longer to recover, raise failover_ms in its descriptor.";
+    if stall.silent.is_empty() {
+        return slow.to_owned();
+    }
+    format!("{slow} If it needs more nodes by design, set tolerated_failures; 0 means that it needs all.")
 }
 
 /// Whether a failed rule makes the run invalid: a crash shows a bug, or the user required the rule.
@@ -237,7 +262,9 @@ fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, Strin
     let sentence = match failed.rule.as_str() {
         CHECKER_FINISHED => return ("checker-limit", checker_limit_sentence(analysis)),
         // Short enough for lists. The detail adds that no violation was found.
-        crashes::RULE | "run-finished" | "elements-accounted-for" => as_sentence(failed),
+        crashes::RULE | evidence::STEPS_FIT | "run-finished" | "elements-accounted-for" => {
+            as_sentence(failed)
+        }
         _ if cause_rank(failed).is_some() => {
             format!("{}; no violation was found.", capitalized_value(failed))
         }

@@ -8,9 +8,9 @@
 use crate::document::{Outcome, Results};
 use crate::text::{line, visible};
 
-/// Formats the annotation of an invalid run, without a newline. `None` for any other verdict.
+/// Formats the annotation of an invalid run, or of a stall or crash with steps, without a newline.
 pub fn annotation(results: &Results) -> Option<String> {
-    if results.verdict != Outcome::Invalid {
+    if results.verdict != Outcome::Invalid && !results.is_finding() {
         return None;
     }
     let title = match &results.run {

@@ -2,7 +2,7 @@
 //!
 //! | result | test case |
 //! | --- | --- |
-//! | violation, crash that shows a bug | *failure*, with the reason as message and the terminal summary as text |
+//! | violation, crash that shows a bug, stall or exit in a stepped round | *failure*, with the reason as message and the terminal summary as text |
 //! | undecided check, failed evidence rule, run without a verdict | *error*, because none of these is a pass |
 //! | rule that does not apply, failed evidence rule in an invalid run | *skipped* |
 //!
@@ -88,7 +88,9 @@ fn add_properties(suite: &mut TestSuite, results: &Results, directory: Option<&s
 
 fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
     let is_reason = check.keys.is_some() || results.violations.is_empty();
-    let (kind, error_type, message) = match check.verdict.as_str() {
+    let is_found = results.is_finding() && check.name == results.reason.code.replace('-', " ");
+    let verdict = if is_found { "invalid" } else { &check.verdict };
+    let (kind, error_type, message) = match verdict {
         "valid" => return TestCaseStatus::success(),
         "invalid" if is_reason => (
             NonSuccessKind::Failure,
@@ -102,14 +104,14 @@ fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
             (NonSuccessKind::Failure, error_type, &check.result)
         }
         // Missing evidence does not matter if the run is invalid.
-        verdict if results.verdict == Outcome::Invalid || verdict == "not-asked" => {
+        verdict if results.verdict == Outcome::Invalid || results.is_finding() || verdict == "not-asked" => {
             let mut skipped = TestCaseStatus::skipped();
             skipped.set_message(line(&check.result));
             return skipped;
         }
         _ => (NonSuccessKind::Error, "unknown", &check.result),
     };
-    let description = (check.verdict == "invalid").then(|| block.to_owned());
+    let description = (verdict == "invalid").then(|| block.to_owned());
     problem(kind, error_type, message, description)
 }
 

@@ -37,18 +37,23 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             blocks.extend(counterexample.blocks());
             blocks.extend(steps(results));
         }
+        (Outcome::Unknown, ..) if results.is_finding() => {
+            blocks.extend(steps(results).into_iter().chain([detail]))
+        }
         (Outcome::Unknown, _, Some(unknown)) => blocks.extend(checker_limit(results, unknown)),
-        (Outcome::Unknown, _, None) => blocks.extend(missing_evidence(results)),
+        (Outcome::Unknown, _, None) => {
+            blocks.extend(missing_evidence(results).into_iter().chain(steps(results)))
+        }
         (Outcome::Valid, ..) if !results.is_step_replay() => {}
         // Also a legal history in which a node crashed or a required rule failed.
-        (Outcome::Valid | Outcome::Invalid, ..) => blocks.push(detail),
+        (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
     }
     blocks
 }
 
-/// The story of a stepped round that ends in a violation.
+/// The story of a stepped round that ends in a finding.
 pub fn steps(results: &Results) -> Vec<Block<'_>> {
-    let Some(story) = results.story().filter(|story| story.trace.is_violation) else {
+    let Some(story) = results.story().filter(|story| story.trace.has_finding()) else {
         return Vec::new();
     };
     let title = format!("{} ({}):", results.story_title(&story), story.size());

@@ -212,7 +212,7 @@ impl Screen {
         }
         let Some(run) = &results.run else { return };
         let replay = ["replay", directory, "--times", "10"].map(str::to_owned);
-        if results.has_violating_steps() && results.files.contains_key("steps") {
+        if results.stepped_finding().is_some() && results.files.contains_key("steps") {
             self.labelled("steps", &format!("{directory}/{STEPS_FILE}, for --schedule"));
             // Steps are deterministic, so one replay is enough.
             self.command("replay", &replay[..2]);

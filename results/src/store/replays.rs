@@ -9,6 +9,16 @@ const FILE: &str = "replays.jsonl";
 const BYTES_MAX: u64 = 8 << 20;
 
 impl RunDir {
+    /// The step file that repeats the run. `None` if the run's timed faults repeat it.
+    pub fn step_file(&self) -> Option<std::path::PathBuf> {
+        let file = self.file(super::STEPS_FILE);
+        (file.is_file()
+            && self
+                .results()
+                .is_none_or(|results| results.is_repeated_by_steps()))
+        .then_some(file)
+    }
+
     /// Reads the results of the replays of this run, in order. Invalid lines, such as a truncated
     /// one, are skipped.
     pub fn replays(&self) -> Vec<Replay> {

@@ -67,6 +67,14 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         place.refers_to("step", [anomaly.step], 0..steps)?;
         place.refers_to("step", anomaly.overtaken_by, 0..anomaly.step)?;
     }
+    if let Some(exit) = &trace.exit {
+        Place("exit", 0).refers_to("node", [exit.node], 0..nodes)?;
+    }
+    if let Some(check) = &trace.progress_check {
+        let place = Place("progress_check", 0);
+        place.refers_to("node", check.nodes.iter().copied(), 0..nodes)?;
+        place.refers_to("step", [check.first_step], 0..steps)?;
+    }
     Ok(())
 }
 

@@ -75,7 +75,10 @@ impl Story<'_> {
     pub(super) fn find_folds(&self) -> Vec<bool> {
         let trace = self.trace;
         // Without readable values, any message may be the one that matters.
-        let can_tell = trace.has_keys() && (0..trace.messages.len()).any(|message| self.has_value(message));
+        // The values say nothing about a stall or a crash.
+        let can_tell = trace.has_keys()
+            && (trace.is_violation || !trace.has_finding())
+            && (0..trace.messages.len()).any(|message| self.has_value(message));
         let votes = self.reigns.iter().flat_map(|reign| trace.lineage(reign.step));
         let votes = BTreeSet::from_iter(votes);
         let is_routine = |step: usize| {

@@ -84,6 +84,10 @@ impl Story<'_> {
                 let gap = format!("… {} in the report", counted(skipped.len(), "more step"));
                 lines.push((vec![Span::new(gap, Style::Quiet)], 0));
             }
+            if let Some(heading) = self.heading(steps[0]) {
+                lines.extend((steps[0] > 0).then(Default::default));
+                lines.push((vec![Span::new(heading, Style::Fault)], 0));
+            }
             if !is_folded(steps[0]) {
                 effects.extend(self.log_lines(steps[steps.len() - 1]));
             }
@@ -105,6 +109,10 @@ impl Story<'_> {
                 let line = [vec![Span::plain(format!("{number:>digits$}  "))], line].concat();
                 lines.push((line, digits + 2 + indent + 2));
             }
+        }
+        for (node, ending) in self.endings(total) {
+            let text = format!("{:>digits$}  {} {ending}", "✕", self.node(node));
+            lines.push((vec![Span::new(text, Style::Fault)], digits + 2));
         }
         lines
     }

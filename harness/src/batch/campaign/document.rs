@@ -19,6 +19,8 @@ use std::path::{Component, Path, PathBuf};
 /// The name of the format.
 pub const SCHEMA: &str = "harness.campaign/v1";
 pub const FILE: &str = "campaign.json";
+/// The code of a stall among the findings.
+pub const STALL: &str = "stall";
 
 pub fn schema() -> serde_json::Value {
     schemars::schema_for!(Campaign).to_value()
@@ -113,6 +115,9 @@ pub struct RunRow {
     /// The node crashes in this run, regardless of the verdict. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<ViolationKind>,
+    /// The stall that a stepped round has found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall: Option<ViolationKind>,
     /// Number of faults.
     pub faults: usize,
     /// Duration of the whole run, in seconds.
@@ -214,7 +219,7 @@ impl Combination {
 
 impl RunRow {
     pub fn problems(&self) -> impl Iterator<Item = &ViolationKind> {
-        self.violations.iter().chain(&self.crashes)
+        self.violations.iter().chain(&self.crashes).chain(&self.stall)
     }
 }
 

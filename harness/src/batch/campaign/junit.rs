@@ -43,6 +43,14 @@ fn status(campaign: &Campaign, combination: &Combination, runs: &[&RunRow]) -> T
             .map_or("violation", |kind| kind.code.as_str());
         return problem(NonSuccessKind::Failure, code, &run.sentence, Some(findings()));
     }
+    if let Some(stall) = runs.iter().find_map(|run| run.stall.as_ref()) {
+        return problem(
+            NonSuccessKind::Failure,
+            &stall.code,
+            &stall.sentence,
+            Some(findings()),
+        );
+    }
     if let Some(crash) = runs.iter().find_map(|run| run.crashes.first()) {
         return problem(
             NonSuccessKind::Error,

@@ -68,6 +68,7 @@ impl Job {
             sentence: String::new(),
             violations: Vec::new(),
             crashes: Vec::new(),
+            stall: None,
             faults: 0,
             took_s: took.as_secs_f64(),
             main_phase_s: None,
@@ -81,6 +82,13 @@ impl Job {
                 row.sentence = line(reason(results));
                 row.violations = violations(results);
                 row.crashes = crashes(results);
+                row.stall =
+                    (results.stepped_finding() == Some(steps::Finding::Stall)).then(|| ViolationKind {
+                        code: super::document::STALL.to_owned(),
+                        sentence: row.sentence.clone(),
+                        operations: None,
+                        signature: None,
+                    });
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
                 if let Some(points) = &results.crash_points {

@@ -103,7 +103,12 @@ pub fn describe(finding: &Finding) -> String {
 pub fn headline(campaign: &Campaign) -> String {
     let is_crash = |finding: &&Finding| finding.signature.is_some();
     let crashes = campaign.findings.iter().filter(is_crash).count();
-    let violations = campaign.findings.len() - crashes;
+    let stalls = campaign
+        .findings
+        .iter()
+        .filter(|finding| finding.code == super::document::STALL)
+        .count();
+    let violations = campaign.findings.len() - crashes - stalls;
     let mut parts = Vec::new();
     if violations > 0 {
         parts.push(counted(violations, "distinct violation"));
@@ -113,6 +118,7 @@ pub fn headline(campaign: &Campaign) -> String {
         1 => parts.push("1 distinct crash".to_owned()),
         _ => parts.push(format!("{} distinct crashes", count(crashes))),
     }
+    parts.extend((stalls > 0).then(|| counted(stalls, "stall")));
     let violations = if parts.is_empty() {
         "No violation".to_owned()
     } else {
@@ -222,10 +228,10 @@ pub fn repeat(run: &SmallestRun) -> String {
     format!("harness {}", visible(&command(&run.command), 2000))
 }
 
-/// The runs without a verdict, except runs with a crash, which are listed among the findings.
+/// The runs without a verdict, except runs with a crash or a stall, which are listed among the findings.
 pub fn undecided_runs(campaign: &Campaign) -> impl Iterator<Item = &RunRow> {
     campaign.runs.iter().filter(|run| match run.verdict {
-        Outcome::Unknown => run.crashes.is_empty(),
+        Outcome::Unknown => run.problems().next().is_none(),
         verdict => verdict == Outcome::Error,
     })
 }

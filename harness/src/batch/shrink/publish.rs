@@ -3,7 +3,6 @@
 use super::runs::SCHEDULE;
 use crate::run::analysis;
 use anyhow::Result;
-use results::store::STEPS_FILE;
 use results::{Replay, RunDir, Store};
 use std::path::Path;
 
@@ -26,7 +25,7 @@ fn use_own_schedule(run: &RunDir) -> Result<()> {
     let Some(mut info) = run.info() else {
         return Ok(());
     };
-    let steps = Some(run.file(STEPS_FILE)).filter(|steps| steps.is_file());
+    let steps = run.step_file();
     let schedule = steps.unwrap_or_else(|| run.file(SCHEDULE)).display().to_string();
     let flag = info.argv.iter().position(|word| word == "--schedule");
     let Some(value) = flag.and_then(|index| info.argv.get_mut(index + 1)) else {

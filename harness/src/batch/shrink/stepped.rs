@@ -1,4 +1,4 @@
-//! Shrinks a violation as a stepped round, which is much smaller and more reliable than timed faults.
+//! Shrinks a finding as a stepped round, which is much smaller and more reliable than timed faults.
 //!
 //! A stepped round is replayed and shrunk again, with more time than its run had. For a timed round, stepped rounds
 //! search for the same failure, with only the kinds of fault that the timed round had.
@@ -44,10 +44,9 @@ pub async fn shrink(
     stop: &Stop,
 ) -> Result<Attempt> {
     let seconds = |duration: Duration| format!("{:.3}s", duration.as_secs_f64());
-    let steps = run.file(STEPS_FILE);
     let search_time = setup.budget.mul_f64(SEARCH_SHARE).min(SEARCH_TIME_MAX);
     let mut options = vec![("--shrink-budget", seconds(setup.budget.mul_f64(SHRINK_SHARE)))];
-    if steps.is_file() {
+    if let Some(steps) = run.step_file() {
         options.push(("--schedule", steps.display().to_string()));
     } else {
         options.extend([
@@ -58,7 +57,8 @@ pub async fn shrink(
     }
     let (end, directory) = (Instant::now() + setup.budget, setup.scratch.join("steps"));
     let found = execute(setup.command.for_steps(case, &options), &directory, end, stop).await;
-    let Some(found) = found.filter(|results| results.has_violating_steps() && setup.failure.is_in(results))
+    let Some(found) =
+        found.filter(|results| results.stepped_finding().is_some() && setup.failure.is_in(results))
     else {
         return Ok(Attempt {
             smallest: None,

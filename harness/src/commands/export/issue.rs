@@ -72,7 +72,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     let mut argv = replay::arguments(run, &info, Part::All)?;
     let mut files = Vec::new();
     let schedule = match std::fs::read_to_string(run.file(STEPS_FILE)) {
-        Ok(steps) if results.has_violating_steps() => Some((STEPS_FILE, steps)),
+        Ok(steps) if results.stepped_finding().is_some() => Some((STEPS_FILE, steps)),
         _ => schedule(run, results).map(|faults| ("schedule.json", faults)),
     };
     if let Some(index) = argv.iter().position(|word| word == "--schedule")

@@ -48,7 +48,7 @@ impl Session {
             rating = Rating::Failed;
         }
         if let Some(violation) =
-            Oracle::from_file(&self.history, self.workload.kind.model, key, &[])?.violation()
+            Oracle::new(&self.spec.recorder, self.workload.kind.model, key, &[]).violation()
         {
             let line = "the nodes decide one of the proposed values: they do not";
             let is_proposed = |result: &Value| outcomes.iter().any(|(value, _)| value == result);

@@ -24,7 +24,12 @@ impl Session {
         let history = self
             .history
             .with_file_name(format!("trial-{}.jsonl", self.fresh_keys));
-        let header = header(&self.workload, &self.nodes, self.spec.timeout);
+        let header = header(
+            &self.workload.name,
+            self.workload.kind.model,
+            &self.nodes,
+            self.spec.timeout,
+        );
         let setup = (Promises::default(), self.spec.recorder.setup.clone());
         let recorder = Recorder::create(
             &history,
@@ -39,6 +44,7 @@ impl Session {
             framing: Arc::default(),
             ..self.spec.clone()
         };
+        spec.recorder.restart_excerpt(true);
         let node = &self.nodes[home];
         let client = Client::new(0, node, &testbed.cluster.ip(node).to_string(), None, &spec)?;
         let mut trial = Session {

@@ -87,7 +87,7 @@ impl CheckSettings {
     }
 
     /// The checker settings for a history. Options take precedence over its header.
-    pub(super) fn for_history(&self, history: &History, model: AnyModel) -> Result<checker::Settings> {
+    pub fn for_history(&self, history: &History, model: AnyModel) -> Result<checker::Settings> {
         let settings = self.checker();
         check_promises(&settings.promises, model)?;
         if let (None, Some(name)) = (self.isolation, &history.promises.isolation) {

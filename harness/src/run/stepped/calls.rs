@@ -3,12 +3,13 @@
 use crate::client::{Client, ClientSpec, StepSignal};
 use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
-use anyhow::Result;
+use anyhow::{Context, Result};
 use cluster::Cluster;
-use descriptor::Values;
+use descriptor::{Operations, Values};
 use history::EventType;
 use serde_json::Value;
 use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use steps::{Action, Call, Operation, Outcome, Trace};
 use tokio::runtime::Handle;
@@ -17,6 +18,8 @@ use tokio::task::JoinHandle;
 
 /// Longer than any round.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(600);
+/// The longest time for which a step waits until a client program is ready.
+const PROGRAM_START_MAX: Duration = Duration::from_secs(5);
 
 pub struct Calls<'a> {
     plan: &'a Plan,
@@ -25,6 +28,10 @@ pub struct Calls<'a> {
     spec: &'a ClientSpec,
     update: &'static str,
     idle: Vec<Client>,
+    /// The numbers of the clients that have talked to the current nodes.
+    used: Vec<u64>,
+    /// False for a client program that gets ready only with the help of the nodes, and so needs further steps.
+    awaits_programs: bool,
     /// The operations in flight, oldest first.
     open: Vec<OpenCall>,
     /// The numbers that the round has proposed, each with the value that the system got.
@@ -57,33 +64,62 @@ impl<'a> Calls<'a> {
             spec,
             update,
             idle: std::mem::take(clients),
+            used: Vec::new(),
+            awaits_programs: true,
             open: Vec::new(),
             values: Vec::new(),
             only_value: None,
             steps: Arc::default(),
         };
-        let spec = ClientSpec {
-            timeout: CLIENT_TIMEOUT,
-            steps: Some(Arc::clone(&calls.steps)),
-            ..spec.clone()
-        };
-        calls.reconnect(&spec)?;
+        calls.reconnect(&calls.stepped_spec(), |_| true)?;
         Ok(calls)
     }
 
     /// The clients for the main phase. No operation may be open.
     pub fn into_clients(mut self) -> Result<Vec<Client>> {
-        self.reconnect(self.spec)?;
-        self.idle.sort_by_key(Client::number);
+        self.reconnect(self.spec, |_| true)?;
         Ok(self.idle)
     }
 
-    fn reconnect(&mut self, spec: &ClientSpec) -> Result<()> {
-        let clients = self
-            .idle
-            .drain(..)
-            .map(|client| client.reconnected(self.cluster, spec));
-        self.idle = clients.collect::<Result<_>>()?;
+    fn stepped_spec(&self) -> ClientSpec {
+        ClientSpec {
+            timeout: CLIENT_TIMEOUT,
+            steps: Some(Arc::clone(&self.steps)),
+            ..self.spec.clone()
+        }
+    }
+
+    /// Prepares the clients for new nodes, which would not know their sessions. No operation may be open.
+    pub fn forget_nodes(&mut self) -> Result<()> {
+        let used = std::mem::take(&mut self.used);
+        self.reconnect(&self.stepped_spec(), |client| used.contains(&client.number()))
+    }
+
+    /// Ends the connections and programs of some clients, and deletes the files of client programs except their logs.
+    fn reconnect(&mut self, spec: &ClientSpec, is_selected: impl Fn(&Client) -> bool) -> Result<()> {
+        let renewed = |client| {
+            if is_selected(&client) {
+                client.reconnected(self.cluster, spec)
+            } else {
+                Ok(client)
+            }
+        };
+        self.idle = self.idle.drain(..).map(renewed).collect::<Result<_>>()?;
+        // A replay gives each call to the same client.
+        self.idle.sort_by_key(Client::number);
+        for path in spec
+            .dir
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+        {
+            if path.extension().is_none_or(|extension| extension != "log") {
+                let removed = std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir_all(&path));
+                removed.with_context(|| format!("cannot delete {}", path.display()))?;
+            }
+        }
         Ok(())
     }
 
@@ -139,10 +175,16 @@ impl<'a> Calls<'a> {
         }
         let operation = PlannedOperation::new(trace.key + operation.key, f, Argument::Fixed(argument));
         let (mut client, (interest, give_up)) = (self.idle.remove(client), oneshot::channel());
+        self.used.push(client.number());
+        let (starting, started) = mpsc::channel::<()>();
         let task = tokio::spawn(async move {
-            let outcome = client.perform_until(&operation, give_up).await;
+            let outcome = client.perform_until(&operation, give_up, starting).await;
             (client, outcome)
         });
+        // A program that sleeps during its start looks idle, and would send its request in a later step.
+        if self.awaits_programs && matches!(*self.plan.operations, Operations::Program(_)) {
+            self.awaits_programs = started.recv_timeout(PROGRAM_START_MAX) != Err(RecvTimeoutError::Timeout);
+        }
         self.open.push(OpenCall {
             index,
             interest,
@@ -185,12 +227,6 @@ impl<'a> Calls<'a> {
         known.map_or_else(|| value.clone(), |(number, _)| (*number).into())
     }
 
-    /// An argument, with the first number that stands for the same value.
-    pub fn canonical(&self, argument: &Value) -> Value {
-        let known = self.values.iter().find(|(known, _)| argument == known);
-        known.map_or_else(|| argument.clone(), |(_, value)| self.number_of(value))
-    }
-
     /// Lets the clients that wait for a decision read again, after an action that is not yet in the trace. Returns
     /// whether there are any.
     ///
@@ -206,7 +242,7 @@ impl<'a> Calls<'a> {
             Action::Wait { .. } => is_silent,
             _ => false,
         };
-        let proposers = if !trace.calls.iter().any(has_value) {
+        let proposers = if trace.progress_check.is_some() || !trace.calls.iter().any(has_value) {
             self.plan.nodes.clone()
         } else if is_due {
             vec![self.plan.nodes[trace.origin(action)].clone()]
@@ -250,6 +286,11 @@ impl<'a> Calls<'a> {
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,
         };
-        self.idle.push(client);
+        // Each client that a round uses has to be renewed. Only an own model can tell the clients apart.
+        let takes_turns = crate::model_program::is_custom(self.plan.kind.model);
+        let position = self
+            .idle
+            .partition_point(|other| takes_turns || other.number() < client.number());
+        self.idle.insert(position, client);
     }
 }

@@ -2,10 +2,13 @@
 
 use super::content::Contents;
 use crate::client::Framing;
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
-use cluster::{Backend, Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StoppedClocks};
+use cluster::{
+    Backend, Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks,
+};
 use disk::{Aim, LossPolicy};
+use history::exit::NodeExit;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 use steps::{Crash, LogLine};
@@ -32,12 +35,14 @@ const WARM_UP_PERIODS: u32 = 10;
 const WARM_UP_MIN: Duration = Duration::from_secs(1);
 /// The most exchanges of messages in one period.
 const WARM_UP_EXCHANGES_MAX: usize = 20;
+/// In a wait of several nodes, a timer is late by at most this part of the limit.
+const FAIR_PAUSES_MIN: u32 = 50;
 /// The most lines of output that a step keeps.
 const LOG_LINES_MAX: usize = 20;
 
 /// A node stays busy, or does not restart. The round cannot go on, but other rounds may be possible.
 #[derive(Debug)]
-pub struct Stuck(String);
+pub struct Stuck(pub String);
 
 impl std::fmt::Display for Stuck {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -63,6 +68,8 @@ pub struct Nodes<'a> {
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
     logs: Vec<UnboundedReceiver<LogMatch>>,
+    /// All that each node has written to stderr in the last step.
+    pub errors: Vec<Vec<String>>,
     /// Whether the messages before the first step stay held.
     holds_early_messages: bool,
     /// The time at which a start is given up.
@@ -87,9 +94,20 @@ impl<'a> Nodes<'a> {
             holds_early_messages: false,
             start_deadline: None,
             is_cold: false,
+            errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
             logs: cluster.nodes().iter().map(follow).collect(),
         })
+    }
+
+    /// The directory of the run.
+    pub fn directory(&self) -> &std::path::Path {
+        self.cluster.directory()
+    }
+
+    /// Whether some nodes start after others, as nodes that join a first node do.
+    pub fn have_start_order(&self) -> bool {
+        self.cluster.start_groups().len() > 1
     }
 
     pub fn are_up(&self) -> bool {
@@ -302,29 +320,70 @@ impl<'a> Nodes<'a> {
         Ok(())
     }
 
-    /// Lets time pass and fires the timers of one node, until the node sends a message or `has_responded`.
-    pub fn wait(&mut self, node: usize, limit: Duration, has_responded: impl Fn() -> bool) -> Result<()> {
-        let mut passed = Duration::ZERO;
-        while !self.network.has_sent(node) && !has_responded() {
+    /// Moves all clocks, without firing a timeout.
+    pub fn skip_time(&mut self, time: Duration) -> Result<()> {
+        self.clocks.advance(time);
+        self.settle()
+    }
+
+    /// Lets time pass and fires the timers of some nodes, until one of them sends a message or `has_responded`. Returns the
+    /// node that was woken last, when all nodes are idle.
+    pub fn wait(
+        &mut self,
+        nodes: &[usize],
+        limit: Duration,
+        has_responded: impl Fn() -> bool,
+    ) -> Result<usize> {
+        let (mut passed, mut woken, mut is_settled) = (Duration::ZERO, nodes[0], false);
+        let running = |it: &Self| {
+            nodes
+                .iter()
+                .filter(|&&node| it.cluster.state(&it.cluster.nodes()[node]) == NodeState::Up)
+                .count()
+        };
+        let running_before = running(self);
+        let sender = |it: &Self| nodes.iter().copied().find(|&node| it.network.has_sent(node));
+        let is_over = |it: &Self| sender(it).is_some() || has_responded() || running(it) < running_before;
+        let lateness_max = if nodes.len() > 1 {
+            limit / FAIR_PAUSES_MIN
+        } else {
+            limit
+        };
+        while !is_over(self) {
+            let mut timers = Vec::from_iter(
+                nodes
+                    .iter()
+                    .map(|&node| (self.clocks.next_timer(node).unwrap_or(limit), node)),
+            );
+            timers.sort_by_key(|(left, _)| *left);
             // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
             // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
-            let pause_min = passed / if self.is_cold { 12 } else { 4 };
-            let pause = self.clocks.next_timer(node).unwrap_or(limit).max(pause_min);
-            let pause = pause.max(Duration::from_micros(100)).min(limit - passed);
-            let has_expired = self.advance(pause);
-            let is_due = self.clocks.next_timer(node) == Some(Duration::ZERO);
-            if is_due {
-                self.clocks.fire_timers(node)?;
-            }
-            if is_due || has_expired {
-                self.settle()?;
+            let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
+            let pause = timers[0]
+                .0
+                .max(pause_min)
+                .max(Duration::from_micros(100))
+                .min(limit - passed);
+            let mut is_busy = self.advance(pause);
+            for (position, (_, node)) in timers.into_iter().enumerate() {
+                if (position == 0 || !is_over(self)) && self.clocks.next_timer(node) == Some(Duration::ZERO) {
+                    self.clocks.fire_timers(node)?;
+                    (is_busy, woken) = (true, node);
+                }
+                if std::mem::take(&mut is_busy) {
+                    self.settle()?;
+                    is_settled = true;
+                }
             }
             passed += pause;
             if passed >= limit {
                 break;
             }
         }
-        Ok(())
+        if !is_settled {
+            self.settle()?;
+        }
+        Ok(sender(self).unwrap_or(woken))
     }
 
     /// Freezes a node's disk before its next sync, until the result is dropped.
@@ -349,17 +408,46 @@ impl<'a> Nodes<'a> {
         self.settle()
     }
 
-    pub fn restart(&mut self, node: usize) -> Result<()> {
+    /// Starts a node that is down. If the node exits instead, even with the help of its peers, returns its status.
+    pub fn restart(&mut self, node: usize) -> Result<Option<String>> {
         let (cluster, name) = (self.cluster, &self.cluster.nodes()[node]);
         self.advance(RESTART_TIME);
-        let started = self.start(cluster.start(name), Some(node))?;
-        started.map(drop).map_err(|error| {
-            let error = error.to_string();
-            let reason = error.lines().next().unwrap_or_default();
-            anyhow!(Stuck(format!(
-                "a restart failed while the messages were held: {reason}"
-            )))
-        })
+        let Err(error) = self.start(cluster.start(name), Some(node))? else {
+            return Ok(None);
+        };
+        let text = error.to_string();
+        // A held connection of the last process can occupy the port.
+        if let StartError::Exited {
+            companion, status, ..
+        } = error
+            && !text.to_lowercase().contains("already in use")
+        {
+            let may_need_peers = self.network.has_sent(node);
+            if !may_need_peers || self.exits_despite_peers(node)? {
+                let ending = NodeExit::parse(&status).ending;
+                return Ok(Some(
+                    NodeExit {
+                        program: companion,
+                        ending,
+                    }
+                    .to_string(),
+                ));
+            }
+        }
+        let reason = text.lines().next().unwrap_or_default();
+        bail!(Stuck(format!(
+            "a restart failed while the messages were held: {reason}"
+        )))
+    }
+
+    /// Starts a node again, while all new messages arrive and all timers fire.
+    fn exits_despite_peers(&mut self, node: usize) -> Result<bool> {
+        let (cluster, was_cold) = (self.cluster, std::mem::take(&mut self.is_cold));
+        self.network.clear();
+        self.warm_up()?;
+        let started = self.start(cluster.start(&cluster.nodes()[node]), None)?;
+        self.is_cold = was_cold;
+        Ok(matches!(started, Err(StartError::Exited { .. })))
     }
 
     /// The changes in the network since the last call. All messages have to pass here, so that they can be decoded.
@@ -389,6 +477,10 @@ impl<'a> Nodes<'a> {
             let mut new: Vec<LogMatch> = std::iter::from_fn(|| log.try_recv().ok()).collect();
             // The stdout of a Maelstrom node has its messages.
             new.retain(|line| !is_maelstrom || line.stream != cluster::LogStream::Stdout);
+            let errors = new
+                .iter()
+                .filter(|line| line.stream != cluster::LogStream::Stdout);
+            self.errors[node] = errors.map(|line| line.line.clone()).collect();
             lines.extend(new.into_iter().take(LOG_LINES_MAX).map(|line| LogLine {
                 node,
                 text: protocols::secret::mask(&line.line).into_owned(),

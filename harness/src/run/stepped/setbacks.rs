@@ -30,6 +30,9 @@ impl Setbacks {
             (self.has_completed_round, self.stuck_rounds) = (true, 0);
             return true;
         }
+        if stepper.recover_from_early_exit() {
+            return true;
+        }
         let Some((stuck, follows_broken_connection)) = stepper.stuck_node() else {
             return false;
         };
@@ -42,6 +45,7 @@ impl Setbacks {
                  without crashes and resets. Check that the program handles the end of a connection, and a restart."
             ));
             search.avoid_broken_connections();
+            stepper.avoid_resets();
         } else if self.has_completed_round && self.stuck_rounds < STUCK_ROUNDS_MAX {
             if !std::mem::replace(&mut self.has_noted, true) {
                 log::println(&format!(

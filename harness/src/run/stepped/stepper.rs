@@ -1,29 +1,31 @@
-//! Performs steps on real nodes, and records them in a trace.
+//! Performs steps on real nodes, and records them in a trace. `start` begins a round.
+
+mod start;
 
 use super::calls::Calls;
 use super::handshakes;
 use super::nodes::{Nodes, SlowStart, Stuck};
+use super::oracle::{EarlyExit, Oracle};
 use super::receipts::Receipts;
+use super::stored::Storage;
 use crate::client::Client;
-use crate::plan::stepping::{Stepping, Task};
-use crate::plan::{Mode, Plan};
+use crate::plan::Plan;
+use crate::plan::stepping::{self, Stepping, Task};
 use anyhow::Result;
 use cluster::network::{HoldEvents, MessageId, SentMessage};
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha8Rng;
-use serde_json::json;
-use std::collections::BTreeSet;
+use history::Note;
+use nemesis::Journal;
 use std::time::{Duration, Instant};
-use steps::{Action, Crash, Fate, Message, Operation, Outcome, Step, Stepper, Stopped, Trace};
+use steps::{Action, Crash, Fate, Message, Operation, Options, ProgressCheck, Step, Stepper, Stopped, Trace};
 use tokio::sync::watch;
 
 /// The most syncs that may precede the response of a node that is about to lose power.
 const SYNCS_MAX: usize = 16;
-/// A system with keys keeps its nodes if their start takes longer than this. Otherwise each round gets new nodes, as a
-/// replay does: state such as a ballot counter can outlive a key, and make the replay differ.
-const SLOW_START: Duration = Duration::from_secs(3);
-/// The most rounds for which nodes are kept.
-const ROUNDS_PER_START: u64 = 100;
+/// A progress check that has begun may exceed the deadline by this time, because half a check proves nothing.
+const CHECK_OVERTIME: Duration = Duration::from_secs(30);
+/// The confirmation of a stall takes at least this much real time for each span, because the timers of client programs
+/// and of the kernel are not stopped.
+const REAL_TIME_PER_SPAN: Duration = Duration::from_millis(300);
 /// The most handshakes that are delivered in one step. Further handshakes become messages of the trace.
 const HANDSHAKES_MAX: usize = 200;
 
@@ -32,6 +34,17 @@ pub struct ClusterStepper<'a> {
     stepping: &'a Stepping,
     nodes: Nodes<'a>,
     calls: Calls<'a>,
+    oracle: Oracle<'a>,
+    options: Options,
+    storage: Storage,
+    /// Whether the next round begins as soon as the nodes are ready.
+    starts_cold: bool,
+    /// Whether a failed start may be tried again in the other way, cold or warm.
+    may_change_start: bool,
+    /// Whether an update has succeeded in any round.
+    has_served: bool,
+    /// When the clocks last jumped in the confirmation of a stall.
+    last_jump: Option<Instant>,
     trace: Trace,
     /// The network's name for each message of the trace.
     ids: Vec<MessageId>,
@@ -44,7 +57,7 @@ pub struct ClusterStepper<'a> {
     stop: watch::Receiver<bool>,
     /// The time after which no step begins.
     deadline: Option<Instant>,
-    /// Whether the rounds repeat a violation, to shrink it.
+    /// Whether the rounds repeat a finding, to shrink it.
     is_repeating: bool,
     obstacle: Option<anyhow::Error>,
     /// Whether the round has had a crash, or a reset of a connection.
@@ -57,9 +70,22 @@ impl<'a> ClusterStepper<'a> {
         stepping: &'a Stepping,
         nodes: Nodes<'a>,
         calls: Calls<'a>,
+        options: Options,
         stop: watch::Receiver<bool>,
     ) -> Self {
+        let is_search = matches!(stepping.task, Task::Search(_));
+        let starts_cold = stepping.starts_cold(nodes.have_start_order());
+        let mut oracle = Oracle::new(plan, calls.spec());
+        oracle.excuses_resets = is_search && !stepping::breaks_connections(&plan.config);
+        oracle.excuses_early_exits = is_search && starts_cold;
         ClusterStepper {
+            oracle,
+            options,
+            starts_cold,
+            may_change_start: is_search && starts_cold,
+            has_served: false,
+            last_jump: None,
+            storage: Storage::new(nodes.directory(), &plan.nodes),
             plan,
             stepping,
             nodes,
@@ -96,9 +122,42 @@ impl<'a> ClusterStepper<'a> {
         (self.obstacle, self.start_time) = (None, Duration::ZERO);
     }
 
-    /// From now on, each round has the key of the current round, and starts on nodes without data, as in a replay.
-    pub fn begin_repetitions(&mut self) {
-        self.is_repeating = true;
+    /// If a node may have exited only because it could not join its cluster, lets later rounds begin with a warm-up.
+    pub fn recover_from_early_exit(&mut self) -> bool {
+        let is_early = self
+            .obstacle
+            .take_if(|obstacle| obstacle.is::<EarlyExit>())
+            .is_some();
+        if is_early {
+            (self.starts_cold, self.oracle.excuses_early_exits) = (false, false);
+        }
+        is_early
+    }
+
+    /// Lets no progress check reset a connection.
+    pub fn avoid_resets(&mut self) {
+        self.options.may_reset = false;
+    }
+
+    /// Lets later rounds go on after a node has exited.
+    pub fn tolerate_exits(&mut self) {
+        self.oracle.reports_exits = false;
+    }
+
+    pub fn has_served(&self) -> bool {
+        self.has_served
+    }
+
+    /// From now on, each round has the key and the seed of this round, and starts on nodes without data, as in a replay.
+    pub fn begin_repetitions(&mut self, round: &Trace) {
+        (self.is_repeating, self.may_change_start, self.starts_cold) = (true, false, round.starts_cold);
+        (self.trace.key, self.trace.seed) = (round.key, round.seed);
+        (self.oracle.reports_exits, self.oracle.excuses_early_exits) = (!round.is_violation, false);
+    }
+
+    /// Moves the deadline to this time, unless it is earlier.
+    pub fn limit_deadline(&mut self, latest: Instant) {
+        self.set_deadline(self.deadline.map_or(latest, |deadline| deadline.min(latest)));
     }
 
     /// The number of rounds that have begun.
@@ -128,7 +187,14 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<(), Stopped> {
-        let is_late = self.deadline.is_some_and(|deadline| Instant::now() > deadline);
+        let overtime = self
+            .trace
+            .progress_check
+            .as_ref()
+            .map_or(Duration::ZERO, |_| CHECK_OVERTIME);
+        let is_late = self
+            .deadline
+            .is_some_and(|deadline| Instant::now() > deadline + overtime);
         if is_late || *self.stop.borrow() || self.obstacle.is_some() {
             return Err(Stopped);
         }
@@ -137,81 +203,6 @@ impl<'a> ClusterStepper<'a> {
             self.obstacle = Some(error).filter(|error| !error.is::<SlowStart>() || self.rounds == 0);
             Stopped
         })
-    }
-
-    fn begin(&mut self) -> Result<()> {
-        self.end_round();
-        tracing::debug!("round {} had {} steps", self.rounds, self.trace.steps.len());
-        self.has_broken_connection = false;
-        let has_worked = self
-            .trace
-            .calls
-            .iter()
-            .any(|call| matches!(call.outcome, Outcome::Ok(_)));
-        let keeps_nodes = self.plan.mode != Mode::Rounds
-            && !self.stepping.is_store
-            && !self.is_repeating
-            && self.start_time > SLOW_START
-            && !self.rounds.is_multiple_of(ROUNDS_PER_START)
-            && has_worked
-            && self.nodes.are_up();
-        let seed = self.trace.seed.filter(|_| keeps_nodes || self.is_repeating);
-        let seed = seed.unwrap_or_else(|| self.next_seed());
-        if keeps_nodes {
-            // Messages of the last round must not block their connections.
-            let left = self.trace.messages.iter().zip(&self.ids);
-            left.filter(|(message, _)| message.fate == Fate::Held)
-                .for_each(|(_, id)| self.nodes.deliver(*id));
-            self.nodes.warm_up()?;
-        } else {
-            let began = Instant::now();
-            self.nodes.reset(seed)?;
-            self.nodes.start_all(self.stepping.starts_cold())?;
-            self.start_time = began.elapsed();
-        }
-        if let Some(decrees) = self
-            .calls
-            .spec()
-            .decrees
-            .as_ref()
-            .filter(|_| self.plan.mode == Mode::Rounds && self.rounds > 0)
-        {
-            decrees.next_round();
-        }
-        self.rounds += 1;
-        // With a single value per round, the second round shows whether a node remembers the first.
-        let is_probe = self.plan.mode == Mode::Rounds
-            && self.rounds <= 2
-            && matches!(self.stepping.task, Task::Search(_));
-        self.calls
-            .begin_round((is_probe && !self.is_repeating).then_some(self.rounds));
-        self.trace = Trace {
-            nodes: self.plan.nodes.clone(),
-            seed: Some(seed),
-            starts_cold: self.stepping.starts_cold(),
-            key: if self.is_repeating {
-                self.trace.key
-            } else {
-                self.stepping.key(self.rounds)
-            },
-            ..Trace::default()
-        };
-        self.ids.clear();
-        self.receipts = Receipts::default();
-        self.nodes.take_log();
-        self.nodes.take_elapsed();
-        Ok(())
-    }
-
-    /// The seed of the step file, or a seed of the next round. It is small enough for any reader of JSON.
-    fn next_seed(&self) -> u64 {
-        let mut random = ChaCha8Rng::seed_from_u64(self.plan.seed);
-        random.set_stream(self.rounds);
-        match &self.stepping.task {
-            Task::Search(_) => random.next_u64() >> 16,
-            // The steps of a file without a seed may need luck, which each replay should try anew.
-            Task::Replay(script) => script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
-        }
     }
 
     fn step(&mut self, action: Action) -> Result<()> {
@@ -235,7 +226,8 @@ impl<'a> ClusterStepper<'a> {
             Action::Wait { node, limit_ms } => {
                 let has_responded = || self.calls.has_response();
                 self.nodes
-                    .wait(node, Duration::from_millis(limit_ms), has_responded)?;
+                    .wait(&[node], Duration::from_millis(limit_ms), has_responded)?;
+                return self.record(action);
             }
             Action::Crash { node, kind } => {
                 self.nodes.crash(node, kind)?;
@@ -343,7 +335,17 @@ impl<'a> ClusterStepper<'a> {
         if self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
         }
-        self.nodes.restart(node)
+        if let Some(status) = self.nodes.restart(node)? {
+            let (recorder, node) = (&self.calls.spec().recorder, self.plan.nodes[node].clone());
+            // The cluster reports only some kinds of failed start as exits.
+            self.nodes.settle()?;
+            let mut exits = recorder.take_exits();
+            exits.retain(|(other, _)| *other != node);
+            for (node, status) in exits.into_iter().chain([(node, status)]) {
+                recorder.note(Note::Exit { node, status });
+            }
+        }
+        Ok(())
     }
 
     /// Completes the handshakes of new connections, and returns the other events of the step.
@@ -396,9 +398,9 @@ impl<'a> ClusterStepper<'a> {
                 },
             });
         }
-        for (id, message) in self.ids.iter().zip(&mut self.trace.messages) {
-            if events.lost.contains(id) {
-                message.fate = Fate::Lost(step);
+        for lost in &events.lost {
+            if let Some(index) = self.ids.iter().rposition(|id| id == lost) {
+                self.trace.messages[index].fate = Fate::Lost(step);
             }
         }
         self.calls.collect(&mut self.trace);
@@ -406,62 +408,26 @@ impl<'a> ClusterStepper<'a> {
             action,
             elapsed_ms: self.nodes.take_elapsed().as_millis() as u64,
             log: self.nodes.take_log(),
+            waiting: Vec::new(),
         });
-        let ended = self.trace.calls.iter().filter(|call| call.ended == Some(step));
-        for key in BTreeSet::from_iter(ended.map(|call| call.key)) {
-            if !self.trace.is_violation && self.is_violation(key)? {
-                (self.trace.is_violation, self.trace.violated_key) = (true, key);
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks the calls on a key of the round. Calls that end in the same step, or in the step in which another call starts,
-    /// count as concurrent, so the history has every violation that this finds.
-    fn is_violation(&self, key: u64) -> Result<bool> {
-        if let Some(decrees) = self
-            .calls
-            .spec()
-            .decrees
-            .as_ref()
-            .filter(|_| self.plan.mode == Mode::Rounds)
-        {
-            decrees.check_reset()?;
-            if decrees.needs_second_round() {
-                return Ok(false);
-            }
-        }
-        let mut events = Vec::new();
-        for (process, call) in self.trace.calls.iter().filter(|call| call.key == key).enumerate() {
-            let argument = call
-                .argument
-                .as_ref()
-                .map(|argument| self.calls.canonical(argument));
-            let event =
-                |kind, value| json!({"process": process, "type": kind, "f": call.function, "value": value});
-            events.push((2 * call.started, event("invoke", argument.unwrap_or_default())));
-            let completion = match &call.outcome {
-                Outcome::Ok(value) => event("ok", value.clone()),
-                Outcome::Fail => event("fail", json!(null)),
-                Outcome::Pending | Outcome::Info => continue,
-            };
-            events.push((2 * call.ended.unwrap_or(call.started) + 1, completion));
-        }
-        events.sort_by_key(|(time, _)| *time);
-        let lines: Vec<String> = events.iter().map(|(_, event)| format!("{event}\n")).collect();
-        let mut history = history::read_bytes(lines.concat().as_bytes())?;
-        history.setup.own_values = self.calls.spec().recorder.setup.own_values;
-        let analysis = self
-            .plan
-            .kind
-            .model
-            .check(&history, &checker::Settings::default())?;
-        Ok(!analysis.violations.is_empty())
+        self.has_served = self.has_served
+            || self
+                .trace
+                .calls
+                .iter()
+                .any(|call| call.is_ok() && self.options.is_update(call));
+        self.oracle.judge(&mut self.trace, &self.nodes.errors)
     }
 }
 
 impl Stepper for ClusterStepper<'_> {
     fn begin_round(&mut self) -> Result<(), Stopped> {
+        // A round that cannot begin must not seem to have the finding of the last round.
+        (
+            self.trace.is_violation,
+            self.trace.exit,
+            self.trace.progress_check,
+        ) = (false, None, None);
         self.attempt(Self::begin)
     }
 
@@ -474,6 +440,45 @@ impl Stepper for ClusterStepper<'_> {
             stepper.nodes.begin_step()?;
             stepper.start_call(node, operation, Action::Call { node })
         })
+    }
+
+    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
+        self.attempt(|stepper| {
+            stepper.nodes.begin_step()?;
+            let has_responded = || stepper.calls.has_response();
+            let node = stepper
+                .nodes
+                .wait(nodes, Duration::from_millis(limit_ms), has_responded)?;
+            stepper.record(Action::Wait { node, limit_ms })?;
+            stepper
+                .trace
+                .steps
+                .last_mut()
+                .expect("the step was recorded")
+                .waiting = nodes.to_vec();
+            Ok(())
+        })
+    }
+
+    fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {
+        self.attempt(|stepper| {
+            let since_jump = stepper.last_jump.map_or(Duration::MAX, |jump| jump.elapsed());
+            std::thread::sleep(REAL_TIME_PER_SPAN.saturating_sub(since_jump));
+            stepper.last_jump = Some(Instant::now());
+            stepper.nodes.skip_time(Duration::from_millis(ms))
+        })
+    }
+
+    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
+        self.trace.progress_check = check;
+    }
+
+    fn stores_state(&self, node: usize) -> bool {
+        self.storage.stores_state[node]
+    }
+
+    fn options(&self) -> &Options {
+        &self.options
     }
 
     fn trace(&self) -> &Trace {

@@ -24,6 +24,12 @@ pub(super) enum Kind {
     UnknownNode(String),
     Missing(Pattern),
     NoDatagram(Pattern),
+    /// A progress check has ended without a result.
+    Undecided,
+    /// The node does not serve the call.
+    NotServed(String),
+    /// The round had its finding before this step.
+    NotReached,
     Content {
         expected: Pattern,
         actual: Pattern,
@@ -35,10 +41,33 @@ pub(super) enum Kind {
     },
 }
 
+impl Kind {
+    /// Whether no fix of a bug explains the difference.
+    pub(super) fn is_impossible(&self) -> bool {
+        matches!(
+            self,
+            Kind::UnknownNode(_) | Kind::NoDatagram(_) | Kind::Undecided | Kind::NotServed(_)
+        )
+    }
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "In step {}, {}.", self.step, self.event())
+    }
+}
+
+impl Difference {
+    pub(super) fn clause(&self) -> String {
+        format!("in step {}, {}", self.step, self.event())
+    }
+
+    fn event(&self) -> String {
         let sentence = match &self.kind {
             Kind::UnknownNode(node) => format!("the system has no node {node}"),
+            Kind::Undecided => "the progress check ended without a result".to_owned(),
+            Kind::NotServed(node) => format!("the descriptor does not let {node} serve the call"),
+            Kind::NotReached => "the round had already ended in a finding".to_owned(),
             Kind::Missing(message) => format!(
                 "{} had not sent {} to {}",
                 message.from,
@@ -73,15 +102,14 @@ impl fmt::Display for Difference {
                 }
             },
         };
-        write!(f, "In step {}, ", self.step)?;
-        for character in sentence.chars() {
-            if character.is_control() {
-                write!(f, "{}", character.escape_default())?;
+        let escaped = |c: char| {
+            if c.is_control() {
+                c.escape_default().to_string()
             } else {
-                write!(f, "{character}")?;
+                c.to_string()
             }
-        }
-        write!(f, ".")
+        };
+        sentence.chars().map(escaped).collect()
     }
 }
 

@@ -18,6 +18,8 @@ enum Fit {
     Cause,
     /// The message was sent in another step, and has the content.
     Content,
+    /// The message was sent in the right step, and has all words of the pattern and more.
+    CauseAndWords,
     CauseAndShape,
 }
 
@@ -47,7 +49,7 @@ impl Replay<'_> {
             .filter(|pattern| pattern.sent_in == Some(number));
         expected.all(|pattern| {
             self.best(pattern)
-                .is_some_and(|(_, fit)| fit == Fit::CauseAndShape)
+                .is_some_and(|(_, fit)| fit >= Fit::CauseAndWords)
         })
     }
 
@@ -112,7 +114,15 @@ impl Replay<'_> {
             |expected: &Content| expected.has_shape_of(content) && !self.has_other_tag(content, expected);
         let has_shape = expected.is_none_or(has_type_of);
         if pattern.sent_in.is_some() && pattern.sent_in == cause {
-            return Some(if has_shape { Fit::CauseAndShape } else { Fit::Cause });
+            return Some(if has_shape {
+                Fit::CauseAndShape
+            } else if expected
+                .is_some_and(|expected| content.extends(expected) || content.is_quoted_by(expected))
+            {
+                Fit::CauseAndWords
+            } else {
+                Fit::Cause
+            });
         }
         let is_meant_later = self.later_patterns().any(|later| {
             later.sent_in == cause
@@ -130,12 +140,14 @@ impl Replay<'_> {
             );
             let is_text = message.text.is_some() && !is_binary(pattern);
             // All binary messages of a protocol can have one size, which then says too little.
-            (has_shape && (is_text || is_timed || self.has_stable_tags == Some(true))).then_some(Fit::Shape)
+            (has_shape && (is_text || is_timed || self.replayed.has_stable_tags == Some(true)))
+                .then_some(Fit::Shape)
         }
     }
 
     pub(super) fn has_other_tag(&self, content: &Content, expected: &Content) -> bool {
-        self.has_stable_tags == Some(true) && expected.tag().is_some_and(|tag| content.tag() != Some(tag))
+        self.replayed.has_stable_tags == Some(true)
+            && expected.tag().is_some_and(|tag| content.tag() != Some(tag))
     }
 
     fn is_on_link(&self, message: &Message, pattern: &Pattern) -> bool {

@@ -7,7 +7,7 @@
 //! ]}
 //! ```
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -18,6 +18,9 @@ use crate::trace::{Crash, KEYS_PER_ROUND, Operation};
 const VERSION: u64 = 1;
 /// The limit of a wait that names none.
 const DEFAULT_WAIT_MS: u64 = 1000;
+/// The first span of a progress check that names none, and the shortest span.
+const DEFAULT_SPAN_MS: u64 = 5000;
+const SPAN_MS_MIN: u64 = 1000;
 /// The longest wait: an hour.
 const WAIT_MS_MAX: u64 = 3_600_000;
 
@@ -48,6 +51,7 @@ enum Verb {
     Duplicate,
     Drop,
     Wait,
+    Serve,
     Crash,
     DeliverAndCutPower,
 }
@@ -65,6 +69,8 @@ struct Line {
     verb: Verb,
     #[serde(skip_serializing_if = "Option::is_none")]
     node: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nodes: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -268,6 +274,12 @@ impl Line {
             node: Some(node),
             ..Line::default()
         };
+        let among = |verb, nodes, limit_ms| Line {
+            verb,
+            nodes: Some(nodes),
+            limit_ms: Some(limit_ms),
+            ..Line::default()
+        };
         let line = match step.instruction.clone() {
             Instruction::Propose { node, value } => Line {
                 value: Some(value),
@@ -284,6 +296,8 @@ impl Line {
                 limit_ms: Some(limit_ms),
                 ..at(Verb::Wait, node)
             },
+            Instruction::WaitTogether { nodes, limit_ms } => among(Verb::Wait, nodes, limit_ms),
+            Instruction::Serve { nodes, limit_ms } => among(Verb::Serve, nodes, limit_ms),
             Instruction::Crash { node, kind } => Line {
                 kind: Some(kind),
                 ..at(Verb::Crash, node)
@@ -348,6 +362,22 @@ impl Line {
         })
     }
 
+    fn take_limit(&mut self, default_ms: u64, min_ms: u64) -> Result<u64, String> {
+        match self.limit_ms.take().unwrap_or(default_ms) {
+            ms if ms < min_ms => Err(format!("\"limit_ms\" is {ms}; use at least {min_ms}")),
+            ms if ms > WAIT_MS_MAX => Err(format!("\"limit_ms\" is {ms}; use at most {WAIT_MS_MAX}")),
+            ms => Ok(ms),
+        }
+    }
+
+    fn take_nodes(&mut self) -> Result<Vec<String>, String> {
+        let nodes = self.nodes.take().unwrap_or_default();
+        if nodes.is_empty() || nodes.iter().collect::<HashSet<_>>().len() < nodes.len() {
+            return Err(r#""nodes" has to list different nodes, as in ["n1", "n2"]"#.to_owned());
+        }
+        Ok(nodes)
+    }
+
     fn take_operation(&mut self) -> Result<Operation, String> {
         let key = self.key.take().unwrap_or(0);
         if key >= KEYS_PER_ROUND {
@@ -390,10 +420,17 @@ impl Line {
                     node: name(&mut self.node, "node")?,
                 });
             }
+            Verb::Serve => {
+                return Ok(Instruction::Serve {
+                    nodes: self.take_nodes()?,
+                    limit_ms: self.take_limit(DEFAULT_SPAN_MS, SPAN_MS_MIN)?,
+                });
+            }
             Verb::Wait => {
-                let limit_ms = self.limit_ms.take().unwrap_or(DEFAULT_WAIT_MS);
-                if limit_ms > WAIT_MS_MAX {
-                    return Err(format!("\"limit_ms\" is {limit_ms}; use at most {WAIT_MS_MAX}"));
+                let limit_ms = self.take_limit(DEFAULT_WAIT_MS, 0)?;
+                if self.node.is_none() && self.nodes.is_some() {
+                    let nodes = self.take_nodes()?;
+                    return Ok(Instruction::WaitTogether { nodes, limit_ms });
                 }
                 return Ok(Instruction::Wait {
                     node: name(&mut self.node, "node")?,

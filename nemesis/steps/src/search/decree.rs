@@ -7,7 +7,7 @@
 //! - `plans` are fixed situations that depend on one rule of Paxos, and a `contest` draws new such situations.
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
 //! - `unstructured` rounds need no recognition.
-//! - The `agenda` chooses among these.
+//! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
 
 mod agenda;
 mod conclusion;
@@ -16,23 +16,32 @@ mod execute;
 mod plans;
 mod recognise;
 mod round;
+mod service;
 mod unstructured;
 
 pub(super) use conclusion::conclude;
 
 use rand_chacha::ChaCha8Rng;
 
+use super::majorities::Majorities;
 use super::{End, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped};
 use agenda::{Agenda, Theme};
 use recognise::{Profile, Recognition};
 use round::Round;
 
+/// The first round that checks progress follows the survey and the experiment. Further such rounds begin when the plans
+/// have had their first turn.
+const FIRST_CHECK: usize = 3;
+const SECOND_CHECK: usize = 20;
+const ROUNDS_PER_CHECK: usize = 5;
+
 #[derive(Debug, Default)]
 pub(super) struct DecreeSearch {
     profile: Profile,
     recognition: Recognition,
     agenda: Agenda,
+    rounds: usize,
 }
 
 impl DecreeSearch {
@@ -40,8 +49,22 @@ impl DecreeSearch {
         &mut self,
         stepper: &mut impl Stepper,
         options: &Options,
+        majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
+        self.rounds += 1;
+        if let Some(quorums) = &options.quorums
+            && (self.rounds == FIRST_CHECK
+                || self.rounds >= SECOND_CHECK && self.rounds.is_multiple_of(ROUNDS_PER_CHECK))
+            && majorities.are_due()
+        {
+            let may_go_on = self.check_progress(stepper, (options, quorums), majorities, rng)?;
+            return if may_go_on {
+                conclude(stepper, options)
+            } else {
+                Ok(())
+            };
+        }
         let theme = self.agenda.next(options, &self.profile, &self.recognition);
         let mut round = Round::new(stepper, options, &mut self.profile, rng);
         let played = match theme {
@@ -56,7 +79,7 @@ impl DecreeSearch {
             return Err(Stopped);
         }
         self.agenda
-            .record(theme, is_reached || stepper.trace().is_violation);
+            .record(theme, is_reached || stepper.trace().has_finding());
         conclude(stepper, options)
     }
 

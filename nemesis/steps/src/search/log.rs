@@ -3,13 +3,16 @@
 //! A round is a series of short *reigns*: a bare majority elects a leader, which gets a few calls, and whose messages
 //! reach only some nodes. The search reads no message. It sees who sends to whom, and how calls end.
 //!
-//! - A `round` has random `reigns`, or one of the `situations` that these seldom reach. `duties` are the work of one
-//!   leader, and the `ledger` chooses the keys to write and to read.
+//! - A `round` plays a plan of the `agenda`: random `reigns`, `disorder`, or one of the `situations` that these seldom
+//!   reach. It ends with the progress checks of `service`.
+//! - `duties` are the work of one leader, and the `ledger` chooses the keys to write and to read.
 //! - The `player` carries out the `moves`, with the help of `delivery` and `election`. It draws nothing, so `simplify`
 //!   can play a round again with fewer moves.
 //! - The `profile` learns how this system elects a leader, and `polling` whether its nodes notice input at once.
 
+mod agenda;
 mod delivery;
+mod disorder;
 mod duties;
 mod election;
 mod ledger;
@@ -19,14 +22,17 @@ mod polling;
 mod profile;
 mod reigns;
 mod round;
+mod service;
 mod simplify;
 mod situations;
 
 use rand_chacha::ChaCha8Rng;
 
-use super::{End, LogReport, Played};
+use super::majorities::Majorities;
+use super::{End, LogReport, Played, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped, Store};
 use crate::trace::Trace;
+use agenda::Agenda;
 use ledger::Ledger;
 use moves::{Election, Method, Move, Sign, Talk, Until};
 use player::Player;
@@ -41,9 +47,8 @@ const CONCLUSION_ATTEMPTS: usize = 12;
 pub(super) struct LogSearch {
     profile: Profile,
     report: LogReport,
-    /// The number of rounds since the survey.
-    turns: usize,
-    /// The moves of the last round.
+    agenda: Agenda,
+    /// The moves of the last round with a finding.
     moves: Vec<simplify::PlayedMove>,
 }
 
@@ -52,22 +57,30 @@ impl LogSearch {
         &mut self,
         stepper: &mut impl Stepper,
         options: &Options,
+        majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
-        let agenda = situations::agenda(options, &self.profile);
-        let situation = agenda[self.turns % agenda.len()];
-        self.turns += usize::from(self.profile.is_known());
+        let plan = self
+            .profile
+            .is_known()
+            .then(|| self.agenda.next(options, &self.profile));
         let mut round = Round::new(
             Player::new(stepper, self.profile.polling),
             options,
             &mut self.profile,
+            majorities,
             rng,
         );
-        let played = round.play(situation);
+        let played = round.play(plan);
+        if let Some(plan) = plan.filter(|_| round.is_reached || !matches!(played, Err(End::Stopped))) {
+            self.agenda.record(plan, round.is_reached);
+        }
         round.profile.timeouts_ms.append(&mut round.player.timeouts_ms);
         round.profile.polling = round.player.polling;
         round.ledger.count(round.player.trace(), &mut self.report);
-        self.moves = round.player.into_moves();
+        if round.player.trace().has_finding() {
+            self.moves = round.player.into_moves();
+        }
         stop_only(played)
     }
 
@@ -80,8 +93,9 @@ impl LogSearch {
         simplify::simplify(self.moves.clone(), trace, self.profile.polling, stepper, report)
     }
 
-    pub(super) fn report(&self) -> LogReport {
-        self.report
+    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
+        report.log = Some(self.report);
+        self.agenda.fill(report, options, &self.profile);
     }
 }
 

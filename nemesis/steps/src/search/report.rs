@@ -1,5 +1,7 @@
 //! What a search has recognised and reached, as data and in words.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +26,9 @@ pub struct SearchReport {
     /// The changes of leader, if the system is a store with many keys. The fields about Paxos are then empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log: Option<LogReport>,
+    /// The progress checks. Absent if the run has none, or has found a stall or a crash.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub progress: Option<ProgressReport>,
     /// Null if the search has not recognised two phases.
     pub protocol: Option<Protocol>,
     /// The plans that have reached their situation.
@@ -32,6 +37,9 @@ pub struct SearchReport {
     pub plans_missed: Vec<String>,
     /// The plans for which no time was left.
     pub plans_not_played: Vec<String>,
+    /// The plans that the faults or the system rule out, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub plans_skipped: BTreeMap<String, String>,
     /// The rounds in which two proposals were kept in conflict under random disturbances.
     pub contests: usize,
     /// The rounds of random steps, which need no recognition.
@@ -51,6 +59,16 @@ pub struct LogReport {
     pub acknowledged_writes: usize,
     /// The acknowledged writes whose key was read after a later change of leader.
     pub writes_read_again: usize,
+}
+
+/// How often a majority had to complete an update while the other nodes were silent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ProgressReport {
+    /// The checks in which an update succeeded.
+    pub passed: usize,
+    /// The checks that ended without a result.
+    pub undecided: usize,
 }
 
 /// The shape of a proposal.
@@ -145,25 +163,42 @@ impl SearchReport {
             return "no message between the nodes was seen".to_owned();
         }
         if let Some(log) = self.log {
-            return format!("{}; {}", counted(self.rounds, "round"), log.summary());
+            parts.extend([counted(self.rounds, "round"), log.summary()]);
+        } else {
+            let protocol = self.protocol.as_ref().map(Protocol::summary);
+            parts.push(protocol.unwrap_or_else(|| "the phases of Paxos were not recognised".to_owned()));
         }
-        match &self.protocol {
-            None => parts.push("the phases of Paxos were not recognised".to_owned()),
-            Some(protocol) => parts.extend([protocol.summary(), self.plans()]),
-        }
+        parts.extend(self.plans());
         parts.extend((self.contests > 0).then(|| counted(self.contests, "contest")));
         let unstructured = counted(self.unstructured_rounds, "round");
         parts.extend((self.unstructured_rounds > 0).then(|| format!("{unstructured} of random steps")));
+        parts.extend(self.progress.map(ProgressReport::summary));
         parts.join("; ")
     }
 
-    fn plans(&self) -> String {
-        let (reached, later) = (self.plans_reached.len(), self.plans_not_played.len());
-        let all = counted(reached + self.plans_missed.len() + later, "plan");
-        if later == 0 {
-            format!("{reached} of {all} reached")
-        } else {
-            format!("{reached} of {all} reached, {later} not played")
+    fn plans(&self) -> Option<String> {
+        let (reached, later, skipped) = (
+            self.plans_reached.len(),
+            self.plans_not_played.len(),
+            self.plans_skipped.len(),
+        );
+        let all = reached + self.plans_missed.len() + later + skipped;
+        let mut text = format!("{reached} of {} reached", counted(all, "plan"));
+        for (count, fate) in [(later, "not played"), (skipped, "ruled out")] {
+            if count > 0 {
+                text += &format!(", {count} {fate}");
+            }
+        }
+        (all > 0).then_some(text)
+    }
+}
+
+impl ProgressReport {
+    fn summary(self) -> String {
+        let passed = counted(self.passed, "progress check");
+        match self.undecided {
+            0 => format!("{passed} passed"),
+            undecided => format!("{passed} passed, {undecided} undecided"),
         }
     }
 }

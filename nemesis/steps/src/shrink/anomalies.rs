@@ -1,4 +1,4 @@
-//! Finds the messages that arrive late or twice, and tests whether the violation needs that.
+//! Finds the messages that arrive late or twice, and tests whether the finding needs that.
 //!
 //! An *attempt* is a call, timer or restart, with the chain of messages that follows from it. A message is late if its
 //! receiver has moved on: to a newer attempt, or to a newer message from the same sender. Most late messages are
@@ -14,8 +14,12 @@ use crate::trace::{Action, Anomaly, Fate, Trace};
 /// The most messages that are delivered after the script of an experiment.
 const FURTHER_DELIVERIES_MAX: usize = 60;
 
-/// The late messages and the duplicates of a trace, untested.
+/// The late messages and the duplicates of a trace, untested. A stall has none, because each test would need a
+/// confirmation.
 pub fn anomalies(trace: &Trace) -> Vec<Anomaly> {
+    if trace.progress_check.is_some() {
+        return Vec::new();
+    }
     // For each step, the first step of its attempt.
     let mut attempts: Vec<usize> = Vec::new();
     let mut found = Vec::new();
@@ -56,6 +60,7 @@ fn matters_in_log(trace: &Trace, reigns: &[Reign], anomaly: &Anomaly) -> bool {
             .iter()
             .any(|call| call.is_ok() && call.ended == Some(step))
             || reigns.iter().any(|reign| reign.step == step)
+            || trace.exit.is_some() && step + 1 == trace.steps.len()
     };
     let attempt = trace.lineage(step).last().unwrap_or(step);
     let is_from_earlier_reign = reigns
@@ -113,7 +118,7 @@ fn past(trace: &Trace, delivery: usize) -> Vec<bool> {
     is_past
 }
 
-/// Returns a violation with its anomalies, of which as many are tested as the stepper has time for.
+/// Returns a round with its anomalies, of which as many are tested as the stepper has time for.
 pub fn test_anomalies(trace: Trace, stepper: &mut impl Stepper) -> Trace {
     let mut anomalies = anomalies(&trace);
     // A late request explains more bugs than a late response does.
@@ -129,7 +134,7 @@ pub fn test_anomalies(trace: Trace, stepper: &mut impl Stepper) -> Trace {
     Trace { anomalies, ..trace }
 }
 
-/// Whether the violation disappears without the anomaly. `None` if the replay differed even before the change.
+/// Whether the finding disappears without the anomaly. `None` if the replay differed even before the change.
 fn experiment(trace: &Trace, anomaly: &Anomaly, stepper: &mut impl Stepper) -> Result<Option<bool>, Stopped> {
     let (order, unchanged) = match anomaly.overtaken_by {
         Some(newer) => in_order(trace, anomaly.step, newer),
@@ -140,10 +145,10 @@ fn experiment(trace: &Trace, anomaly: &Anomaly, stepper: &mut impl Stepper) -> R
     let receiver = Vec::from_iter(trace.actor(anomaly.step));
     let replayed = replay_changed(&script, &receiver, stepper)?;
     let is_early = |number: usize| order[..unchanged].contains(&(number - 1));
-    if !stepper.trace().is_violation && replayed.first_difference.is_some_and(|it| is_early(it.step)) {
+    if !stepper.trace().has_finding() && replayed.first_difference().is_some_and(|it| is_early(it.step)) {
         return Ok(None);
     }
-    // The script does not have the messages that the change has caused, and they can bring the violation back.
+    // The script does not have the messages that the change has caused, and they can bring the finding back.
     let change = replayed.origins.partition_point(|position| *position < unchanged);
     for _ in 0..FURTHER_DELIVERIES_MAX {
         let now = stepper.trace();
@@ -156,12 +161,12 @@ fn experiment(trace: &Trace, anomaly: &Anomaly, stepper: &mut impl Stepper) -> R
             };
             message.sent >= change && !trace.messages.iter().any(is_recorded)
         };
-        let Some(message) = now.ready().find(is_new).filter(|_| !now.is_violation) else {
+        let Some(message) = now.ready().find(is_new).filter(|_| !now.has_finding()) else {
             break;
         };
         stepper.perform(Action::Deliver { message })?;
     }
-    Ok(Some(!stepper.trace().is_violation))
+    Ok(Some(!stepper.trace().has_finding()))
 }
 
 /// The order of the steps in which a delivery and its past precede the step `newer`, and the number of steps before

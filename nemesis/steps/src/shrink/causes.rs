@@ -9,7 +9,7 @@ pub(super) struct Causes<'a> {
     parents: Vec<Option<usize>>,
     /// The first steps of the calls that probably make up the violation.
     witnesses: Vec<usize>,
-    /// The last steps of those calls.
+    /// The last steps of those calls, or the step in which a node exits.
     verdicts: Vec<usize>,
 }
 
@@ -18,17 +18,28 @@ impl<'a> Causes<'a> {
         let parent = |action: Action| action.message().map(|message| trace.messages[message].sent);
         let has_value = |call: &&Call| matches!(&call.outcome, Outcome::Ok(value) if !value.is_null());
         let key = trace.violated_key;
-        let calls = || trace.calls.iter().filter(|call| call.key == key);
+        let calls = || {
+            trace
+                .calls
+                .iter()
+                .filter(|call| trace.is_violation && call.key == key)
+        };
         let last = calls().max_by_key(|call| call.ended);
         let rivals = calls().filter(has_value);
         let rival = rivals
             .filter(|call| last.is_some_and(|last| last.outcome != call.outcome))
             .min_by_key(|call| call.ended);
+        let exit = trace.exit.as_ref().and(trace.steps.len().checked_sub(1));
         Causes {
             trace,
             parents: trace.steps.iter().map(|step| parent(step.action)).collect(),
             witnesses: last.iter().chain(&rival).map(|call| call.started).collect(),
-            verdicts: last.iter().chain(&rival).filter_map(|call| call.ended).collect(),
+            verdicts: last
+                .iter()
+                .chain(&rival)
+                .filter_map(|call| call.ended)
+                .chain(exit)
+                .collect(),
         }
     }
 
@@ -141,6 +152,9 @@ impl<'a> Causes<'a> {
     pub(super) fn unrelated(&self) -> Vec<usize> {
         let mut is_related = vec![false; self.parents.len()];
         let mut is_heard = vec![false; self.trace.nodes.len()];
+        for &node in self.trace.progress_check.iter().flat_map(|check| &check.nodes) {
+            is_heard[node] = true;
+        }
         for step in (0..self.parents.len()).rev() {
             let nodes = self.nodes_of(step);
             if self.verdicts.contains(&step) || is_related[step] || nodes.iter().any(|&node| is_heard[node]) {
@@ -170,6 +184,7 @@ impl<'a> Causes<'a> {
             }
             Action::Duplicate { .. } | Action::Drop { .. } => Vec::new(),
         };
+        nodes.extend(&self.trace.steps[step].waiting);
         // Both ends notice the reset of a connection.
         let reset = messages
             .iter()

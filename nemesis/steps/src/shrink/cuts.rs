@@ -1,4 +1,4 @@
-//! The ways to make a trace smaller, each with a guess of the chance that the violation survives it.
+//! The ways to make a trace smaller, each with a guess of the chance that the finding survives it.
 
 use super::causes::Causes;
 use crate::trace::{Action, Call, Crash, Outcome, Trace};
@@ -16,7 +16,7 @@ pub(crate) struct Cut {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
-    /// Removes the steps from which no chain of messages leads to the violation.
+    /// Removes the steps from which no chain of messages leads to the finding.
     Unrelated,
     /// Removes all duplicates.
     Copies,
@@ -33,6 +33,8 @@ pub(crate) enum Kind {
     /// Removes a crash with the steps in which the nodes connect again. Without the crash, a wait for such a
     /// connection would last until a timeout, and change the round.
     Restart,
+    /// Removes the subject and all later steps, so that the progress check begins earlier.
+    Tail,
 }
 
 pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
@@ -51,6 +53,11 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
         }
     };
     add(Kind::Unrelated, 0, causes.unrelated(), 0.95);
+    if trace.progress_check.is_some() {
+        for step in [0, 2, 3].map(|quarters| all().len() * quarters / 4) {
+            add(Kind::Tail, step, Vec::from_iter(step..all().end), 0.5);
+        }
+    }
     let copies: Vec<usize> = all()
         .filter(|&step| matches!(action(step), Action::Duplicate { .. }))
         .collect();

@@ -4,7 +4,10 @@ use std::fmt::Debug;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use steps::{Action, Call, Crash, Fate, Message, Operation, Outcome, Step, Stepper, Stopped, Trace};
+use steps::{
+    Action, Call, Crash, Fate, Message, Operation, Options, Outcome, ProgressCheck, Step, Stepper, Stopped,
+    Trace,
+};
 
 use crate::registers::{Command, is_linearizable};
 use crate::{Setup, Timers, Transport};
@@ -67,6 +70,7 @@ enum Input<P> {
 
 pub struct Cluster<R: Replica> {
     setup: Setup,
+    options: Options,
     seed: u64,
     /// Whether each round has the seed of the last round, as a replay has.
     pub is_repeating: bool,
@@ -87,6 +91,7 @@ impl<R: Replica> Cluster<R> {
     pub fn new(setup: Setup, seed: u64, budget: i64) -> Self {
         Cluster {
             setup,
+            options: crate::options(setup),
             seed: seed << 32,
             is_repeating: false,
             budget,
@@ -101,7 +106,12 @@ impl<R: Replica> Cluster<R> {
 
     fn spend(&mut self, cost: i64) -> Result<(), Stopped> {
         self.budget -= cost;
-        if self.budget < 0 { Err(Stopped) } else { Ok(()) }
+        // As with real nodes, a progress check may run over.
+        if self.budget < 0 && self.trace.progress_check.is_none() {
+            Err(Stopped)
+        } else {
+            Ok(())
+        }
     }
 
     fn start(&self, id: usize, disk: R::Disk) -> (R, Machine<R::Packet>) {
@@ -181,14 +191,25 @@ impl<R: Replica> Cluster<R> {
         self.input(to, Input::Packet(from, self.packets[message].clone()));
     }
 
-    fn wait(&mut self, node: usize, limit_ms: u64) {
+    /// Returns the node whose timers fired last.
+    fn wait(&mut self, nodes: &[usize], limit_ms: u64) -> usize {
         let (end, step) = (self.now_ms + limit_ms, self.trace.steps.len());
         let has_output = |trace: &Trace| {
             trace.messages.last().is_some_and(|it| it.sent == step)
                 || trace.calls.iter().any(|it| it.ended == Some(step))
         };
-        self.handle_inputs(node);
+        let mut node = nodes[0];
+        for &next in nodes {
+            if !has_output(&self.trace) {
+                node = next;
+                self.handle_inputs(node);
+            }
+        }
         while !has_output(&self.trace) {
+            node = *nodes
+                .iter()
+                .min_by_key(|&&node| self.replicas[node].0.next_timer_ms().max(self.now_ms))
+                .unwrap();
             self.now_ms = self.replicas[node].0.next_timer_ms().clamp(self.now_ms, end);
             self.fire_overdue_timers(node);
             self.budget -= 1;
@@ -196,6 +217,7 @@ impl<R: Replica> Cluster<R> {
                 break;
             }
         }
+        node
     }
 
     /// Loses the held messages that pass a test, and ends their streams.
@@ -235,6 +257,7 @@ impl<R: Replica> Cluster<R> {
             action,
             elapsed_ms: self.now_ms - start_ms,
             log: Vec::new(),
+            waiting: Vec::new(),
         });
     }
 }
@@ -298,7 +321,7 @@ impl<R: Replica> Stepper for Cluster<R> {
                     index == message || connection.is_some() && other.connection == connection
                 });
             }
-            Action::Wait { node, limit_ms } => self.wait(node, limit_ms),
+            Action::Wait { node, limit_ms } => drop(self.wait(&[node], limit_ms)),
             Action::Crash { node, kind } => {
                 let disk = self.replicas[node].0.disks()[usize::from(kind == Crash::PowerFailure)];
                 self.restart(node, disk.clone());
@@ -324,6 +347,27 @@ impl<R: Replica> Stepper for Cluster<R> {
         let command = Command::of(&self.trace.calls[index]);
         self.input(node, Input::Request(index, command));
         self.record(Action::Call { node }, self.now_ms);
+        Ok(())
+    }
+
+    fn options(&self) -> &Options {
+        &self.options
+    }
+
+    fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {
+        self.now_ms += ms;
+        Ok(())
+    }
+
+    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
+        self.trace.progress_check = check;
+    }
+
+    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
+        self.spend(1)?;
+        let (start_ms, node) = (self.now_ms, self.wait(nodes, limit_ms));
+        self.record(Action::Wait { node, limit_ms }, start_ms);
+        self.trace.steps.last_mut().unwrap().waiting = nodes.to_vec();
         Ok(())
     }
 

@@ -11,7 +11,7 @@ mod search;
 mod styles;
 
 use cluster::{Cluster, Replica};
-use steps::{Options, Script, Search, SearchReport, Stepper, Store, Trace};
+use steps::{Options, Quorums, Script, Search, SearchReport, Stepper, Store, Trace};
 use styles::{Setup, Timers, Transport};
 
 /// The work of the stepped half of a default minute, and of shrinking. See [`Cluster::budget`].
@@ -21,11 +21,13 @@ const SHRINK_BUDGET: i64 = 7000;
 /// The result of a search.
 struct Run {
     report: SearchReport,
+    /// The round that ended in a stall.
+    stall: Option<Trace>,
     /// The work until a violation. `None` without one.
     cost: Option<i64>,
-    /// The last round, or the shrunk violation.
+    /// The last round, or the shrunk round.
     trace: Trace,
-    /// Whether the script of the trace is a violation.
+    /// Whether the script of the trace has the finding.
     replays: bool,
 }
 
@@ -36,6 +38,11 @@ fn options(setup: Setup) -> Options {
         proposers: nodes.clone(),
         readers: nodes.clone(),
         learners: Vec::new(),
+        quorums: Some(Quorums {
+            roles: vec![(nodes.clone(), setup.nodes / 2 + 1)],
+            must_reconnect: true,
+            ..Quorums::default()
+        }),
         crashable: nodes,
         proposals_start_nodes: false,
         may_reset: true,
@@ -56,13 +63,20 @@ fn run(setup: Setup, seed: u64, shrinks: bool) -> Run {
 fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
     let mut cluster = Cluster::<R>::new(setup, seed, SEARCH_BUDGET);
     let mut search = Search::new(options(setup), seed);
+    let mut stall = None;
     while search.run_round(&mut cluster).is_ok() && !cluster.trace().is_violation {
+        if cluster.trace().has_finding() {
+            // As in a real run, a stall must not hide a wrong answer.
+            stall = Some(cluster.trace().clone());
+            search.end_progress_checks();
+        }
         if std::env::var("ROUND").is_ok_and(|round| round == search.report().rounds.to_string()) {
             break;
         }
     }
     let mut run = Run {
         report: search.report(),
+        stall,
         cost: cluster
             .trace()
             .is_violation
@@ -79,9 +93,9 @@ fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
         let script = Script::from_json(&Script::from_trace(&run.trace).to_json()).unwrap();
         run.replays = steps::replay(&script, &mut cluster)
             .unwrap()
-            .first_difference
+            .first_difference()
             .is_none()
-            && cluster.trace().is_violation;
+            && cluster.trace().has_finding();
     }
     run
 }

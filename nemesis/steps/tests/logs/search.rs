@@ -15,6 +15,11 @@ fn correct_systems_have_no_violation_and_change_their_leader_often() {
             let run = run(Setup { bug, nodes, ..style }, 1, false);
             let (log, context) = (run.report.log.unwrap(), format!("{}, {bug}, {nodes}", style.name));
             assert_eq!(run.cost, None, "{context}");
+            let progress = run.report.progress.unwrap_or_default();
+            assert!(
+                run.stall.is_none() && progress.passed >= 10 && progress.undecided == 0,
+                "{context}: {progress:?}"
+            );
             assert!(
                 log.leader_changes >= 15 && log.writes_read_again >= 15,
                 "{context}: {log:?}"
@@ -28,7 +33,7 @@ fn correct_systems_have_no_violation_and_change_their_leader_often() {
 }
 
 #[test]
-fn two_nodes_are_enough_for_every_situation() {
+fn two_nodes_are_enough_for_the_search() {
     for style in STYLES {
         let run = run(Setup { nodes: 2, ..style }, 1, false);
         assert!(run.cost.is_none() && run.report.rounds > 0, "{}", style.name);
@@ -119,7 +124,7 @@ fn after_the_fix_a_script_ends_with_a_read_of_every_key() {
         assert!(
             steps::replay(&script, &mut cluster)
                 .unwrap()
-                .first_difference
+                .first_difference()
                 .is_some()
         );
         let replayed = cluster.trace().calls.len();

@@ -4,7 +4,9 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
-use steps::{Action, Call, Fate, Message, Options, Outcome, Step, Stepper, Stopped, Trace};
+use steps::{
+    Action, Call, Fate, Message, Options, Outcome, ProgressCheck, Quorums, Step, Stepper, Stopped, Trace,
+};
 
 use crate::node::{Node, Output, Timer};
 use crate::style::{Bug, Habit, Learning, Style, Transport};
@@ -21,6 +23,7 @@ struct Connection {
 
 pub struct Cluster {
     style: Style,
+    options: Options,
     pub bug: Option<Bug>,
     /// The number of rounds after which the stepper stops.
     pub rounds_left: usize,
@@ -35,8 +38,9 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn new(style: Style, bug: Option<Bug>, seed: u64) -> Cluster {
-        Cluster {
+        let mut cluster = Cluster {
             style,
+            options: Options::default(),
             bug,
             rounds_left: usize::MAX,
             rng: ChaCha8Rng::seed_from_u64(seed),
@@ -45,12 +49,30 @@ impl Cluster {
             packets: Vec::new(),
             connections: Vec::new(),
             now_ms: 0,
-        }
+        };
+        cluster.options = cluster.search_options(false);
+        cluster
     }
 
-    pub fn options(&self, may_cut_power: bool) -> Options {
+    pub fn search_options(&self, may_cut_power: bool) -> Options {
         let proposers: Vec<usize> = self.style.proposer_nodes().collect();
+        let acceptors = Vec::from_iter(0..self.style.acceptors);
+        let is_unanimous = self.style.gathering == crate::style::Gathering::Unanimous;
+        let mut roles = vec![(
+            acceptors,
+            if is_unanimous {
+                self.style.acceptors
+            } else {
+                self.style.acceptors / 2 + 1
+            },
+        )];
+        roles.extend((proposers[0] > 0).then(|| (proposers.clone(), 1)));
         Options {
+            quorums: Some(Quorums {
+                roles,
+                must_reconnect: true,
+                ..Quorums::default()
+            }),
             store: None,
             readers: if self.style.learning == Learning::None {
                 Vec::new()
@@ -403,12 +425,44 @@ impl Stepper for Cluster {
             action,
             elapsed_ms: self.now_ms - start_ms,
             log: Vec::new(),
+            waiting: Vec::new(),
         });
         Ok(())
     }
 
     fn call(&mut self, node: usize, _: &steps::Operation) -> Result<(), Stopped> {
         self.perform(Action::Call { node })
+    }
+
+    fn options(&self) -> &Options {
+        &self.options
+    }
+
+    fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {
+        self.now_ms += ms;
+        Ok(())
+    }
+
+    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
+        self.trace.progress_check = check;
+    }
+
+    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
+        let due_ms = |node: usize| {
+            self.nodes[node]
+                .timers
+                .iter()
+                .map(|timer| timer.0.saturating_sub(self.now_ms))
+                .fold(limit_ms, u64::min)
+        };
+        let node = *nodes.iter().min_by_key(|&&node| due_ms(node)).unwrap();
+        self.perform(Action::Wait {
+            node,
+            limit_ms: due_ms(node),
+        })?;
+        let step = self.trace.steps.last_mut().unwrap();
+        (step.action, step.waiting) = (Action::Wait { node, limit_ms }, nodes.to_vec());
+        Ok(())
     }
 
     fn trace(&self) -> &Trace {

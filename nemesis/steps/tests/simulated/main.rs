@@ -9,6 +9,7 @@ mod rates;
 mod scripts;
 mod search;
 mod shrinking;
+mod stalls;
 mod style;
 mod table;
 mod wire;
@@ -20,7 +21,7 @@ use style::{Bug, Style};
 /// Searches for at most `rounds` rounds. Returns the number of the first round that is a violation, and the nodes.
 fn find(style: Style, bug: Bug, seed: u64, rounds: usize) -> Option<(usize, Cluster)> {
     let mut cluster = Cluster::new(style, Some(bug), seed);
-    let mut search = Search::new(cluster.options(style.needs_power_failure(bug)), seed);
+    let mut search = Search::new(cluster.search_options(style.needs_power_failure(bug)), seed);
     let round =
         (1..=rounds).find(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation)?;
     Some((round, cluster))
@@ -31,12 +32,12 @@ fn deliveries(trace: &Trace) -> usize {
     trace.steps.iter().filter(|step| is_delivery(step.action)).count()
 }
 
-/// The number of violations in one run of `rounds` rounds.
+/// The number of findings in one run of `rounds` rounds.
 fn count_violations(style: Style, bug: Option<Bug>, seed: u64, rounds: usize) -> usize {
     let mut cluster = Cluster::new(style, bug, seed);
     let may_cut_power = bug.map_or(seed.is_multiple_of(2), |bug| style.needs_power_failure(bug));
-    let mut search = Search::new(cluster.options(may_cut_power), seed);
+    let mut search = Search::new(cluster.search_options(may_cut_power), seed);
     (0..rounds)
-        .filter(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation)
+        .filter(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().has_finding())
         .count()
 }

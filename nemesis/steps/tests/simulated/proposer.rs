@@ -131,6 +131,7 @@ impl Node {
         let targets = phase.targets[first..phase.asked].to_vec();
         for target in targets {
             if self.style.has(Habit::LooksUp) && target != self.id {
+                self.proposer.unsent.retain(|(to, _)| *to != target);
                 self.proposer.unsent.push((target, request));
                 self.emit(Output::Send(target, Packet::new(Kind::Greeting, 0, 0), None));
             } else {

@@ -109,7 +109,7 @@ fn print_the_round_that_first_hits_each_bug() {
 fn print_what_the_search_recognises() {
     for style in selection().0 {
         let mut cluster = Cluster::new(style, None, seeds());
-        let (mut search, mut steps) = (Search::new(cluster.options(true), seeds()), 0);
+        let (mut search, mut steps) = (Search::new(cluster.search_options(true), seeds()), 0);
         for _ in 0..50 {
             search.run_round(&mut cluster).unwrap();
             assert!(!cluster.trace().is_violation, "{}", style.name);
@@ -160,7 +160,7 @@ fn print_the_sizes_after_shrinking_and_the_share_of_replays() {
                 let replayed = replay(&Script::from_trace(&small), &mut cluster).unwrap();
                 replays += 1;
                 violating += usize::from(cluster.trace().is_violation);
-                exact += usize::from(replayed.first_difference.is_none());
+                exact += usize::from(replayed.first_difference().is_none());
             }
         }
         columns[4].sort_unstable();
@@ -178,7 +178,10 @@ fn print_the_sizes_after_shrinking_and_the_share_of_replays() {
 fn print_a_round() {
     let (styles, bugs) = selection();
     let mut cluster = Cluster::new(styles[0], Some(bugs[0]), seeds());
-    let mut search = Search::new(cluster.options(styles[0].needs_power_failure(bugs[0])), seeds());
+    let mut search = Search::new(
+        cluster.search_options(styles[0].needs_power_failure(bugs[0])),
+        seeds(),
+    );
     for _ in 0..std::env::var("ROUND").map_or(1, |round| round.parse().unwrap()) {
         search.run_round(&mut cluster).unwrap();
     }

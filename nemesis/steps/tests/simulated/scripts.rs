@@ -45,9 +45,17 @@ fn a_replay_differs_only_after_the_bug_is_fixed() {
     let (_, mut cluster) = find(STYLES[1], Bug::AcceptBelowPromise, 1, 30).unwrap();
     let found = cluster.trace().clone();
     let script = Script::from_trace(&shrink(&found, &mut cluster));
-    assert_eq!(replay(&script, &mut cluster).unwrap().first_difference, None);
+    assert_eq!(
+        replay(&script, &mut cluster).unwrap().first_difference().cloned(),
+        None
+    );
     cluster.bug = None;
-    assert!(replay(&script, &mut cluster).unwrap().first_difference.is_some());
+    assert!(
+        replay(&script, &mut cluster)
+            .unwrap()
+            .first_difference()
+            .is_some()
+    );
     assert!(!cluster.trace().is_violation);
 }
 
@@ -59,7 +67,7 @@ fn a_replay_waits_for_a_message_that_a_timer_sent_without_a_wait() {
         format!(r#"{{"steps": [{{"do": "propose", "node": "n3", "value": 7}}, {request}, {request}]}}"#);
     let mut cluster = Cluster::new(STYLES[1], None, 1);
     let replayed = replay(&Script::from_json(&text).unwrap(), &mut cluster).unwrap();
-    assert_eq!(replayed.first_difference, None);
+    assert_eq!(replayed.first_difference().cloned(), None);
     assert!(matches!(cluster.trace().steps[2].action, Action::Wait { .. }));
     assert_eq!(deliveries(cluster.trace()), 2);
 }
@@ -82,7 +90,11 @@ fn a_script_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
     )
     .unwrap();
     let mut cluster = Cluster::new(STYLES[1], None, 1);
-    let difference = replay(&script, &mut cluster).unwrap().first_difference.unwrap();
+    let difference = replay(&script, &mut cluster)
+        .unwrap()
+        .first_difference()
+        .cloned()
+        .unwrap();
     assert_eq!(
         difference.to_string(),
         "In step 7, n0 had not sent `Accepted` to n3."

@@ -13,7 +13,7 @@ fn style(name: &str) -> Style {
 /// The report of a search in a correct system.
 fn report(style: Style, rounds: usize) -> SearchReport {
     let mut cluster = Cluster::new(style, None, 1);
-    let mut search = Search::new(cluster.options(false), 1);
+    let mut search = Search::new(cluster.search_options(false), 1);
     (0..rounds).for_each(|_| search.run_round(&mut cluster).unwrap());
     search.report()
 }
@@ -82,13 +82,13 @@ fn a_search_without_messages_says_so_and_takes_random_steps() {
         3,
     );
     assert_eq!(report.lasting_shortfall(), Some(Shortfall::NoMessages));
-    assert_eq!((report.protocol, report.unstructured_rounds), (None, 2));
+    assert_eq!((report.protocol, report.unstructured_rounds), (None, 1));
 }
 
 #[test]
 fn a_search_can_go_on_without_resets_and_crashes() {
     let mut cluster = Cluster::new(STYLES[0], None, 1);
-    let mut search = Search::new(cluster.options(true), 1);
+    let mut search = Search::new(cluster.search_options(true), 1);
     search.avoid_broken_connections();
     for _ in 0..24 {
         search.run_round(&mut cluster).unwrap();
@@ -146,7 +146,7 @@ fn a_round_has_only_the_faults_that_the_options_allow() {
     let options = Options {
         crashable: vec![0],
         may_duplicate: false,
-        ..cluster.options(false)
+        ..cluster.search_options(false)
     };
     let (mut search, mut kills) = (Search::new(options, 1), 0);
     for _ in 0..40 {

@@ -102,6 +102,9 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
             sections.extend(headed("Logs", node_logs(run, counterexample)));
         }
     }
+    if counterexample.is_none() {
+        sections.extend(headed("Steps", blocks(steps(results))));
+    }
     sections.extend(headed("Crashes", blocks(crashes(results))));
     sections.extend(headed(
         "How to reproduce",
@@ -151,7 +154,7 @@ fn title(results: &Results, faults: &Faults<'_>) -> String {
         _ => "a restart",
     });
     let mut nouns: IndexSet<&str> = nouns.collect();
-    let story = results.stepped_violation().and_then(|_| results.story());
+    let story = results.stepped_finding().and_then(|_| results.story());
     nouns.extend(story.and_then(|story| story.crash()).map(|kind| match kind {
         Crash::Kill => "a kill -9",
         Crash::PowerFailure => "a power failure",

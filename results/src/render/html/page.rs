@@ -164,6 +164,10 @@ impl Page<'_> {
             Outcome::Invalid if self.results.reason.code == CRASH => "CRASHED".to_owned(),
             // The history is legal, but the run missed another requirement, such as --availability.
             Outcome::Invalid => "REQUIREMENT NOT MET".to_owned(),
+            Outcome::Unknown if self.results.is_finding() => {
+                let is_stall = self.results.reason.code == ::evidence::PROGRESS;
+                format!("UNKNOWN: {}", if is_stall { "STALLED" } else { "CRASHED" })
+            }
             Outcome::Unknown => "UNKNOWN".to_owned(),
             Outcome::Error => "NO VERDICT".to_owned(),
         }

@@ -35,7 +35,7 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
     let diagram = layout::diagram(&story);
     let has_file = results.files.values().any(|file| file == STEPS_FILE);
     let run = results.run.as_ref().filter(|_| has_file);
-    let outcome = if story.trace.is_violation {
+    let outcome = if story.trace.has_finding() {
         ""
     } else {
         ", no violation"

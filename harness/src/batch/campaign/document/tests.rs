@@ -48,6 +48,7 @@ pub fn run(campaign: &Campaign, index: u64, verdict: Outcome, violations: &[(&st
         sentence: format!("Run {index} is {}.", verdict.word().to_lowercase()),
         violations: violations.iter().map(kind).collect(),
         crashes: Vec::new(),
+        stall: None,
         faults: 3,
         took_s: 2.0,
         main_phase_s: Some(1.5),

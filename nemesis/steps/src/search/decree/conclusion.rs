@@ -20,7 +20,7 @@ pub(crate) fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<
         let trace = stepper.trace();
         let pending = trace.calls.iter().filter(|call| call.outcome == Outcome::Pending);
         let waiting: Vec<usize> = pending.map(|call| call.node).collect();
-        let action = if trace.is_violation {
+        let action = if trace.has_finding() {
             break;
         } else if let Some(message) = trace.ready().next() {
             Action::Deliver { message }

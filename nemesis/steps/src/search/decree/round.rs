@@ -44,6 +44,8 @@ pub(crate) struct Round<'a> {
     pub(crate) last_step: usize,
     /// Whether the round has reached the situation that it aims at.
     pub(crate) is_reached: bool,
+    /// The number of steps after which the round is over, without auxiliary messages.
+    pub(crate) steps_max: usize,
     auxiliary: usize,
     /// The values of the remaining proposals, the next value last.
     values: Vec<i64>,
@@ -70,6 +72,7 @@ impl<'a> Round<'a> {
             later_proposer: None,
             last_step: 0,
             is_reached: false,
+            steps_max: STEPS_MAX,
             auxiliary: 0,
             values: draw_values(rng),
             crashes: 0,
@@ -116,7 +119,7 @@ impl<'a> Round<'a> {
         self.stepper.perform(action)?;
         let trace = self.stepper.trace();
         self.traffic.observe(trace, action, self.profile);
-        if trace.is_violation || trace.steps.len() >= STEPS_MAX + self.auxiliary.min(AUXILIARY_MAX) {
+        if trace.has_finding() || trace.steps.len() >= self.steps_max + self.auxiliary.min(AUXILIARY_MAX) {
             return Err(End::Over);
         }
         Ok(())

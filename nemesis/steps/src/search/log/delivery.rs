@@ -171,6 +171,14 @@ impl Player<'_> {
         Ok(())
     }
 
+    pub(super) fn deliver_stray(&mut self, node: usize, choice: u16) -> Played {
+        let ready = self.held(|index, message| message.to == node && self.trace().is_ready(index));
+        match usize::from(choice).checked_rem(ready.len()) {
+            Some(position) => self.deliver(ready[position]),
+            None => Ok(()),
+        }
+    }
+
     pub(super) fn disconnect(&mut self, nodes: &[usize]) -> Played {
         let is_within = |message: &Message| nodes.contains(&message.from) && nodes.contains(&message.to);
         for message in self.held(|_, message| message.connection.is_some() && is_within(message)) {

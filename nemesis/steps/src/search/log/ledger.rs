@@ -2,11 +2,11 @@
 //!
 //! Most writes get a new key. With one key, a later write would hide the loss of an earlier write.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::search::LogReport;
 use crate::stepper::Store;
-use crate::trace::{Call, KEYS_PER_ROUND, Operation, Outcome, Trace};
+use crate::trace::{Call, Operation, Outcome, Trace};
 
 pub(super) struct Ledger<'a> {
     store: &'a Store,
@@ -36,39 +36,20 @@ impl<'a> Ledger<'a> {
     }
 
     pub(super) fn read(&self, key: u64) -> Operation {
-        let (function, argument) = match self.store {
-            Store::Registers { .. } => ("read".to_owned(), Value::Null),
-            Store::Objects { read, .. } => read.clone(),
-        };
-        Operation {
-            function,
-            key,
-            argument,
-        }
+        self.store.read(key)
     }
 
     pub(super) fn is_read(&self, call: &Call) -> bool {
-        call.function == self.read(0).function
+        self.store.is_read(call)
     }
 
     /// A write to an unused key, as long as there is one.
     pub(super) fn new_write(&self, trace: &Trace) -> Operation {
-        let unused = keys(trace).last().map_or(1, |last| last + 1);
-        self.write(trace, unused.min(KEYS_PER_ROUND - 1))
+        self.write(trace, trace.unused_key())
     }
 
     pub(super) fn write(&self, trace: &Trace, key: u64) -> Operation {
-        let number = trace.calls.iter().filter(|call| !self.is_read(call)).count();
-        let (function, argument) = match self.store {
-            // With these last digits, a reader does not mistake a value for a ballot such as 201.
-            Store::Registers { .. } => ("write".to_owned(), json!(106 + number / 4 * 10 + number % 4)),
-            Store::Objects { updates, .. } => updates[number % updates.len()].clone(),
-        };
-        Operation {
-            function,
-            key,
-            argument,
-        }
+        self.store.write(trace, key)
     }
 
     /// A compare-and-set from the last value that a client has sent for a key, or else a write.

@@ -31,6 +31,15 @@ pub(super) enum Move {
     Crash(usize, Crash),
     /// From now on, datagrams arrive twice, or only once.
     Duplicates(bool),
+    /// A node gets one of its held messages, which `choice` selects.
+    Stray {
+        node: usize,
+        choice: u16,
+    },
+    /// All held messages arrive.
+    Flush,
+    /// A progress check of these nodes, with its first span in milliseconds and its first write.
+    Serve(Vec<usize>, u64, Operation),
 }
 
 /// A group of nodes tries to elect its first member.

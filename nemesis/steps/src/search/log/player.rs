@@ -4,6 +4,7 @@ use super::election::Victory;
 use super::moves::Move;
 use super::polling::Polling;
 use super::simplify::PlayedMove;
+use crate::progress::{self, Rigour, Service};
 use crate::search::{End, Played};
 use crate::stepper::Stepper;
 use crate::trace::{Action, Operation, Trace};
@@ -25,6 +26,7 @@ pub(super) struct Player<'a> {
     pub(super) timeouts_ms: Vec<u64>,
     /// The number of steps after which the round is over.
     pub(super) steps_max: usize,
+    pub(super) rigour: Rigour,
     moves: Vec<PlayedMove>,
 }
 
@@ -47,6 +49,7 @@ impl<'a> Player<'a> {
             polling,
             timeouts_ms: Vec::new(),
             steps_max: trace.steps.len() + STEPS_MAX,
+            rigour: Rigour::Confirmed,
             moves: Vec::new(),
             stepper,
         }
@@ -85,8 +88,31 @@ impl<'a> Player<'a> {
                 self.step(Action::Crash { node, kind })?;
             }
             Move::Duplicates(duplicates) => self.duplicates = duplicates,
+            Move::Stray { node, choice } => self.deliver_stray(node, choice)?,
+            Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
+            Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),
         }
         Ok(None)
+    }
+
+    /// Carries out a [`Move::Serve`].
+    pub(super) fn serve(&mut self, nodes: Vec<usize>, span_ms: u64, write: Operation) -> Played<Service> {
+        self.moves
+            .push((self.now(), Move::Serve(nodes.clone(), span_ms, write.clone())));
+        self.check_progress(&nodes, span_ms, write)
+    }
+
+    fn check_progress(&mut self, nodes: &[usize], span_ms: u64, write: Operation) -> Played<Service> {
+        self.check()?;
+        let service = progress::check(self.stepper, nodes, span_ms, Some(write), self.rigour)?;
+        if let Service::Prompt(server) = service {
+            self.began[server] = self.now();
+        }
+        Ok(service)
+    }
+
+    pub(super) fn stepper(&self) -> &dyn Stepper {
+        self.stepper
     }
 
     pub(super) fn step(&mut self, action: Action) -> Played {
@@ -137,7 +163,7 @@ impl<'a> Player<'a> {
     }
 
     fn check(&self) -> Played {
-        if self.trace().is_violation || self.now() >= self.steps_max {
+        if self.trace().has_finding() || self.now() >= self.steps_max {
             Err(End::Over)
         } else {
             Ok(())

@@ -1,6 +1,8 @@
 //! What the search has learned about the elections of a system.
 
+use std::collections::HashMap;
 use std::mem::discriminant;
+use std::panic::Location;
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -21,6 +23,8 @@ pub(super) struct Profile {
     /// How long nodes took to time out after they had heard a leader.
     pub(super) timeouts_ms: Vec<u64>,
     pub(super) polling: Polling,
+    /// For each plan and choice, how much less often the choice was drawn than its probability says.
+    pub(super) owed: HashMap<(&'static str, &'static Location<'static>), f64>,
     /// How many calls at a follower were not refused, and how many were.
     calls_at_followers: [usize; 2],
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
@@ -124,6 +128,16 @@ impl Profile {
         timeouts
             .get(timeouts.len() / 5)
             .map_or(ELECTION_MS, |&ms| ms.max(1))
+    }
+
+    /// A long election timeout of this system.
+    pub(super) fn election_ms(&self) -> u64 {
+        let mut timeouts = Vec::from_iter(self.timeouts_ms.iter().copied().filter(|&ms| ms < ELECTION_MS));
+        timeouts.sort_unstable();
+        timeouts
+            .get(timeouts.len() * 3 / 4)
+            .copied()
+            .unwrap_or(ELECTION_MS)
     }
 
     /// Learns from an election of a survey. Only the first election of a round is easier than others.

@@ -1,6 +1,7 @@
 //! Random reigns: who leads next, with whose votes, and which faults come before and after. They find the bugs that no
 //! situation foresees.
 
+use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::duties::Duty;
@@ -11,6 +12,13 @@ use crate::search::Played;
 /// The most keys that are read after an election, and after the last election of a round.
 const READS_MAX: usize = 3;
 const FINAL_READS_MAX: usize = 8;
+
+pub(super) fn play(round: &mut Round<'_>) -> Played {
+    let count = round.rng.random_range(3..=7);
+    let played = round.play_reigns(count);
+    round.is_reached = round.ledger.reigns.len() > 1;
+    played
+}
 
 impl Round<'_> {
     /// Plays random reigns, and then one that only reads.
@@ -33,7 +41,7 @@ impl Round<'_> {
     }
 
     /// Elects any member of a new majority. Returns the leader and its peers, the voters first.
-    fn change_leader(&mut self) -> Played<Option<(usize, Vec<usize>)>> {
+    pub(super) fn change_leader(&mut self) -> Played<Option<(usize, Vec<usize>)>> {
         let (nodes, majority) = (self.draw_majority(), self.majority());
         if self.faults.crashes && self.chance(0.35) {
             let victim = nodes[..majority].iter().max_by_key(|&&node| self.last_news(node));
@@ -81,7 +89,7 @@ impl Round<'_> {
     }
 
     /// The last step in which a node got a message. A restart may have undone that, so it counts as no news.
-    fn last_news(&self, node: usize) -> Option<usize> {
+    pub(super) fn last_news(&self, node: usize) -> Option<usize> {
         let trace = self.player.trace();
         let mut steps = (0..trace.steps.len())
             .rev()

@@ -1,15 +1,18 @@
 //! The state of the search during one round, the order of its parts, and the elections that they share.
 
+use std::panic::Location;
+
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
+use super::agenda::Plan;
 use super::ledger::Ledger;
 use super::moves::{Election, Method, Move, Sign, Talk, Until};
 use super::player::{Player, Standing};
 use super::profile::Profile;
-use super::situations::Situation;
 use crate::search::Played;
+use crate::search::majorities::Majorities;
 use crate::stepper::Options;
 use crate::trace::Crash;
 
@@ -23,10 +26,15 @@ pub(super) struct Round<'a> {
     pub(super) ledger: Ledger<'a>,
     pub(super) options: &'a Options,
     pub(super) profile: &'a mut Profile,
+    pub(super) majorities: &'a mut Majorities,
+    /// Whether the situation of the round's plan has happened.
+    pub(super) is_reached: bool,
     pub(super) rng: &'a mut ChaCha8Rng,
     pub(super) faults: Faults,
     /// The step before which all acknowledged writes have been read again.
     pub(super) audited: usize,
+    /// The name of the plan. Empty in a survey.
+    plan: &'static str,
     crashes: usize,
 }
 
@@ -47,6 +55,7 @@ impl<'a> Round<'a> {
         player: Player<'a>,
         options: &'a Options,
         profile: &'a mut Profile,
+        majorities: &'a mut Majorities,
         rng: &'a mut ChaCha8Rng,
     ) -> Round<'a> {
         Round {
@@ -54,6 +63,9 @@ impl<'a> Round<'a> {
             faults: Faults::default(),
             audited: 0,
             crashes: 0,
+            plan: "",
+            is_reached: false,
+            majorities,
             player,
             options,
             profile,
@@ -61,11 +73,18 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Plays a situation and a few random reigns, or only random reigns.
-    pub(super) fn play(&mut self, situation: Option<Situation>) -> Played {
-        if !self.profile.is_known() {
-            return self.survey();
+    /// Plays a plan, or without a plan a survey. Then checks the progress.
+    pub(super) fn play(&mut self, plan: Option<&Plan>) -> Played {
+        match plan {
+            Some(plan) => self.play_plan(plan)?,
+            None => self.survey()?,
         }
+        self.profile.timeouts_ms.append(&mut self.player.timeouts_ms);
+        self.check_majorities()
+    }
+
+    fn play_plan(&mut self, plan: &Plan) -> Played {
+        self.plan = plan.name;
         self.faults = Faults {
             late_messages: self.chance(0.5),
             crashes: self.options.may_crash() && self.chance(0.5),
@@ -73,13 +92,8 @@ impl<'a> Round<'a> {
             resets: self.options.may_reset && self.chance(self.profile.reset_share()),
             long_logs: self.chance(0.3),
         };
-        let reigns = match situation {
-            Some(situation) => {
-                situation(self)?;
-                usize::from(self.chance(0.15))
-            }
-            None => self.rng.random_range(3..=7),
-        };
+        (plan.play)(self)?;
+        let reigns = usize::from(self.chance(0.15));
         self.play_reigns(reigns)
     }
 
@@ -107,8 +121,18 @@ impl<'a> Round<'a> {
         Ok(())
     }
 
+    /// Draws a choice. A plan gets only a few turns, so each place in the code makes up for its earlier draws: after
+    /// one variant of a situation, the other variant becomes more likely.
+    #[track_caller]
     pub(super) fn chance(&mut self, probability: f64) -> bool {
-        self.rng.random_bool(probability)
+        let owed = self
+            .profile
+            .owed
+            .entry((self.plan, Location::caller()))
+            .or_default();
+        let is_drawn = self.rng.random_bool((probability + *owed).clamp(0.0, 1.0));
+        *owed += probability - f64::from(is_drawn);
+        is_drawn
     }
 
     /// The size of a bare majority.
@@ -119,6 +143,10 @@ impl<'a> Round<'a> {
     pub(super) fn shuffled_nodes(&mut self) -> Vec<usize> {
         let mut nodes: Vec<usize> = (0..self.player.trace().nodes.len()).collect();
         nodes.shuffle(self.rng);
+        if self.player.now() == 0 && self.chance(0.8) {
+            // The first majority shows whether the cluster forms without the other nodes.
+            nodes.sort_by_key(|&node| !self.majorities.is_dispensable(node));
+        }
         nodes
     }
 

@@ -1,10 +1,11 @@
-//! Removes moves from a round that ends in a violation. `shrink::odds` chooses among the cuts that this file proposes.
+//! Removes moves from a round that ends in a finding. `shrink::odds` chooses among the cuts that this file proposes.
 
 use std::ops::Range;
 
 use super::moves::{Move, Until};
 use super::player::Player;
 use super::polling::Polling;
+use crate::progress::Rigour;
 use crate::search::End;
 use crate::shrink::{Cut, Kind, Odds};
 use crate::stepper::Stepper;
@@ -13,7 +14,7 @@ use crate::trace::Trace;
 /// A move, with the index of its first step.
 pub(super) type PlayedMove = (usize, Move);
 
-/// Returns the smallest violation found, when no further cut is worth a try or the stepper has stopped.
+/// Returns the smallest round with the finding, when no further cut is worth a try or the stepper has stopped.
 pub(super) fn simplify(
     mut moves: Vec<PlayedMove>,
     mut trace: Trace,
@@ -39,7 +40,7 @@ pub(super) fn simplify(
             return trace;
         }
         let mut player = Player::new(stepper, polling);
-        player.steps_max = trace.steps.len() - 1;
+        (player.steps_max, player.rigour) = (trace.lead_up(), Rigour::Quick);
         if let Err(End::Stopped) = kept
             .iter()
             .try_for_each(|&index| player.play(moves[index].1.clone()).map(drop))
@@ -47,7 +48,7 @@ pub(super) fn simplify(
             return trace;
         }
         let played = player.into_moves();
-        if stepper.trace().is_violation {
+        if stepper.trace().repeats(&trace) && stepper.trace().lead_up() < trace.lead_up() {
             (moves, trace) = (played, stepper.trace().clone());
             odds.record_success(kept.into_iter());
             report(&trace);
@@ -59,7 +60,7 @@ pub(super) fn simplify(
 
 /// The cuts, each with the moves that it removes.
 fn propose(moves: &[PlayedMove], trace: &Trace) -> Vec<(Cut, Range<usize>)> {
-    let first_step = |index: usize| moves.get(index).map_or(trace.steps.len(), |(step, _)| *step);
+    let first_step = |index: usize| moves.get(index).map_or(trace.lead_up(), |(step, _)| *step);
     let mut cuts = Vec::new();
     let mut add = |kind, subject, range: Range<usize>, chance| {
         let steps = Vec::from_iter(first_step(range.start)..first_step(range.end));
@@ -81,10 +82,16 @@ fn propose(moves: &[PlayedMove], trace: &Trace) -> Vec<(Cut, Range<usize>)> {
         trace
             .calls
             .iter()
-            .any(|call| call.key == key && steps.contains(&call.started))
+            .any(|call| trace.is_violation && call.key == key && steps.contains(&call.started))
     };
-    let elections =
-        Vec::from_iter((0..moves.len()).filter(|&index| matches!(moves[index].1, Move::Elect(_))));
+    let elections = Vec::from_iter(
+        (0..moves.len()).filter(|&index| matches!(moves[index].1, Move::Elect(_) | Move::Serve(..))),
+    );
+    if trace.progress_check.is_some() {
+        for start in std::iter::once(0).chain(elections.iter().skip(1).copied()) {
+            add(Kind::Tail, start, start..moves.len() - 1, 0.4);
+        }
+    }
     for pair in elections.windows(2) {
         let (start, end) = (pair[0], pair[1]);
         if !(start..end).any(is_witness) {
@@ -103,7 +110,7 @@ fn propose(moves: &[PlayedMove], trace: &Trace) -> Vec<(Cut, Range<usize>)> {
     for (index, (_, it)) in moves.iter().enumerate() {
         let chance = match it {
             Move::Elect(_) => continue,
-            Move::Call(..) if is_witness(index) => 0.1,
+            Move::Call(..) | Move::Serve(..) if is_witness(index) => 0.1,
             Move::Call(_, operation) if operation.argument.is_null() => 0.9,
             Move::Call(..) | Move::LateRequests(_) | Move::LateResponses(_) | Move::Heartbeat(_) => 0.7,
             Move::Talk(talk) if talk.until == Until::Responses => 0.15,

@@ -1,48 +1,14 @@
 //! Situations that need several steps in the right order, which random reigns would seldom draw.
 //!
-//! Each has two rivals, `a` and `b`, whose majorities share only the *pivot*. The details are random, and a situation
-//! ends quietly where a correct system leaves it.
+//! Each has two rivals, `a` and `b`, whose majorities share only the *pivot*. The details are random. A situation is
+//! *reached* at the point from which a correct system may refuse to go on.
 
 use rand::RngExt;
 
 use super::duties::Duty;
 use super::moves::{Method, Move, Talk, Until};
-use super::profile::Profile;
 use super::round::{Round, others};
 use crate::search::Played;
-use crate::stepper::Options;
-
-pub(super) type Situation = fn(&mut Round<'_>) -> Played;
-
-/// The situations that a system can get into, with the common mistakes first. `None` stands for random reigns.
-pub(super) fn agenda(options: &Options, profile: &Profile) -> Vec<Option<Situation>> {
-    let (may_crash, sees_votes) = (options.may_crash(), profile.broadcasts().is_some());
-    let all: [(bool, Option<Situation>); 19] = [
-        (true, Some(overwritten)),
-        (true, Some(deposed_leader)),
-        (may_crash, Some(forgotten_write)),
-        (sees_votes, Some(tie)),
-        (true, Some(straggler)),
-        (sees_votes, Some(figure_8)),
-        (true, None),
-        (sees_votes, Some(late_votes)),
-        (sees_votes && may_crash, Some(forgotten_vote)),
-        (true, Some(comeback)),
-        (sees_votes, Some(tie)),
-        (may_crash, Some(forgotten_write)),
-        (true, Some(overwritten)),
-        (true, Some(straggler)),
-        (sees_votes, Some(late_votes)),
-        (sees_votes && may_crash, Some(forgotten_lease)),
-        (true, Some(straggler)),
-        (true, Some(overwritten)),
-        (true, None),
-    ];
-    all.into_iter()
-        .filter(|(suits, _)| *suits)
-        .map(|(_, it)| it)
-        .collect()
-}
 
 /// A rival with all nodes, beginning with its majority.
 struct Side {
@@ -132,7 +98,7 @@ impl Round<'_> {
 }
 
 /// `a` does not know that `b` has taken over, and gets a read and old responses.
-fn deposed_leader(round: &mut Round<'_>) -> Played {
+pub(super) fn deposed_leader(round: &mut Round<'_>) -> Played {
     let Some((a, b, _)) = round.begin_with_leader()? else {
         return Ok(());
     };
@@ -146,13 +112,14 @@ fn deposed_leader(round: &mut Round<'_>) -> Played {
         let key = write.key;
         round.make(Move::Call(leader, write))?;
         round.talk(leader, &others(b.group(), leader), Until::Responses)?;
+        round.is_reached = true;
         round.read_at_former_leader(a.leader, key)?;
     }
     Ok(())
 }
 
 /// Both rivals campaign for the same term. Between their requests, the pivot may restart or hear the winner.
-fn tie(round: &mut Round<'_>) -> Played {
+pub(super) fn tie(round: &mut Round<'_>) -> Played {
     let ((a, b, pivot), broadcasts) = (round.sides(), round.profile.broadcasts().unwrap_or(1));
     let restarts = round.options.may_crash() && round.chance(0.6);
     // A restart ends the connections that hold requests, so `b` may have to ask afterwards.
@@ -187,6 +154,7 @@ fn tie(round: &mut Round<'_>) -> Played {
         round.make(Move::Campaign(b.leader))?;
     }
     round.continues(&beside_pivot, broadcasts - 1)?;
+    round.is_reached = true;
     if round.continues(b.group(), broadcasts)? {
         round.compare(&a, &b)?;
     }
@@ -194,7 +162,7 @@ fn tie(round: &mut Round<'_>) -> Played {
 }
 
 /// The writes of `a` reach no peer, and others take their places. `a` usually hears of that, and campaigns.
-fn overwritten(round: &mut Round<'_>) -> Played {
+pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
     let (a, b, _) = round.sides();
     if !round.elects(&a)? {
         return Ok(());
@@ -214,6 +182,7 @@ fn overwritten(round: &mut Round<'_>) -> Played {
         round.inform(leader, &others(b.group(), leader))?;
         nodes.swap(0, 1);
     }
+    round.is_reached = true;
     let leader = round.ledger.leader().unwrap_or(b.leader);
     if hears {
         round.inform(leader, &[a.leader])?;
@@ -227,11 +196,12 @@ fn overwritten(round: &mut Round<'_>) -> Played {
 }
 
 /// `b` misses some writes, perhaps catches up and takes part in further writes, and then takes over.
-fn straggler(round: &mut Round<'_>) -> Played {
+pub(super) fn straggler(round: &mut Round<'_>) -> Played {
     let Some((a, b, _)) = round.begin_with_leader()? else {
         return Ok(());
     };
     round.talk(a.leader, a.peers(), Until::Silence)?;
+    round.is_reached = true;
     if round.chance(0.35) {
         round.commit(&a)?;
         round.serve(a.leader, a.peers(), Duty::Majority)?;
@@ -253,8 +223,28 @@ fn straggler(round: &mut Round<'_>) -> Played {
     round.audit_successor(b.nodes, 6)
 }
 
+/// `b` misses more writes than one message carries, catches up, and takes over.
+pub(super) fn backlog(round: &mut Round<'_>) -> Played {
+    let (a, b, _) = round.sides();
+    if !round.elects(&a)? {
+        return Ok(());
+    }
+    for _ in 0..round.rng.random_range(22..=40) {
+        round.commit(&a)?;
+    }
+    let stragglers = &b.nodes[..a.voters.len()];
+    round.make(Move::Abandon(a.leader))?;
+    if round.options.may_reset {
+        round.make(Move::Disconnect([&[a.leader], stragglers].concat()))?;
+    }
+    round.make(Move::Heartbeat(a.leader))?;
+    round.talk(a.leader, stragglers, Until::Silence)?;
+    round.is_reached = true;
+    round.audit_successor(b.nodes, 4)
+}
+
 /// Responses to the campaigns of `a` arrive after `b` has won.
-fn late_votes(round: &mut Round<'_>) -> Played {
+pub(super) fn late_votes(round: &mut Round<'_>) -> Played {
     let ((a, b, pivot), broadcasts) = (round.sides(), round.profile.broadcasts().unwrap_or(1));
     let leader = a.leader;
     // The pre-votes that arrive come from nodes whose connections hold no other response.
@@ -287,6 +277,7 @@ fn late_votes(round: &mut Round<'_>) -> Played {
     if round.hold(election)?.is_none() {
         return Ok(());
     }
+    round.is_reached = true;
     let key = if is_same_term {
         None
     } else {
@@ -307,7 +298,7 @@ fn late_votes(round: &mut Round<'_>) -> Played {
 }
 
 /// Figure 8 of the Raft paper: both rivals write alone, `a` returns and spreads its old writes, and `b` returns.
-fn figure_8(round: &mut Round<'_>) -> Played {
+pub(super) fn figure_8(round: &mut Round<'_>) -> Played {
     let (a, b, pivot) = round.sides();
     if !round.elects(&a)? {
         return Ok(());
@@ -318,6 +309,7 @@ fn figure_8(round: &mut Round<'_>) -> Played {
     }
     round.write_some(b.leader, &[1])?;
     if round.elects(&a)? {
+        round.is_reached = true;
         round.serve(a.leader, a.peers(), Duty::CatchUp)?;
     }
     let mut nodes = b.nodes.clone();
@@ -331,7 +323,7 @@ fn figure_8(round: &mut Round<'_>) -> Played {
 }
 
 /// Writes of `a` reach one peer, and `b` replaces them. `a` returns without that peer, but with its old responses.
-fn comeback(round: &mut Round<'_>) -> Played {
+pub(super) fn comeback(round: &mut Round<'_>) -> Played {
     let (a, b, _) = round.sides();
     let (leader, peer) = (a.leader, a.voters[0]);
     if !round.elects(&a)? {
@@ -356,6 +348,7 @@ fn comeback(round: &mut Round<'_>) -> Played {
     let mut nodes = [without_peer, vec![peer]].concat();
     nodes[1..].sort_by_key(|&node| (node == peer, node == rival));
     if round.elect(&nodes)? == Some(leader) {
+        round.is_reached = true;
         if replaces {
             round.write(leader)?;
         }
@@ -369,7 +362,7 @@ fn comeback(round: &mut Round<'_>) -> Played {
 }
 
 /// A member of the majority that has acknowledged a write restarts, and then is the only one that `b` can ask.
-fn forgotten_write(round: &mut Round<'_>) -> Played {
+pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
     let Some((a, b, pivot)) = round.begin_with_leader()? else {
         return Ok(());
     };
@@ -388,6 +381,7 @@ fn forgotten_write(round: &mut Round<'_>) -> Played {
         nodes.sort_by_key(|node| a.voters.contains(node));
         round.make(Move::Disconnect(nodes[..round.majority()].to_vec()))?;
     }
+    round.is_reached = true;
     if !cuts_power {
         round.crash(if is_leader { a.leader } else { pivot })?;
     }
@@ -395,13 +389,14 @@ fn forgotten_write(round: &mut Round<'_>) -> Played {
 }
 
 /// The pivot restarts after it has voted for `b`, and `a` carries on.
-fn forgotten_vote(round: &mut Round<'_>) -> Played {
+pub(super) fn forgotten_vote(round: &mut Round<'_>) -> Played {
     let (a, b, pivot) = round.sides();
     if !round.elects(&a)? {
         return Ok(());
     }
     round.talk(a.leader, a.peers(), Until::Silence)?;
     if round.elects(&b)? {
+        round.is_reached = true;
         round.crash(pivot)?;
         round.compare(&a, &b)?;
     }
@@ -409,7 +404,7 @@ fn forgotten_vote(round: &mut Round<'_>) -> Played {
 }
 
 /// `b` campaigns before the pivot renews the lease of `a`. The pivot restarts, and votes at once.
-fn forgotten_lease(round: &mut Round<'_>) -> Played {
+pub(super) fn forgotten_lease(round: &mut Round<'_>) -> Played {
     let (a, b, pivot) = round.sides();
     if !round.elects(&a)? {
         return Ok(());
@@ -427,6 +422,7 @@ fn forgotten_lease(round: &mut Round<'_>) -> Played {
     })?;
     round.make(Move::Heartbeat(a.leader))?;
     round.talk(a.leader, &a.voters, Until::Silence)?;
+    round.is_reached = true;
     round.crash(pivot)?;
     if asks_later {
         round.make(Move::Campaign(b.leader))?;

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub fn failed_rules(results: &Results) -> Vec<&Rule> {
     let rules = results.coverage.evidence.iter();
     rules
-        .filter(|rule| !rule.ok && results.verdict == Outcome::Unknown)
+        .filter(|rule| !rule.ok && results.verdict == Outcome::Unknown && !results.is_finding())
         .collect()
 }
 

@@ -17,6 +17,7 @@ const BELOW: f64 = 7.0;
 const BOX_LINE: f64 = 24.0;
 const SMALL_LINE: f64 = 15.0;
 const LOOPBACK_LINE: f64 = 19.0;
+const HEADING_LINE: f64 = 28.0;
 /// The distance from the edge of the lanes' area to the outermost lane.
 const MARGIN: f64 = 96.0;
 const LOG_WIDTH_MAX: f64 = 340.0;
@@ -49,13 +50,32 @@ pub fn diagram(story: &Story<'_>) -> Diagram {
             diagram.rows.push(folded_row(story, &diagram, step));
             continue;
         }
-        let mut row = event_row(story, &diagram, step);
+        let (top, heading) = (
+            diagram.rows.last().map_or(0.0, |row| row.bottom),
+            story.heading(step),
+        );
+        let mut row = event_row(
+            story,
+            &diagram,
+            step,
+            top + heading.as_ref().map_or(0.0, |_| HEADING_LINE),
+        );
+        if let Some(heading) = heading {
+            let label = Label::new(
+                Kind::Message,
+                vec![Span::new(heading, Style::Fault)],
+                top + HEADING_LINE / 2.0,
+                String::new(),
+            );
+            row.labels.push(diagram.place(label, GUTTER + 8.0, 1.0));
+        }
         add_effects(story, &diagram, step, &mut row);
         for (line, mut label) in log.into_iter().enumerate() {
             (label.left, label.middle) = (right + 8.0, row.top + 12.5 + SMALL_LINE * line as f64);
             row.bottom = row.bottom.max(label.middle + 10.0);
             row.labels.push(label);
         }
+        row.top = top;
         diagram.rows.push(row);
     }
     diagram
@@ -70,6 +90,7 @@ fn active_nodes(trace: &Trace) -> Vec<usize> {
     let senders = trace.messages.iter().map(|message| message.from);
     let nodes = actors
         .chain(senders)
+        .chain(trace.exit.iter().map(|exit| exit.node))
         .chain(trace.calls.iter().map(|call| call.node));
     Vec::from_iter(std::collections::BTreeSet::from_iter(nodes))
 }
@@ -92,8 +113,7 @@ fn folded_row(story: &Story<'_>, diagram: &Diagram, step: usize) -> Row {
     row
 }
 
-fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize) -> Row {
-    let top = diagram.rows.last().map_or(0.0, |row| row.bottom);
+fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row {
     let mut row = Row::new(top, top + ABOVE, top + ABOVE + BELOW);
     let (node, kind, spans) = match story.trace.steps[step].action {
         Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
@@ -161,7 +181,11 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
     let responses = responses.map(|call| (call.node, Kind::Response, story.response(call)));
     let reign =
         (story.reign(step)).map(|reign| (reign.leader, Kind::Reign, vec![Span::plain("becomes the leader")]));
-    for (node, kind, spans) in reign.into_iter().chain(crash).chain(responses) {
+    let endings = story
+        .endings(step)
+        .into_iter()
+        .map(|(node, text)| (node, Kind::Crash, vec![Span::plain(text)]));
+    for (node, kind, spans) in reign.into_iter().chain(crash).chain(responses).chain(endings) {
         let label = Label::new(kind, spans, row.bottom + 11.0, String::new());
         row.labels.push(diagram.place(label, diagram.x(node), 0.0));
         row.bottom += BOX_LINE;

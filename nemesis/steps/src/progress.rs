@@ -1,0 +1,244 @@
+//! The progress check: some nodes run without faults while the others stay silent, and have to complete an update.
+//!
+//! The check is fair. Messages among the nodes arrive before more time passes, timers fire in the order of their
+//! deadlines, and clients retry at every node. If the first span brings no success, the check *confirms* the stall with
+//! everything that a correct system may be waiting for:
+//!
+//! | a correct system may | so the confirmation |
+//! |---|---|
+//! | need several elections, or many ballots to catch up | runs five more spans, and longer if that costs few steps |
+//! | back off after an outage, or wait for a lease | lets the clocks jump before each span |
+//! | have proposers that duel in lockstep | prefers the newest messages in every other span |
+//! | block on a silent peer until the kernel's TCP timeout | resets the connections to the silent nodes |
+//!
+//! Read next: `offers` for the calls, `sample` for the steps that a story shows.
+
+mod offers;
+mod sample;
+
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use crate::finding::ProgressCheck;
+use crate::stepper::{Stepper, Stopped};
+use crate::trace::{Action, Fate, Operation, Trace};
+use offers::Offers;
+
+/// The number of further spans that confirm a stall.
+const CONFIRMING_SPANS: u64 = 5;
+/// Before each of those spans, the clocks jump by this time plus the length of the round before the check.
+const JUMP_MS: u64 = 30_000;
+/// A confirmation with fewer steps than this goes on, up to the following time.
+const CHEAP_STEPS: usize = 400;
+const CHEAP_MS: u64 = 600_000;
+/// A wait lasts for at most this part of the span.
+const WAITS_PER_SPAN: u64 = 8;
+/// After this many deliveries in a row, timers and clients get a turn.
+const BURST: usize = 100;
+/// Nodes that exchange this many new messages without a break are in a loop, which counts as a whole span.
+const LOOP_DELIVERIES: usize = 600;
+/// A check with more steps ends without a result.
+const STEPS_MAX: usize = 20_000;
+
+/// The result of a progress check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Service {
+    /// This node completed a call within the first span.
+    Prompt(usize),
+    /// A call succeeded during the confirmation. No step records the jumps of the clocks, so the round should end.
+    Late,
+    /// The trace has a stall, or another finding.
+    Finding,
+    /// The check proves nothing: it took too many steps, or the clients depend on the silent nodes.
+    Undecided,
+}
+
+/// How much a check does before it calls the nodes stalled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rigour {
+    /// Half of the first span. That guides shrinking, whose result is then confirmed.
+    Quick,
+    Confirmed,
+}
+
+/// Checks that `nodes` complete an update. The first node gets the first call, and its overdue timers fire first.
+/// In a store, `update` can set the first call.
+pub(crate) fn check(
+    stepper: &mut dyn Stepper,
+    nodes: &[usize],
+    span_ms: u64,
+    update: Option<Operation>,
+    rigour: Rigour,
+) -> Result<Service, Stopped> {
+    let trace = stepper.trace();
+    let check = ProgressCheck {
+        nodes: nodes.to_vec(),
+        first_step: trace.steps.len(),
+        span_ms,
+        confirms_from: None,
+        elapsed_ms: 0,
+        is_stall: false,
+    };
+    let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
+        return Ok(Service::Undecided);
+    };
+    stepper.set_progress_check(Some(check.clone()));
+    let mut run = FairRun {
+        stepper,
+        check,
+        offers,
+        order: nodes.to_vec(),
+        within: Vec::new(),
+        across: Vec::new(),
+        known: 0,
+        reset_ms: 0,
+        shuffle: None,
+    };
+    let ended = match run.play(rigour) {
+        Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided),
+        Ok(()) => {
+            run.check.is_stall = true;
+            Ok(Service::Finding)
+        }
+        Err(ended) => ended,
+    };
+    // The first span has only ordinary steps, so a wrong answer or a crash in it needs no check to recur.
+    let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
+    run.stepper.set_progress_check(is_needed.then_some(run.check));
+    ended
+}
+
+/// `Err` ends the check with this result.
+type Continue = Result<(), Result<Service, Stopped>>;
+
+struct FairRun<'a> {
+    stepper: &'a mut dyn Stepper,
+    check: ProgressCheck,
+    offers: Offers,
+    /// The nodes, in the order in which their overdue timers fire.
+    order: Vec<usize>,
+    /// The held messages among the nodes, and on their connections with silent nodes. Oldest first.
+    within: Vec<usize>,
+    across: Vec<usize>,
+    /// The number of messages that have been sorted into those lists.
+    known: usize,
+    /// The time of the next resets.
+    reset_ms: u64,
+    /// Without it, the oldest message arrives first.
+    shuffle: Option<ChaCha8Rng>,
+}
+
+impl FairRun<'_> {
+    fn trace(&self) -> &Trace {
+        self.stepper.trace()
+    }
+
+    fn play(&mut self, rigour: Rigour) -> Continue {
+        let (span_ms, first_step) = (self.check.span_ms, self.check.first_step);
+        let wait_ms = span_ms.div_ceil(WAITS_PER_SPAN);
+        if rigour == Rigour::Quick {
+            return self.run_for(span_ms / 2, wait_ms);
+        }
+        let outage_ms: u64 = self.trace().steps.iter().map(|step| step.elapsed_ms).sum();
+        self.run_for(span_ms, wait_ms)?;
+        self.check.confirms_from = Some(self.trace().steps.len());
+        self.stepper.set_progress_check(Some(self.check.clone()));
+        for span in 0..CONFIRMING_SPANS {
+            self.stepper.skip_time(JUMP_MS + outage_ms).map_err(Err)?;
+            // The node that acted last goes first, so that a leader keeps its followers.
+            self.order.rotate_right(1);
+            self.shuffle = span.is_multiple_of(2).then(|| ChaCha8Rng::seed_from_u64(span));
+            self.run_for(span_ms, wait_ms)?;
+        }
+        // A proposer may need an attempt for each earlier ballot of the round.
+        while self.trace().steps.len() < CHEAP_STEPS + 4 * first_step && self.check.elapsed_ms < CHEAP_MS {
+            let more_ms = (self.check.elapsed_ms / 2).min(CHEAP_MS - self.check.elapsed_ms);
+            self.run_for(more_ms, more_ms)?;
+        }
+        Ok(())
+    }
+
+    fn run_for(&mut self, span_ms: u64, wait_ms: u64) -> Continue {
+        let end_ms = self.check.elapsed_ms + span_ms;
+        let (mut burst, mut unbroken) = (0, 0);
+        loop {
+            let message = self.next_message();
+            if message.is_none() {
+                unbroken = 0;
+            }
+            if let Some(message) = message.filter(|_| burst < BURST) {
+                burst += 1;
+                unbroken += usize::from(self.trace().messages[message].sent >= self.check.first_step);
+                self.step(|stepper| stepper.perform(Action::Deliver { message }))?;
+            } else if let Some(offer) = self.offers.next(self.stepper.trace(), self.check.elapsed_ms) {
+                self.step(|stepper| offer.perform(stepper))?;
+            } else if self.check.elapsed_ms >= end_ms || unbroken >= LOOP_DELIVERIES {
+                return Ok(());
+            } else if self.check.confirms_from.is_some() && self.check.elapsed_ms >= self.reset_ms {
+                self.reset_connections()?;
+                self.reset_ms = self.check.elapsed_ms + wait_ms;
+            } else {
+                burst = 0;
+                self.wait(if message.is_some() { 1 } else { wait_ms })?;
+            }
+        }
+    }
+
+    /// Performs a step, and ends the check if the step decides it.
+    fn step(&mut self, perform: impl FnOnce(&mut dyn Stepper) -> Result<(), Stopped>) -> Continue {
+        perform(self.stepper).map_err(Err)?;
+        let trace = self.stepper.trace();
+        self.check.elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
+        match self.offers.server(trace) {
+            _ if trace.has_finding() => Err(Ok(Service::Finding)),
+            Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),
+            Some(node) => Err(Ok(Service::Prompt(node))),
+            None if trace.steps.len() >= STEPS_MAX => Err(Ok(Service::Undecided)),
+            None => Ok(()),
+        }
+    }
+
+    fn wait(&mut self, limit_ms: u64) -> Continue {
+        let order = self.order.clone();
+        self.step(|stepper| stepper.wait_together(&order, limit_ms))?;
+        let actor = self.trace().actor(self.trace().steps.len() - 1);
+        self.order.sort_by_key(|&node| Some(node) == actor);
+        self.offers.note_wait();
+        Ok(())
+    }
+
+    /// The next message to arrive. Datagrams from before the check are lost, as after a partition.
+    fn next_message(&mut self) -> Option<usize> {
+        let (messages, check) = (&self.stepper.trace().messages, &self.check);
+        for (index, message) in messages.iter().enumerate().skip(self.known) {
+            let is_tcp = message.connection.is_some();
+            match [message.from, message.to].map(|node| check.nodes.contains(&node)) {
+                [true, true] if is_tcp || message.sent >= check.first_step => self.within.push(index),
+                [true, false] | [false, true] if is_tcp => self.across.push(index),
+                _ => {}
+            }
+        }
+        self.known = messages.len();
+        self.within.retain(|&index| messages[index].fate == Fate::Held);
+        let newest = *self.within.last()?;
+        if !self.shuffle.as_mut().is_some_and(|rng| rng.random_bool(0.8)) {
+            return Some(self.within[0]);
+        }
+        let stream = |index: usize| Some((messages[index].from, messages[index].connection?));
+        let is_next =
+            |&index: &usize| index == newest || stream(index).is_some() && stream(index) == stream(newest);
+        self.within.iter().copied().find(is_next)
+    }
+
+    fn reset_connections(&mut self) -> Continue {
+        for message in std::mem::take(&mut self.across) {
+            if self.trace().is_ready(message) {
+                if !self.stepper.options().may_reset {
+                    return Err(Ok(Service::Undecided));
+                }
+                self.step(|stepper| stepper.perform(Action::Drop { message }))?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,151 @@
+//! Reduces the thousands of steps of a failed progress check to the exchanges that repeat in it, each once.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use crate::content::Content;
+use crate::trace::{Action, Call, Fate, Message, Outcome, Step, Trace};
+
+/// The most steps of a sample.
+const SAMPLE_MAX: usize = 14;
+
+/// What a step looks like without its numbers: its node, the function of its call, and the links and types of its
+/// messages.
+type Signature = (Option<usize>, Option<String>, BTreeSet<(usize, usize, u64)>);
+
+impl Trace {
+    /// The trace for a story: of its progress check, it has only a sample.
+    pub fn sampled(&self) -> Trace {
+        let Some(check) = &self.progress_check else {
+            return self.clone();
+        };
+        // By the second half of the first span, the nodes have settled into their routine.
+        let (first, end) = (check.first_step, check.confirms_from.unwrap_or(self.steps.len()));
+        let last_call = self
+            .calls
+            .iter()
+            .map(|call| call.started)
+            .rfind(|step| (first..end).contains(step));
+        let middle = first.midpoint(end).min(last_call.unwrap_or(first));
+        let has_delivery = |steps: &[usize]| steps.iter().any(|&step| self.delivered(step).is_some());
+        let mut sample = self.distinct_exchanges(middle..end);
+        if !has_delivery(&sample) && has_delivery(&Vec::from_iter(middle..end)) {
+            // A loop of messages has its beginning further back.
+            sample = self.distinct_exchanges(first..end);
+        }
+        self.with_steps(&Vec::from_iter((0..first).chain(sample)))
+    }
+
+    /// The round up to its progress check.
+    pub(crate) fn before_check(&self) -> Trace {
+        self.with_steps(&Vec::from_iter(0..self.lead_up()))
+    }
+
+    /// The chains of steps that begin in a range and show something new. A chain ends where it repeats itself.
+    fn distinct_exchanges(&self, range: Range<usize>) -> Vec<usize> {
+        let parent = |step: usize| Some(self.messages[self.delivered(step)?].sent);
+        let is_root = |&step: &usize| match self.steps[step].action {
+            Action::Wait { .. } => self.sent_in(step).next().is_some(),
+            _ => parent(step).is_none_or(|parent| parent < self.lead_up()),
+        };
+        let mut roots = Vec::from_iter(range.clone().filter(is_root));
+        roots.sort_by_key(|&step| self.call_of(step).is_none());
+        let (mut sample, mut seen) = (Vec::new(), BTreeSet::new());
+        for root in roots {
+            let (mut chain, mut signatures) = (vec![root], BTreeSet::from([self.signature(root)]));
+            for step in root + 1..range.end {
+                if parent(step).is_some_and(|parent| chain.contains(&parent))
+                    && signatures.insert(self.signature(step))
+                {
+                    chain.push(step);
+                }
+            }
+            // A timer that only repeats the messages of a call shows nothing new.
+            let repeats_call = self.call_of(root).is_none()
+                && chain.len() > 1
+                && chain[1..]
+                    .iter()
+                    .all(|&step| seen.contains(&self.signature(step)));
+            if !signatures.is_subset(&seen) && !repeats_call {
+                seen.append(&mut signatures);
+                sample.append(&mut chain);
+            }
+        }
+        sample.truncate(SAMPLE_MAX);
+        sample.sort_unstable();
+        sample
+    }
+
+    fn call_of(&self, step: usize) -> Option<&Call> {
+        self.calls.iter().find(|call| call.started == step)
+    }
+
+    fn signature(&self, step: usize) -> Signature {
+        let received = self.delivered(step).map(|message| &self.messages[message]);
+        let is_member = |node: usize| {
+            self.progress_check
+                .as_ref()
+                .is_some_and(|check| check.nodes.contains(&node))
+        };
+        let messages = received
+            .into_iter()
+            .chain(self.sent_in(step).filter(|message| is_member(message.to)));
+        let types = messages.map(|message| (message.from, message.to, Content::of(message).type_hash()));
+        (
+            self.actor(step),
+            self.call_of(step).map(|call| call.function.clone()),
+            types.collect(),
+        )
+    }
+
+    /// The trace with only these steps, which ascend and include the senders of their messages. A message that
+    /// arrives in another step counts as delivered in the last step.
+    fn with_steps(&self, kept: &[usize]) -> Trace {
+        let new_step = |step: usize| kept.binary_search(&step).ok();
+        let old_messages = Vec::from_iter(
+            (0..self.messages.len()).filter(|&index| new_step(self.messages[index].sent).is_some()),
+        );
+        let new_message = |index: usize| old_messages.partition_point(|&old| old < index);
+        let message = |old: &Message| {
+            let fate = match old.fate {
+                Fate::Delivered(step) if kept.len() > self.lead_up() => {
+                    Some(Fate::Delivered(new_step(step).unwrap_or(kept.len() - 1)))
+                }
+                Fate::Delivered(step) => new_step(step).map(Fate::Delivered),
+                Fate::Lost(step) => new_step(step).map(Fate::Lost),
+                Fate::Held => None,
+            };
+            Some(Message {
+                sent: new_step(old.sent)?,
+                fate: fate.unwrap_or(Fate::Held),
+                ..old.clone()
+            })
+        };
+        let call = |old: &Call| {
+            let ended = old.ended.and_then(new_step);
+            let outcome = ended.map_or(Outcome::Pending, |_| old.outcome.clone());
+            Some(Call {
+                started: new_step(old.started)?,
+                ended,
+                outcome,
+                ..old.clone()
+            })
+        };
+        // Only the messages of the check move, and a sample only delivers them.
+        let step = |old: &Step| match old.action {
+            Action::Deliver { message } => Step {
+                action: Action::Deliver {
+                    message: new_message(message),
+                },
+                ..old.clone()
+            },
+            _ => old.clone(),
+        };
+        Trace {
+            steps: kept.iter().map(|&index| step(&self.steps[index])).collect(),
+            messages: self.messages.iter().filter_map(message).collect(),
+            calls: self.calls.iter().filter_map(call).collect(),
+            ..self.clone()
+        }
+    }
+}

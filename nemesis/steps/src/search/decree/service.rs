@@ -1,0 +1,70 @@
+//! The rounds that check the progress of a decree.
+//!
+//! A node that knows the decision answers without its peers, so a check at the end of an ordinary round would test
+//! little. These rounds stop their disturbances at a random step instead.
+
+use rand::RngExt;
+use rand::seq::SliceRandom;
+use rand_chacha::ChaCha8Rng;
+
+use super::DecreeSearch;
+use super::round::{Round, TIMEOUT_MS};
+use crate::progress::{self, Rigour, Service};
+use crate::search::End;
+use crate::search::majorities::Majorities;
+use crate::stepper::{Options, Quorums, Stepper, Stopped};
+
+/// The most steps of the disturbances.
+const DISTURBANCES_MAX: usize = 50;
+/// The number of majorities in a round.
+const MAJORITIES: usize = 3;
+
+impl DecreeSearch {
+    /// Returns whether the round may go on.
+    pub(super) fn check_progress(
+        &mut self,
+        stepper: &mut dyn Stepper,
+        (options, quorums): (&Options, &Quorums),
+        majorities: &mut Majorities,
+        rng: &mut ChaCha8Rng,
+    ) -> Result<bool, Stopped> {
+        // A separate learner that has missed the decision need not ever hear of it.
+        let has_learners = !options.learners.is_empty();
+        if majorities.report.passed > 0 && !has_learners {
+            let mut round = Round::new(stepper, options, &mut self.profile, rng);
+            round.steps_max = round.rng.random_range(1..=DISTURBANCES_MAX);
+            let played = if round.profile.has_quorums() && round.rng.random_bool(0.7) {
+                round.play_contest()
+            } else {
+                round.play_unstructured()
+            };
+            if let Err(End::Stopped) = played {
+                return Err(Stopped);
+            }
+        }
+        let mut nodes = Vec::from_iter(0..stepper.trace().nodes.len());
+        nodes.shuffle(rng);
+        for _ in 0..if has_learners { 1 } else { MAJORITIES } {
+            let start = stepper.trace().steps.len();
+            let Some(members) = quorums
+                .majority(&nodes, stepper)
+                .filter(|_| !stepper.trace().has_finding())
+            else {
+                break;
+            };
+            let service = progress::check(
+                stepper,
+                &members,
+                quorums.span_ms(TIMEOUT_MS),
+                None,
+                Rigour::Confirmed,
+            )?;
+            majorities.record(service, stepper.trace().steps.len() - start);
+            if !matches!(service, Service::Prompt(_)) {
+                return Ok(false);
+            }
+            nodes.sort_by_key(|node| members.contains(node));
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,117 @@
+//! The plans for a replicated log, which of them a round plays, and which have reached their situation.
+
+use super::profile::Profile;
+use super::round::Round;
+use super::{disorder, reigns, situations};
+use crate::search::{Played, SearchReport};
+use crate::stepper::Options;
+
+/// A plan that has missed its situation gets this many turns before the weights apply.
+const TRIES: usize = 3;
+
+#[derive(Debug)]
+pub(super) struct Plan {
+    pub(super) name: &'static str,
+    /// The relative number of turns.
+    weight: usize,
+    needs: &'static [Need],
+    /// Sets [`Round::is_reached`] once the situation has happened. A correct system may refuse the rest.
+    pub(super) play: fn(&mut Round<'_>) -> Played,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Need {
+    Crashes,
+    /// An election has to end before the new leader has replicated anything.
+    VisibleVictory,
+}
+
+const fn plan(
+    name: &'static str,
+    weight: usize,
+    needs: &'static [Need],
+    play: fn(&mut Round<'_>) -> Played,
+) -> Plan {
+    Plan {
+        name,
+        weight,
+        needs,
+        play,
+    }
+}
+
+/// The plans for common mistakes come first.
+static PLANS: [Plan; 13] = {
+    use Need::{Crashes, VisibleVictory};
+    use situations::*;
+    [
+        plan("overwritten", 6, &[], overwritten),
+        plan("deposed-leader", 2, &[], deposed_leader),
+        plan("forgotten-write", 4, &[Crashes], forgotten_write),
+        plan("tie", 4, &[VisibleVictory], tie),
+        plan("straggler", 6, &[], straggler),
+        plan("figure-8", 2, &[VisibleVictory], figure_8),
+        plan("disorder", 2, &[], disorder::play),
+        plan("late-votes", 4, &[VisibleVictory], late_votes),
+        plan("forgotten-vote", 2, &[Crashes, VisibleVictory], forgotten_vote),
+        plan("comeback", 2, &[], comeback),
+        plan("backlog", 1, &[], backlog),
+        plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
+        plan("random-reigns", 2, &[], reigns::play),
+    ]
+};
+
+impl Plan {
+    /// Why the plan cannot be played.
+    fn obstacle(&self, options: &Options, profile: &Profile) -> Option<&'static str> {
+        self.needs.iter().find_map(|need| match need {
+            Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
+            Need::VisibleVictory => (profile.is_known() && profile.broadcasts().is_none())
+                .then_some("only a write shows that a node has won an election"),
+        })
+    }
+}
+
+/// For each plan, how often it was played, and whether it was ever reached.
+#[derive(Debug, Default)]
+pub(super) struct Agenda([(usize, bool); PLANS.len()]);
+
+impl Agenda {
+    /// Each plan comes once, then those that have missed their situation, and then all by their weights.
+    pub(super) fn next(&self, options: &Options, profile: &Profile) -> &'static Plan {
+        let possible = PLANS
+            .iter()
+            .zip(self.0)
+            .filter(|(plan, _)| plan.obstacle(options, profile).is_none());
+        let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
+            (
+                turns > 0,
+                is_reached || turns >= TRIES,
+                1000 * turns / plan.weight,
+            )
+        };
+        possible.min_by_key(rank).expect("some plans need nothing").0
+    }
+
+    pub(super) fn record(&mut self, played: &Plan, is_reached: bool) {
+        for (_, result) in PLANS
+            .iter()
+            .zip(&mut self.0)
+            .filter(|(plan, _)| plan.name == played.name)
+        {
+            *result = (result.0 + 1, result.1 || is_reached);
+        }
+    }
+
+    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options, profile: &Profile) {
+        for (plan, (turns, is_reached)) in PLANS.iter().zip(self.0) {
+            let name = plan.name.to_owned();
+            match plan.obstacle(options, profile) {
+                _ if is_reached => report.plans_reached.push(name),
+                Some(reason) => drop(report.plans_skipped.insert(name, reason.to_owned())),
+                None if turns > 0 => report.plans_missed.push(name),
+                None => report.plans_not_played.push(name),
+            }
+        }
+    }
+}

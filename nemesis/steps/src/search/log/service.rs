@@ -1,0 +1,98 @@
+//! The end of a round: one bare majority after another has to complete a write, and is asked for earlier writes.
+//!
+//! The leader's majorities come first, because an election can cure a follower that never catches up. The last
+//! majority lacks the leader, so that a follower with a wrong state takes over.
+
+use super::moves::{Move, Until};
+use super::round::{Round, others};
+use crate::progress::Service;
+use crate::search::{End, Played};
+
+/// The first span of a check lasts for this many election timeouts.
+const TIMEOUTS_PER_SPAN: u64 = 8;
+/// The most keys that are read through a new leader.
+const READS_MAX: usize = 3;
+/// The time in which the nodes of a new cluster may join each other, in heartbeats.
+const FORMING_HEARTBEATS: usize = 2;
+
+impl Round<'_> {
+    pub(super) fn check_majorities(&mut self) -> Played {
+        let Some(quorums) = self
+            .options
+            .quorums
+            .as_ref()
+            .filter(|_| self.majorities.are_due())
+        else {
+            return Ok(());
+        };
+        let span_ms = quorums.span_ms(TIMEOUTS_PER_SPAN * self.profile.election_ms());
+        let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
+        nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
+        if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {
+            if !quorums.must_serve(&nodes, self.player.stepper()) {
+                return Ok(());
+            }
+            // The cluster may need all nodes to form.
+            self.make(Move::Flush)?;
+            let leader = self.serve_within(&nodes, span_ms)?;
+            for _ in 0..FORMING_HEARTBEATS {
+                self.update_all(leader, &others(&nodes, leader))?;
+            }
+        }
+        let (first, rest) = nodes.split_at(1);
+        let reversed = Vec::from_iter(rest.iter().rev().copied());
+        let mut orders = vec![nodes.clone(), [first, &reversed].concat(), [rest, first].concat()];
+        // The leader's majorities repair the differences that an election may stumble over.
+        if self.chance(0.35) {
+            orders.rotate_right(1);
+        }
+        let mut checked: Vec<Vec<usize>> = Vec::new();
+        for order in orders {
+            let is_new = |members: &Vec<usize>| {
+                !checked
+                    .iter()
+                    .any(|other| members.iter().all(|node| other.contains(node)))
+            };
+            if let Some(members) = quorums.majority(&order, self.player.stepper()).filter(is_new) {
+                let start = self.player.now();
+                let server = self.serve_within(&members, span_ms)?;
+                if self.ledger.leader() != Some(server) {
+                    self.ledger.reigns.push((start, server));
+                    self.read_through(server, &members)?;
+                }
+                checked.push(members);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the node that has completed a write. Any other result ends the round.
+    fn serve_within(&mut self, nodes: &[usize], span_ms: u64) -> Played<usize> {
+        let start = self.player.now();
+        let service = self.player.serve(
+            nodes.to_vec(),
+            span_ms,
+            self.ledger.new_write(self.player.trace()),
+        )?;
+        self.majorities.record(service, self.player.now() - start);
+        match service {
+            Service::Prompt(node) => Ok(node),
+            _ => Err(End::Over),
+        }
+    }
+
+    fn read_through(&mut self, server: usize, members: &[usize]) -> Played {
+        let mut keys = self.ledger.promised_since(self.player.trace(), 0);
+        // The first key has just been written here.
+        keys.drain(..keys.len().min(1));
+        let stride = keys.len().div_ceil(READS_MAX).max(1);
+        for &key in keys.iter().rev().step_by(stride) {
+            self.read(server, key)?;
+        }
+        self.make(Move::Talk(self.new_talk(
+            server,
+            &others(members, server),
+            Until::Responses,
+        )))
+    }
+}

@@ -1,0 +1,58 @@
+//! Progress checks of a decree: no correct style is accused, and an undeclared need for all acceptors is a stall.
+
+use steps::{Finding, Script, Search, Stepper, replay};
+
+use crate::cluster::Cluster;
+use crate::style::{Gathering, STYLES, Style};
+
+#[test]
+fn no_correct_style_stalls() {
+    let seeds = std::env::var("SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
+    for (style, seed) in STYLES
+        .into_iter()
+        .flat_map(|style| (0..seeds).map(move |seed| (style, seed)))
+    {
+        let mut cluster = Cluster::new(style, None, seed);
+        let mut search = Search::new(cluster.search_options(false), seed);
+        for _ in 0..45 {
+            search.run_round(&mut cluster).unwrap();
+            let trace = cluster.trace();
+            assert!(
+                !trace.has_finding(),
+                "{}, seed {seed}: {}",
+                style.name,
+                Script::from_trace(&steps::Trace {
+                    progress_check: None,
+                    ..trace.sampled()
+                })
+                .to_json()
+            );
+        }
+        let progress = search.report().progress.unwrap();
+        assert!(
+            progress.passed >= 6 && progress.undecided == 0,
+            "{}: {progress:?}",
+            style.name
+        );
+    }
+}
+
+#[test]
+fn a_proposer_that_needs_every_acceptor_stalls_until_the_fix() {
+    let (correct, faulty) = (
+        STYLES[1],
+        Style {
+            gathering: Gathering::Unanimous,
+            ..STYLES[1]
+        },
+    );
+    let mut search = Search::new(Cluster::new(correct, None, 1).search_options(false), 1);
+    let mut cluster = Cluster::new(faulty, None, 1);
+    (0..3).for_each(|_| search.run_round(&mut cluster).unwrap());
+    let script = Script::from_json(&Script::from_trace(cluster.trace()).to_json()).unwrap();
+    for (style, finding) in [(faulty, Some(Finding::Stall)), (correct, None)] {
+        let mut cluster = Cluster::new(style, None, 2);
+        replay(&script, &mut cluster).unwrap();
+        assert_eq!(cluster.trace().finding(), finding);
+    }
+}

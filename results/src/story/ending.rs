@@ -1,0 +1,65 @@
+//! The end of a story that is a stall or a crash.
+
+use super::Story;
+use crate::text::listed;
+use evidence::crashes::describe;
+use history::exit::NodeExit;
+
+impl Story<'_> {
+    fn names(&self, nodes: impl Iterator<Item = usize>) -> String {
+        listed(&Vec::from_iter(nodes.map(|node| self.node(node))), "and")
+    }
+
+    /// The sentence before the first step of a progress check.
+    pub fn heading(&self, step: usize) -> Option<String> {
+        let trace = self.trace;
+        let check = trace
+            .progress_check
+            .as_ref()
+            .filter(|check| check.first_step == step)?;
+        let members = self.names((0..trace.nodes.len()).filter(|node| check.nodes.contains(node)));
+        let seconds = check.elapsed_ms / 1000;
+        Some(
+            if (step..trace.steps.len()).any(|step| trace.delivered(step).is_some()) {
+                format!(
+                    "From here on, {members} get all new messages from each other. For {seconds} s, this repeats:"
+                )
+            } else {
+                format!(
+                    "From here on, {members} are connected for {seconds} s, but fall silent towards each other:"
+                )
+            },
+        )
+    }
+
+    /// What follows the last step: a node that exits, or calls that never end. Each text has its node.
+    pub fn endings(&self, step: usize) -> Vec<(usize, String)> {
+        let trace = self.trace;
+        if step + 1 < trace.steps.len() {
+            return Vec::new();
+        }
+        if let Some(exit) = &trace.exit {
+            let when = if trace.progress_check.is_some() {
+                " later"
+            } else {
+                ""
+            };
+            return vec![(
+                exit.node,
+                format!("exits{when}: {}", describe(&NodeExit::parse(&exit.status).ending)),
+            )];
+        }
+        let is_stall = trace.progress_check.as_ref().is_some_and(|check| check.is_stall);
+        let open = trace
+            .calls
+            .iter()
+            .filter(|call| is_stall && call.started >= trace.lead_up() && call.ended.is_none());
+        open.map(|call| {
+            (
+                call.node,
+                format!("never completes the call of step {}", call.started + 1),
+            )
+        })
+        .collect()
+    }
+}
