@@ -25,6 +25,9 @@ pub enum Cause {
     Reported,
     /// Any other cause, such as a client that a fault has killed.
     Other,
+    /// A compare-and-set found another value than the expected one. A linearizable register must have held
+    /// another value at some time during the operation.
+    Mismatch,
 }
 
 impl Cause {

@@ -32,14 +32,16 @@ use crate::proof::explain::Explanation;
 use crate::proof::format::{value, value_beside};
 use crate::proof::shrink;
 use crate::search::{self, Inconclusive};
-use crate::{Budget, CallOf, CheckError, Limit, SearchResult, SequentialSpec, Settings, Violation};
+use crate::{
+    Budget, CallOf, CheckError, Consistency, Limit, SearchResult, SequentialSpec, Settings, Violation,
+};
 use beam::Recent;
 pub(crate) use explain::{REPLACED_STAYS, WRITTEN_FIRST, with_initial};
 use functions::Function;
-use history::{History, Operation, Outcome, Value, Values};
+use history::{Cause, History, Operation, Outcome, Value, Values};
 use op_table::OpTable;
 pub(crate) use relevant::leading_to;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 
 const CAS_ARGUMENT: &str = "the argument of a cas must be [old, new]";
@@ -57,6 +59,8 @@ pub struct Register<'h> {
     pairs: FxHashMap<Value, (Value, Value)>,
     initial: Value,
     strict_fail: bool,
+    /// The invocations of the operations that failed with [`Cause::Mismatch`].
+    mismatches: FxHashSet<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -166,6 +170,7 @@ impl<'h> Register<'h> {
             pairs: FxHashMap::default(),
             initial: history.values.initial().unwrap_or(Value::NULL),
             strict_fail: options.strict_fail,
+            mismatches: mismatches(history, options),
         };
         for operation in &history.operations {
             if register.functions[operation.f as usize] == Function::Cas
@@ -182,6 +187,21 @@ impl<'h> Register<'h> {
     }
 }
 
+/// The weaker consistency models ignore mismatches, because their search keeps only some of the updates that could
+/// explain one.
+fn mismatches(history: &History, options: &Settings) -> FxHashSet<u32> {
+    if options.consistency != Consistency::Linearizable {
+        return FxHashSet::default();
+    }
+    let failed = (0..)
+        .zip(&history.operations)
+        .filter(|(_, it)| it.outcome == Outcome::Fail);
+    failed
+        .filter(|(number, _)| history.cause(*number) == Some(Cause::Mismatch))
+        .map(|(_, operation)| operation.invoke)
+        .collect()
+}
+
 impl<'h> Object<'h> for Register<'h> {
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
@@ -189,7 +209,11 @@ impl<'h> Object<'h> for Register<'h> {
         Ok(match (operation.outcome, f) {
             (Outcome::Ok, Function::Read) => Some((input, Some(Response::Value(operation.output)))),
             (Outcome::Ok, _) => Some((input, Some(Response::Done))),
-            (Outcome::Fail, Function::Cas) if self.strict_fail => Some((input, Some(Response::Failed))),
+            (Outcome::Fail, Function::Cas)
+                if self.strict_fail || self.mismatches.contains(&operation.invoke) =>
+            {
+                Some((input, Some(Response::Failed)))
+            }
             (Outcome::Fail, _) => None,
             (Outcome::Info, _) => Some((input, None)),
         })

@@ -92,6 +92,24 @@ pub struct WorkloadRecipe {
 }
 
 impl WorkloadRecipe {
+    /// Refuses the outcome `mismatch` where no model would check it.
+    fn check_mismatches(&self) -> Result<(), Invalid> {
+        for (function, operation) in &self.operations {
+            let answers = match operation {
+                Operation::Http(operation) => &operation.answers,
+                Operation::Resp(operation) => &operation.answers,
+                Operation::Sql(operation) => &operation.answers,
+                Operation::Text(operation) => &operation.answers,
+            };
+            if answers.has_mismatch() && (function != "cas" || self.custom.is_some()) {
+                return Err(invalid!(
+                    "{function}: only the `cas` of cas-register can have the outcome \"mismatch\"; use \"fail\""
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Checks the forms that only some functions may have. A decision in the node's output is a lagging read.
     fn check_text_operations(&mut self) -> Result<(), Invalid> {
         let is_decree = self.custom.is_none() && self.operations.contains_key("propose");
@@ -352,6 +370,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
             propose.or_insert(Operation::Text(waiting));
         }
         recipe.check_text_operations().map_err(A::Error::custom)?;
+        recipe.check_mismatches().map_err(A::Error::custom)?;
         recipe.values.check().map_err(A::Error::custom)?;
         let promises = &recipe.promises;
         if promises.at_most_once == Some(true)

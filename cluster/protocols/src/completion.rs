@@ -17,6 +17,8 @@ pub enum CompletionKind {
     Info,
     /// A `release` came too late: its owner no longer held the lock.
     Expired,
+    /// A `cas` had no effect, because the key had another value than the expected one.
+    Mismatch,
 }
 
 /// The completion of an operation, as reported by its response.

@@ -29,6 +29,10 @@ class Refused(Exception):
     """The operation had no effect and never will."""
 
 
+class Mismatch(Refused):
+    """The object had another value than the expected one."""
+
+
 class Unexpected(Exception):
     """A response that does not show whether the request took effect."""
 
@@ -129,7 +133,7 @@ class Bucket:
 
     def replace(self, path: str, old: Any, new: Any) -> None:
         if not self.put(path, new, ABSENT if old is None else {"If-Match": self.etag_of(old)}):
-            raise Refused("another value was there")
+            raise Mismatch("another value was there")
 
     def invoke(self, f: str, path: str, value: Any, is_list: bool) -> Any:
         if f == "read":
@@ -156,7 +160,8 @@ class Bucket:
         try:
             value = self.invoke(operation["f"], f"/key-{operation['key']}", operation["value"], is_list)
         except Refused as error:
-            return {"type": "fail", "error": str(error)}
+            is_mismatch = isinstance(error, Mismatch) and operation["f"] == "cas"
+            return {"type": "mismatch" if is_mismatch else "fail", "error": str(error)}
         except (OSError, ValueError, http.client.HTTPException, Unexpected) as error:
             return {"type": "info" if self.may_have_happened else "fail", "error": str(error) or repr(error)}
         return {"type": "ok", "value": value}

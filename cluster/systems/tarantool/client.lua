@@ -41,7 +41,7 @@ local function outcome(operation)
         return { type = is_refused and 'fail' or 'info', error = tostring(result) }
     end
     if operation.f == 'cas' and result == false then
-        return { type = 'fail', error = 'another value was there' }
+        return { type = 'mismatch', error = 'another value was there' }
     end
     return { type = 'ok', value = result }
 end

@@ -74,7 +74,7 @@ def outcome(f: str, reply: Any) -> dict[str, Any]:
     if f == "read":
         return {"type": "ok", "value": None if reply is None else int(reply)}
     if f == "cas" and reply is None:
-        return {"type": "fail", "error": "another value was there"}
+        return {"type": "mismatch", "error": "another value was there"}
     return {"type": "ok"}
 
 

@@ -81,6 +81,12 @@ pub trait Client {
         false
     }
 
+    /// Whether the last operation was a `cas` that failed because the key had another value. The checker verifies
+    /// that claim.
+    fn was_mismatch(&self) -> bool {
+        false
+    }
+
     /// The revision, offset or sequence number created by the last successful update, for workloads with
     /// subscriptions.
     fn revision(&self) -> Option<u64> {
@@ -222,6 +228,7 @@ impl<'a> Answer<'a> {
         let (kind, value, error) = match outcome {
             Outcome::Ok(value) => ("ok", value.as_ref(), None),
             Outcome::Fail(reason) if client.was_expired() => ("expired", None, Some(reason.as_str())),
+            Outcome::Fail(reason) if client.was_mismatch() => ("mismatch", None, Some(reason.as_str())),
             Outcome::Fail(reason) => ("fail", None, Some(reason.as_str())),
             Outcome::Info(reason) => ("info", None, Some(reason.as_str())),
         };

@@ -33,6 +33,8 @@ pub enum Failure {
     Unreadable,
     /// The system or the client program reported an error.
     Reported,
+    /// A compare-and-set found another value.
+    Mismatch,
     /// Any other reason, or none.
     #[default]
     Other,
@@ -44,6 +46,7 @@ impl Failure {
         match self {
             Failure::NotListening | Failure::Disconnected => Cause::NoConnection,
             Failure::Unreachable | Failure::TimedOut => Cause::TimedOut,
+            Failure::Mismatch => Cause::Mismatch,
             Failure::Unmatched => Cause::Unmatched,
             Failure::InvalidResponse | Failure::NotHttp | Failure::Incomplete | Failure::Unreadable => {
                 Cause::Unreadable

@@ -67,7 +67,7 @@ impl From<Completion> for Outcome {
     fn from(completion: Completion) -> Outcome {
         let kind = match completion.kind {
             CompletionKind::Ok => EventType::Ok,
-            CompletionKind::Fail | CompletionKind::Expired => EventType::Fail,
+            CompletionKind::Fail | CompletionKind::Expired | CompletionKind::Mismatch => EventType::Fail,
             CompletionKind::Info => EventType::Info,
         };
         let is_expired = completion.kind == CompletionKind::Expired;
@@ -78,6 +78,7 @@ impl From<Completion> for Outcome {
         };
         let failure = match completion.cause {
             _ if kind == EventType::Ok => Failure::Other,
+            _ if completion.kind == CompletionKind::Mismatch => Failure::Mismatch,
             Cause::Unmatched => Failure::Unmatched,
             Cause::Unreadable => Failure::Unreadable,
             _ => Failure::Reported,

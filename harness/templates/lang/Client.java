@@ -32,7 +32,7 @@ public class Client {
                 default -> request(node, timeoutMs, "POST", key, value.replaceAll("\\[(.*),(.*)]", "{\"old\":$1,\"new\":$2}"));
             };
             if (response[0].equals("200")) return f.equals("read") ? "\"ok\",\"value\":" + response[1] : "\"ok\"";
-            return (f.equals("cas") && response[0].equals("409") ? "\"fail\"" : "\"info\"") + ",\"error\":\"status " + response[0] + '"';
+            return (f.equals("cas") && response[0].equals("409") ? "\"mismatch\"" : "\"info\"") + ",\"error\":\"status " + response[0] + '"';
         } catch (IOException error) { // The operation may take effect.
             return "\"info\",\"error\":\"" + error.getClass().getName() + '"';
         }

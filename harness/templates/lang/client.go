@@ -53,8 +53,8 @@ func invoke(client *http.Client, f, url string, value []byte) (result string, do
 	defer response.Body.Close()
 	if err = json.NewDecoder(response.Body).Decode(&document); err == nil && response.StatusCode == 200 {
 		return "ok", document, nil
-	} else if f == `"read"` || (f == `"cas"` && response.StatusCode == 409) {
-		return "fail", nil, fmt.Errorf("status %d", response.StatusCode)
+	} else if f == `"cas"` && response.StatusCode == 409 {
+		return "mismatch", nil, fmt.Errorf("status %d", response.StatusCode)
 	}
 	return "info", nil, fmt.Errorf("status %d", response.StatusCode)
 }

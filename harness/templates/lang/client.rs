@@ -33,7 +33,7 @@ fn invoke(ip: IpAddr, wait: Duration, f: &str, key: &str, value: &str) -> (&'sta
     match request(ip, wait, &format!("{head} {}\r\n\r\n{body}", body.len())) {
         Ok((200, value)) if method == "GET" => ("ok", format!(r#","value":{value}"#)),
         Ok((200, _)) => ("ok", String::new()),
-        Ok((409, _)) if method == "POST" => ("fail", String::new()),
+        Ok((409, _)) if method == "POST" => ("mismatch", String::new()),
         Ok((status, _)) => ("info", format!(r#","error":"status {status}""#)),
         Err((outcome, err)) => (outcome, format!(r#","error":"{}""#, err.kind())),
     }

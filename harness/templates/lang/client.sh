@@ -47,7 +47,7 @@ while IFS= read -r line; do
     '"cas"')
         IFS=, read -r old new <<<"${value//[\[\]]/}"
         request POST "$key" "{\"old\":$old,\"new\":$new}" || { failed $?; continue; }
-        case $status in 200) outcome ok ;; 409) outcome fail ;; *) outcome info ;; esac
+        case $status in 200) outcome ok ;; 409) outcome mismatch ;; *) outcome info ;; esac
         ;;
     *) outcome fail ;;
     esac

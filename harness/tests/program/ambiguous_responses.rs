@@ -91,7 +91,7 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
         .chain([("read", json!(null))])
         .collect();
     let expected = [
-        "ok", "info", "info", "info", "info", "info", "info", "info", "info", "fail", "ok",
+        "ok", "info", "info", "info", "info", "info", "info", "info", "info", "mismatch", "ok",
     ];
     /// The language, and the commands that build and start a client.
     type Language<'a> = (&'a str, &'a [&'a str], &'a [&'a str]);

@@ -123,3 +123,47 @@ fn udp_is_refused_with_the_proxy() {
     assert_eq!(output.status.code(), Some(254), "{}", err(&output));
     assert!(err(&output).contains("carries only TCP"), "{}", err(&output));
 }
+
+#[test]
+fn a_refused_compare_and_set_is_a_violation_only_if_it_is_an_untrue_mismatch() {
+    let honest = "[ $(cat key{key}) = {old} ] && echo {new} >key{key}";
+    let refusing = "false {key} {old} {new}";
+    for (script, outcome, code) in [
+        (honest, "mismatch", 0),
+        (refusing, "fail", 0),
+        (refusing, "mismatch", 1),
+    ] {
+        let place = Place::new();
+        let cas = format!(
+            r#"
+            [workload.register.cas]
+            command = ["sh", "-c", "{script}"]
+            answers = [{{ exit = 0, outcome = "ok" }}, {{ exit = 1, outcome = "{outcome}" }}]"#
+        );
+        let workload = format!("{REGISTERS}{cas}").replace(".register.", ".cas-register.");
+        let path = system_of_commands(
+            &place,
+            &workload.replace("command = [", "command = ['flock', 'lock', "),
+        );
+        let load = "--concurrency 3 --key-count 1 --op-limit 100 --evidence off";
+        place.expect(code, &format!("test {path} {load} {OPTIONS}"));
+        let has_mismatch = place
+            .read("history.jsonl")
+            .contains(r#""error_cause":"mismatch""#);
+        assert!(script == honest || has_mismatch == (outcome == "mismatch"));
+        if code == 1 {
+            assert_eq!(place.results()["reason"]["code"], "register.refused-wrongly");
+            let counterexample = place.latest().join("counterexample.jsonl");
+            place.expect(1, &format!("check {}", counterexample.display()));
+            place.expect(1, "check latest");
+        }
+    }
+}
+
+#[test]
+fn only_a_compare_and_set_can_have_a_mismatch() {
+    let place = Place::new();
+    let workload = REGISTERS.replace(r#""ok", empty = true"#, r#""mismatch""#);
+    let output = place.run(&["test", &system_of_commands(&place, &workload)]);
+    assert!(err(&output).contains("read: only the `cas`"), "{}", err(&output));
+}

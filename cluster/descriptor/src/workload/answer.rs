@@ -193,7 +193,7 @@ struct RawRule {
     #[serde(default, rename = "where")]
     conditions: BTreeMap<Pointer, Value>,
     /// ok: the operation took effect; fail: it had no effect and never will; info: unknown; expired:
-    /// a release came too late.
+    /// a release came too late; mismatch: a cas found another value.
     outcome: CompletionKind,
     /// Location of the result: a JSON pointer, or a table.
     value: Option<ResultLocation>,
@@ -319,6 +319,10 @@ impl AnswerRules {
             .any(|rule| matches!(rule.outcome, CompletionKind::Fail | CompletionKind::Expired))
     }
 
+    pub(crate) fn has_mismatch(&self) -> bool {
+        self.0.iter().any(|rule| rule.outcome == CompletionKind::Mismatch)
+    }
+
     /// Checks that all rules are for this protocol.
     ///
     /// # Errors
@@ -390,6 +394,7 @@ impl AnswerRules {
             CompletionKind::Fail => "fail",
             CompletionKind::Info => "info",
             CompletionKind::Expired => "expired",
+            CompletionKind::Mismatch => "mismatch",
         };
         let value = match &rule.value {
             Some(location) => format!(" with the value at {:?}", location.at.0),

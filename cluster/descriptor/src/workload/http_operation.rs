@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 pub struct HttpOperation {
     before: Vec<PreliminaryRequest>,
     pub(crate) call: HttpCall,
-    answers: AnswerRules,
+    pub(super) answers: AnswerRules,
 }
 
 /// An HTTP request with variables.

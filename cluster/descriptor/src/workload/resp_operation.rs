@@ -15,7 +15,7 @@ use std::borrow::Cow;
 pub struct RespOperation {
     port: Port,
     command: Vec<RequestTemplate>,
-    answers: AnswerRules,
+    pub(super) answers: AnswerRules,
 }
 
 impl RespOperation {

@@ -23,7 +23,7 @@ pub struct SqlOperation {
     dialect: Dialect,
     isolation: Option<Isolation>,
     statements: Statements,
-    answers: AnswerRules,
+    pub(super) answers: AnswerRules,
 }
 
 #[derive(Debug, Clone)]

@@ -75,7 +75,7 @@ impl TextResponse {
 #[derive(Debug, Clone)]
 pub struct TextOperation {
     pub(crate) call: TextCall,
-    answers: AnswerRules,
+    pub(super) answers: AnswerRules,
     /// Whether the client closes its half of a TCP connection after the request.
     pub half_close: bool,
     /// Whether all response rules contain `{request}`, so that no response to another request matches.

@@ -145,7 +145,7 @@ fn etcd_compare_and_set_requests_and_responses() {
     );
     assert_eq!(
         answer("cas", 200, r#"{"header": {}}"#),
-        (CompletionKind::Fail, None)
+        (CompletionKind::Mismatch, None)
     );
     assert_eq!(
         answer("cas", 503, r#"{"error": "no leader"}"#),

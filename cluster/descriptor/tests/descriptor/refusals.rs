@@ -228,7 +228,7 @@ fn a_type_error_names_the_expected_type() {
         "outcome = \"fail\"",
         "outcome = \"failed\"",
         "17:29: workload.register.write.answers[1].outcome: unknown variant `failed`: did you mean `fail`? expected one of \
-         `ok`, `fail`, `info`, `expired`",
+         `ok`, `fail`, `info`, `expired`, `mismatch`",
     );
     assert_rejected(
         VALID,

@@ -194,7 +194,10 @@ impl Workload {
         }
         let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
         let error = format!("error {code} {}", visible(text, TEXT_CHARS_MAX));
-        let kind = if is_definite(code) {
+        // Clients never expect a missing key, so error 20 is a mismatch too.
+        let kind = if matches!((self, function, code), (Workload::LinKv, "cas", 20 | 22)) {
+            CompletionKind::Mismatch
+        } else if is_definite(code) {
             CompletionKind::Fail
         } else {
             CompletionKind::Info
@@ -253,7 +256,8 @@ mod tests {
     #[test]
     fn only_definite_errors_are_failures() {
         let cas = |code| judge(Workload::LinKv, "cas", json!({"type": "error", "code": code})).0;
-        assert_eq!([20, 22, 11, 14].map(cas), [CompletionKind::Fail; 4]);
+        assert_eq!([20, 22].map(cas), [CompletionKind::Mismatch; 2]);
+        assert_eq!([11, 14, 30].map(cas), [CompletionKind::Fail; 3]);
         assert_eq!([0, 13, 1001].map(cas), [CompletionKind::Info; 3]);
         assert_eq!(
             judge(Workload::LinKv, "cas", json!({"type": "error"})).0,

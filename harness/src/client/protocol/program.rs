@@ -416,6 +416,8 @@ mod tests {
             parse(r#"{"id": 7, "type": "expired", "error": "too late"}"#, json!("a")),
             r#"Fail None Some("expired: too late")"#
         );
+        let mismatch = parse_response(br#"{"id": 7, "type": "mismatch"}"#, 7, &json!([1, 2]));
+        assert!(mismatch.is_ok_and(|outcome| outcome.failure == Failure::Mismatch));
         let again = br#"{"id": 7, "type": "ok", "value": 5, "redelivered": true}"#;
         assert!(parse_response(again, 7, &Value::Null).is_ok_and(|outcome| outcome.is_redelivery));
     }

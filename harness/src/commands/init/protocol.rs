@@ -66,7 +66,8 @@ const HTTP_HEADER: &str = "\
 #
 # Use \"fail\" only if an update had no effect and never will, for example because the server rejected the request.
 # 408, 425, 429, 499 and 5xx do not qualify: gateways also return them for requests that were carried out. 409 and 412
-# mean that the condition of a conditional update did not hold.
+# mean that the condition of a conditional update did not hold. If a status of a cas always means that the key had
+# another value, give it the outcome \"mismatch\", which the checker verifies.
 ";
 
 /// A subscription to the changes of a key. The response has one JSON document per line.

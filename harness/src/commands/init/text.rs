@@ -84,7 +84,7 @@ fn function(channel: Channel, kind: &Kind, f: &str) -> String {
         "read" | "dequeue" => rules.push(format!(
             "match = '^nothing{key}$', outcome = \"ok\", empty = true"
         )),
-        "cas" => rules.push("match = '^mismatch', outcome = \"fail\"".to_owned()),
+        "cas" => rules.push("match = '^mismatch', outcome = \"mismatch\"".to_owned()),
         _ => {}
     }
     rules.push("match = '^error', outcome = \"info\"".to_owned());

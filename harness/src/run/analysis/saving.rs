@@ -5,7 +5,7 @@ use crate::model_program;
 use anyhow::{Context, Result};
 use checker::{AnyAnalysis, Capability, Consistency, Verdict};
 use evidence::coverage::Coverage;
-use history::History;
+use history::{Cause, Event, EventType, History};
 use results::{Results, RunDir, Store};
 use std::io::{BufWriter, Write};
 
@@ -122,11 +122,30 @@ impl RunAnalysis {
             .counterexample_events(&self.history, &self.checker_settings, violation)
             .map_err(std::io::Error::other)?;
         for event in events {
-            serde_json::to_writer(&mut *out, &event)?;
+            let error_cause = self.is_mismatch(&event).then_some(Cause::Mismatch);
+            serde_json::to_writer(&mut *out, &CounterexampleLine { event, error_cause })?;
             out.write_all(b"\n")?;
         }
         Ok(())
     }
+
+    fn is_mismatch(&self, event: &Event) -> bool {
+        let mut operations = (0..).zip(&self.history.operations);
+        event.kind == EventType::Fail
+            && operations.any(|(number, it)| {
+                (u64::from(it.process), it.end_ns) == (event.process, event.time)
+                    && self.history.cause(number) == Some(Cause::Mismatch)
+            })
+    }
+}
+
+/// An event, with its cause if the verdict depends on that.
+#[derive(serde::Serialize)]
+struct CounterexampleLine {
+    #[serde(flatten)]
+    event: Event,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_cause: Option<Cause>,
 }
 
 pub fn write_report_without_verdict(results: &Results, history: &History, directory: &RunDir) -> Result<()> {

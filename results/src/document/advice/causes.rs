@@ -19,10 +19,15 @@ const UNDISTURBED_SHARE: f64 = 0.25;
 
 /// Why the operation with this number did not succeed.
 pub fn cause_of(history: &History, number: u32) -> Cause {
-    history.cause(number).unwrap_or_else(|| {
-        let error = history.errors.get(&number).map_or("", |error| &**error);
-        guess(history.operations[number as usize].outcome, error)
-    })
+    match history.cause(number) {
+        // Only the checker distinguishes a mismatch from other refusals.
+        Some(Cause::Mismatch) => Cause::Reported,
+        Some(cause) => cause,
+        None => {
+            let error = history.errors.get(&number).map_or("", |error| &**error);
+            guess(history.operations[number as usize].outcome, error)
+        }
+    }
 }
 
 /// Guesses the cause for a history that does not record it. An operation without a completion has no error.

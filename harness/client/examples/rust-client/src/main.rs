@@ -16,6 +16,7 @@ const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 struct Registers {
     address: SocketAddr,
     deadline: Duration,
+    was_mismatch: bool,
 }
 
 fn main() -> Result<(), ServeError> {
@@ -23,12 +24,14 @@ fn main() -> Result<(), ServeError> {
         Ok(Registers {
             address: SocketAddr::new(start.ip.parse()?, 8000),
             deadline: start.deadline(),
+            was_mismatch: false,
         })
     })
 }
 
 impl Client for Registers {
     fn invoke(&mut self, operation: &Operation) -> Outcome {
+        self.was_mismatch = false;
         let (method, body) = match operation.f.as_str() {
             "read" => ("GET", None),
             "write" => ("PUT", Some(operation.value.clone())),
@@ -47,11 +50,18 @@ impl Client for Registers {
         match exchange(stream, deadline, method, &operation.key, body) {
             Ok((200, value)) if operation.f == "read" => Outcome::Ok(Some(value)),
             Ok((200, _)) => Outcome::Ok(None),
-            Ok((409, _)) => Outcome::Fail("the old value did not match".to_owned()),
+            Ok((409, _)) => {
+                self.was_mismatch = true;
+                Outcome::Fail("the old value did not match".to_owned())
+            }
             Ok((status, _)) => Outcome::Info(format!("status {status}")),
             // The request was sent, and may have taken effect.
             Err(error) => Outcome::Info(error.to_string()),
         }
+    }
+
+    fn was_mismatch(&self) -> bool {
+        self.was_mismatch
     }
 }
 
