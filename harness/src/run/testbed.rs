@@ -181,7 +181,7 @@ impl Testbed {
     pub async fn run_setup_ops(&mut self, plan: &Plan) -> Result<()> {
         let clients = std::mem::take(&mut self.clients);
         self.clients = clients::run_setup_ops(clients, plan, &self.controls.stop).await;
-        super::old_state::check(&mut self.clients, plan).await
+        super::old_state::check(&mut self.clients, plan, &self.controls.stop).await
     }
 
     /// Runs the stepped rounds, if the plan has any. Returns the length and the faults of the main phase, or `None` if the run

@@ -93,6 +93,23 @@ fn registers_from_before_the_run_are_an_error_and_not_a_violation() {
 }
 
 #[test]
+fn old_registers_are_found_after_an_election_that_only_one_node_wins() {
+    let place = Place::new();
+    // Only n3 serves, from its second request on. Only the key that n1 was asked for has a value.
+    let read = r#"["sh", "-c", """[ {node} = n1 ] && echo 77777 >key{key}; [ {node} = n3 ] || exit 2
+        mkdir elected 2>/dev/null && exit 2; cat key{key}"""]"#;
+    let workload = REGISTERS.replace(r#"["cat", "key{key}"]"#, read);
+    let path = system_of_commands(&place, &workload);
+    let descriptor = std::fs::read_to_string(&path).unwrap();
+    place.write("system.toml", &format!("failover_ms = 50000\n{descriptor}"));
+    let text = place.expect(
+        255,
+        &format!("test {path} --node-count 3 --op-limit 10 {OPTIONS}"),
+    );
+    assert!(text.contains("n3 returned 77777"), "{text}");
+}
+
+#[test]
 fn output_without_its_usual_newline_has_an_unknown_outcome() {
     let place = Place::new();
     // After the first value, reads print only a digit.
