@@ -13,6 +13,7 @@ mod earlier_runs;
 mod exchange;
 mod failure;
 mod faults;
+mod numbers;
 mod outcome;
 mod protocol;
 mod spec;

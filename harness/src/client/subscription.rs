@@ -129,7 +129,7 @@ impl Subscription {
 
     /// The events of the next message. Nothing is lost if this future is dropped.
     pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {
-        let events = match self {
+        let mut events = match self {
             Subscription::Http(stream) => stream.next().await,
             Subscription::Connection(stream) => stream.next().await,
             Subscription::Program(stream) => stream.next().await,
@@ -139,9 +139,12 @@ impl Subscription {
             .flat_map(|event| event.key.iter().chain(&event.previous).chain([&event.value]))
             .any(secret::is_in_json);
         if has_secret {
-            Err(Ended::broken(SECRET_IN_RESPONSE))
-        } else {
-            Ok(events)
+            return Err(Ended::broken(SECRET_IN_RESPONSE));
         }
+        for event in &mut events {
+            let values = event.previous.iter_mut().chain([&mut event.value]);
+            values.for_each(super::numbers::decode);
+        }
+        Ok(events)
     }
 }

@@ -17,7 +17,7 @@ pub use decree::DecreeResults;
 pub use job::Resources;
 pub use request::Request;
 
-use super::{Client, Outcome};
+use super::{Client, Outcome, numbers};
 use history::EventType;
 use lock::HeldLock;
 use serde_json::Value;
@@ -87,6 +87,11 @@ impl Client {
     pub(super) fn recorded_outcome(&mut self, request: &Request, mut outcome: Outcome) -> Outcome {
         if let Some(decrees) = &self.spec.decrees {
             outcome = decrees.recorded(request.f, &self.node, outcome);
+        }
+        // The result of any other operation is an acknowledgement.
+        let returns_data = request.argument.is_null() || request.f == "txn";
+        if returns_data && self.spec.model.is_some_and(numbers::are_expected) {
+            outcome.value.iter_mut().for_each(numbers::decode);
         }
         self.tap.record(|exchange| exchange.failure = outcome.failure);
         if self.built_in_function(request) == "txn" {

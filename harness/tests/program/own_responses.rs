@@ -184,3 +184,21 @@ fn only_a_compare_and_set_can_have_a_mismatch() {
     let output = place.run(&["test", &system_of_commands(&place, &workload)]);
     assert!(err(&output).contains("read: only the `cas`"), "{}", err(&output));
 }
+
+#[test]
+fn a_number_that_comes_back_as_text_counts_as_that_number() {
+    for (suffix, code) in [("", 0), ("000", 1)] {
+        let place = Place::new();
+        let workload = REGISTERS
+            .replace(r#""cat""#, &format!(r#""sed", 's/.*/["&{suffix}"]/'"#))
+            .replace(r"match = '(\d+)'", "value = '/0'")
+            .replace("exit = 1", "exit = 2");
+        let path = system_of_commands(&place, &workload);
+        let load = "--concurrency 1 --key-count 1 --op-limit 10 --evidence off --no-shrink";
+        let output = place.run(&Vec::from_iter(
+            format!("test {path} {load} {OPTIONS}").split(' '),
+        ));
+        assert_eq!(output.status.code(), Some(code), "{}", err(&output));
+        assert!(err(&output).contains("encoding"), "{}", err(&output));
+    }
+}
