@@ -47,6 +47,9 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
     if let Err(error) = ci::check(&options) {
         return Ok(refuse(error));
     }
+    if let Some(warning) = options.ci.and_then(|_| ci::warning(&options)) {
+        eprintln!("{warning}");
+    }
     if ci::needs_address(&options) && !options.print && terminal::is_interactive() {
         let address = questions::ask_repository(&mut stdin().lock(), &mut stderr())?;
         options.install = address.as_deref().map(ci::install_from);

@@ -107,7 +107,7 @@ fn a_job_that_could_not_work_is_refused() {
         ("--run", "campaign --runs many", "invalid arguments"),
         ("--run", "campaign --runs 8\necho", "must be one line"),
         ("--run", "test --hosts a,b,c", "remove --hosts"),
-        ("--run", "test --test-count 3", "a Job needs a campaign"),
+        ("--run", "test --expect-invalid", "a Job needs a campaign"),
         ("--install", "make", "--install does not apply"),
     ] {
         let output = place.run(&["init", "--ci", "kubernetes", "--print", option, value]);

@@ -3,11 +3,11 @@
 //!
 //! The templates are in `templates/`.
 
+mod campaign;
 mod kubernetes;
 
 use super::write_new;
-use crate::batch::campaign::plan;
-use crate::cli::{self, CiServer, Command, InitOptions, Parsed};
+use crate::cli::{CiServer, InitOptions};
 use anyhow::{Context, Result, ensure};
 use std::fs;
 use std::path::Path;
@@ -108,32 +108,17 @@ pub fn placeholder_hint(server: CiServer, options: &InitOptions) -> Option<Strin
     })
 }
 
-/// Arguments of `harness` for the nightly job: a campaign with the options of `run`, or `run` itself if a
-/// campaign does not support them.
-fn nightly(run: &str) -> String {
-    let campaign = "campaign --time 1h --unknown pass";
-    match run.split_once(' ').unwrap_or((run, "")) {
-        ("test", "") => campaign.to_owned(),
-        ("test", options) if is_definition(options) => format!("{campaign} -- {}", options.trim()),
-        _ => run.to_owned(),
-    }
+/// A warning if the nightly job is no campaign.
+pub fn warning(options: &InitOptions) -> Option<String> {
+    let reason = campaign::of_run(&options.run).err()?;
+    Some(format!(
+        "warning: the nightly job repeats the command of --run and is no campaign, because {reason}"
+    ))
 }
 
-/// Whether these options of `harness test` only define a run, so that a campaign accepts them.
-fn is_definition(options: &str) -> bool {
-    // Ignore any `harness.toml` in the working directory.
-    let words = ["harness", "test", "--config", ""];
-    let Some(options) = shlex::split(options) else {
-        return false;
-    };
-    let words = words.into_iter().chain(options.iter().map(String::as_str));
-    match cli::parse_from(words.map(Into::into).collect()) {
-        Ok(Parsed::Command(cli)) => match cli.command {
-            Command::Test(test) => plan::check_origins(&test.run.origins).is_ok(),
-            _ => false,
-        },
-        _ => false,
-    }
+/// Arguments of `harness` for the nightly job.
+fn nightly(run: &str) -> String {
+    campaign::of_run(run).unwrap_or_else(|_| run.to_owned())
 }
 
 /// Inserts `--junit` before all other options, since some commands end with arguments for other programs.
@@ -180,24 +165,6 @@ pub fn write(server: CiServer, options: &InitOptions) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_nightly_job_is_a_campaign_of_the_same_test() {
-        for (run, expected) in [
-            ("test", "campaign --time 1h --unknown pass"),
-            (
-                "test ./db.toml --nemesis kill -- -v",
-                "campaign --time 1h --unknown pass -- ./db.toml --nemesis kill -- -v",
-            ),
-            // A campaign does not accept these.
-            ("test --test-count 3", "test --test-count 3"),
-            ("test --no-such-option", "test --no-such-option"),
-            ("campaign etcd --time 2h", "campaign etcd --time 2h"),
-            ("testing", "testing"),
-        ] {
-            assert_eq!(nightly(run), expected);
-        }
-    }
 
     #[test]
     fn the_file_for_junit_precedes_arguments_of_other_programs() {
