@@ -146,11 +146,16 @@ impl History {
     }
 
     /// The client of an operation as the file names it, as JSON; null for a record without a client. Only a
-    /// history with [its own model](History::has_own_model) keeps names; others have [`History::client`].
+    /// history with [its own model](History::has_own_model) keeps names; others have [`History::client`], or the
+    /// process if the requests of the run had that number.
     pub fn recorded_client(&self, operation: &Operation) -> String {
         let names = self.setup.client_names.as_ref();
         let name = names.and_then(|names| names.get(&operation.process));
-        name.map_or_else(|| self.client(operation).to_string(), Clone::clone)
+        match name {
+            Some(name) => name.clone(),
+            None if self.setup.clients_are_processes => operation.process.to_string(),
+            None => self.client(operation).to_string(),
+        }
     }
 
     /// Whether the history is for a model that the user has written, so that the names in [`crate::functions`]

@@ -31,6 +31,10 @@ pub struct Setup {
     /// Whether the nodes choose the values of decrees themselves, so that a decision needs no client's proposal.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub own_values: bool,
+    /// Whether requests identify their client by its process number, which changes after an unknown outcome. A model
+    /// of the user then gets the same number.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub clients_are_processes: bool,
     /// The consistency model that the run tests, such as `sequential`. Absent for linearizability.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,

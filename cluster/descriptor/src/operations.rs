@@ -111,6 +111,16 @@ impl Operations {
         }
     }
 
+    /// Whether any request has `{client}`.
+    pub fn name_client(&self) -> bool {
+        let client = RequestVariable::Client;
+        match self.requests() {
+            Operations::Resp(operations) => operations.values().any(|operation| operation.uses(client)),
+            Operations::Sql(_, operations) => operations.values().any(|operation| operation.uses(client)),
+            _ => self.uses(client),
+        }
+    }
+
     pub(crate) fn need_port(&self) -> bool {
         match self {
             Operations::Text(operations) => operations.values().any(TextOperation::needs_port),

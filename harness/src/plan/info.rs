@@ -74,6 +74,8 @@ impl Plan {
         setup.first_stepped_key = self.stepping.as_ref().map(|stepping| stepping.key(1));
         setup.reads_may_lag = self.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag);
         setup.own_values = self.workload_recipe().is_some_and(|recipe| recipe.own_values);
+        setup.clients_are_processes =
+            crate::model_program::is_custom(self.kind.model) && self.operations.name_client();
         let is_weaker = self.consistency != checker::Consistency::default();
         setup.consistency = is_weaker.then(|| self.consistency.to_string());
         setup

@@ -560,3 +560,31 @@ fn the_doctor_shows_the_request_that_the_model_refused() {
         "{text}"
     );
 }
+
+#[test]
+fn a_model_gets_the_same_client_as_the_request() {
+    let step = r#"client=${line##*'"client":'}; client=${client%%[,\}]*}
+        case $line in
+            *"\"output\":$client,"*) echo '{"states":[0]}' ;;
+            *'"output"'*) echo '{"states":[]}' ;;
+            *) echo '{"states":[0]}' ;;
+        esac"#;
+    for (result, code) in [("{client}", 0), ("0", 0), ("1{client}", 1)] {
+        let place = Place::new();
+        let model = model_with(&place, r#"{"state":0,"uses_client":true}"#, step);
+        // The first request has an unknown outcome.
+        let workload = format!(
+            r#"[workload.identity]
+            model = ["{model}"]
+            calls = [{{ f = "whoami" }}]
+            [workload.identity.whoami]
+            command = ["sh", "-c", "mkdir first 2>/dev/null || echo {result} {{key}}"]
+            answers = [{{ match = '^(\d+)', outcome = "ok" }}]"#
+        );
+        let path = crate::own_responses::system_of_commands(&place, &workload);
+        let options =
+            "--nemesis none --op-limit 5 --concurrency 1 --client-timeout 20s --evidence off --no-shrink";
+        place.expect(code, &format!("test {path} {options}"));
+        place.expect(code, "check latest");
+    }
+}

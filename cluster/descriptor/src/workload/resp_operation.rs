@@ -73,6 +73,10 @@ impl RespOperation {
         self.answers.unmet_by_reply(reply)
     }
 
+    pub(crate) fn uses(&self, variable: RequestVariable) -> bool {
+        self.command.iter().any(|word| word.uses(variable))
+    }
+
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
         self.command.iter().any(|word| word.names_key(place))
     }

@@ -147,6 +147,14 @@ impl SqlOperation {
         self.answers.unmet_by_rows(count, &document)
     }
 
+    pub(crate) fn uses(&self, variable: RequestVariable) -> bool {
+        match &self.statements {
+            Statements::One(template) => template.0.uses(variable),
+            Statements::Several(templates) => templates.iter().any(|template| template.0.uses(variable)),
+            Statements::Steps(_) => false,
+        }
+    }
+
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
         match &self.statements {
             Statements::One(template) => template.0.names_key(place),
