@@ -59,7 +59,7 @@ pub use counters::{LinkCounters, RuleCounters, RuleLinkCounters, Strays, Traffic
 pub use hold::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 pub use link_rule::{Effect, Latency, LinkRule};
 pub use messages::{MaelstromClient, NoResponse};
-pub use names::{CLIENT, NODES_MAX};
+pub use names::{CLIENT, NODES_MAX, SpareAddresses};
 pub(crate) use queue::Link as LinkIds;
 pub use rules::RuleId;
 pub(crate) use rules::Rules;
@@ -244,6 +244,11 @@ impl Network {
     /// When no endpoint has this name.
     pub fn ip(&self, name: &str) -> Ipv4Addr {
         self.address(CLIENT, name)
+    }
+
+    /// The addresses that the client has besides [`Network::ip`]. `None` unless the backend is the switch.
+    pub fn spare_addresses(&self) -> Option<SpareAddresses> {
+        self.transport.spare_addresses()
     }
 
     /// The address of the endpoint `name` as seen by the endpoint `viewer`. If both are the same, this is

@@ -211,7 +211,7 @@ impl Coverage {
         let mut main_ok = vec![false; functions];
         let mut by_function = vec![vec![Tally::default(); functions]; active.len()];
         let is_conditional = attempts::are_conditional(history);
-        for operation in &history.operations {
+        for (number, operation) in history.operations.iter().enumerate() {
             self.operations.add(operation.outcome);
             if !contains(main_ns, operation.start_ns) {
                 continue;
@@ -233,7 +233,7 @@ impl Coverage {
                 if any_contains(active, operation.start_ns) {
                     is_calm = false;
                     kind.begun.add(operation.outcome);
-                    if has_quorum || is_ok {
+                    if is_ok || has_quorum && crate::recorded::was_sent(history, number) {
                         by_function[f].add(match operation.outcome {
                             Outcome::Fail if is_conditional[f] => Outcome::Ok,
                             outcome => outcome,

@@ -2,7 +2,7 @@
 
 use checker::AnyModel;
 use history::text::visible;
-use history::{History, Phase, timeline};
+use history::{Cause, History, Operation, Outcome, Phase, timeline};
 
 /// Last phase in the history of a run. Every run begins with its set-up.
 pub(crate) fn last_phase(history: &History) -> Option<Phase> {
@@ -43,4 +43,16 @@ pub(crate) fn object(history: &History, model: AnyModel, key: u32) -> String {
     } else {
         format!("{} {}", model.noun(), visible(&history.values.json(key), 40))
     }
+}
+
+/// The operations with their numbers, except for requests that the harness could not send. Those say nothing about
+/// the availability of the system.
+pub(crate) fn sent_operations(history: &History) -> impl Iterator<Item = (usize, &Operation)> {
+    let operations = history.operations.iter().enumerate();
+    operations.filter(|(number, _)| was_sent(history, *number))
+}
+
+pub(crate) fn was_sent(history: &History, number: usize) -> bool {
+    history.operations[number].outcome != Outcome::Fail
+        || history.cause(number as u32) != Some(Cause::NotSent)
 }

@@ -28,7 +28,7 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     let final_ns = recorded::final_ops_ns(history).filter(|_| !recorded::is_served_by_primary(history))?;
     let recover_ns = phase_start_ns(history, Phase::Recover)?;
     let mut nodes = vec![Silence::default(); history.nodes.len()];
-    for operation in &history.operations {
+    for (_, operation) in recorded::sent_operations(history) {
         let Some(node) = nodes.get_mut(usize::from(operation.node)) else {
             continue;
         };

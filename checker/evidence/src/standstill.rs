@@ -80,7 +80,7 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
     let mut open: Vec<Standstill> = vec![Standstill::default(); history.keys.len()];
     let mut has_final_response = vec![false; history.keys.len()];
     let mut longest = Standstill::default();
-    for operation in &history.operations {
+    for (_, operation) in recorded::sent_operations(history) {
         let key = operation.key as usize;
         let standstill = &mut open[key];
         let is_final = operation.start_ns >= end.from_ns;

@@ -77,7 +77,7 @@ impl Run {
     }
 
     /// Builds the history. `outcome` takes the time in milliseconds, the node and the function of an
-    /// operation. It returns the type of the completion, or an empty string to skip the operation.
+    /// operation. It returns the type of the completion, `not-sent`, or an empty string to skip the operation.
     pub fn history(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> History {
         let phase = |(ms, phase): (u64, &str)| {
             let line = json!({"process": "harness", "type": "info", "f": "phase", "value": phase});
@@ -110,7 +110,11 @@ impl Run {
             };
             // Without a response, a client times out after a second.
             let took_ms = if kind == "info" { 1_000 } else { 20 };
-            lines.push((ms + took_ms, event(kind, &result)));
+            let mut completion = event(kind, &result);
+            if kind == "not-sent" {
+                (completion["type"], completion["error_cause"]) = (json!("fail"), json!(kind));
+            }
+            lines.push((ms + took_ms, completion));
         };
         for (turn, ms) in (0..).zip((0..24_000).step_by(self.every_ms as usize)) {
             for node in 1..=self.nodes {
@@ -324,4 +328,16 @@ fn refusals_by_followers_are_not_a_standstill() {
     };
     assert!(remark(Run::new(2)).is_some());
     assert_eq!(remark(Run::new(2).served_by_primary()), None);
+}
+
+#[test]
+fn requests_that_were_not_sent_count_against_no_rule_of_progress() {
+    let run = Run::new(3).fault(&json!({"kind": "kill", "nodes": ["n1"]}), 1_000, 19_000);
+    for (outcome, is_blamed) in [("fail", true), ("not-sent", false)] {
+        let failed = run.failed(|ms, _, _| if ms < 5_000 { "ok" } else { outcome });
+        for rule in ["progress", "recovered", "objects-answered"] {
+            assert_eq!(begins(&failed, rule), is_blamed, "{rule}: {failed:?}");
+        }
+        assert!(!failed.is_empty(), "the final reads are missing");
+    }
 }

@@ -28,6 +28,8 @@ pub enum Cause {
     /// A compare-and-set found another value than the expected one. A linearizable register must have held
     /// another value at some time during the operation.
     Mismatch,
+    /// The client lacked a local resource, such as a port or a file descriptor, so the system got no request.
+    NotSent,
 }
 
 impl Cause {

@@ -3,6 +3,7 @@
 //! Read next: `switch`, `proxy`, `messages` and `remote`, which each have a [`BackendInfo`].
 
 use super::messages::Messages;
+use super::names::SpareAddresses;
 use super::rules::{RuleId, Rules};
 use super::worker::Worker;
 use super::{EndpointId, LinkRule, messages, proxy, remote, switch};
@@ -100,6 +101,11 @@ pub(crate) trait Transport: fmt::Debug + Send + Sync {
 
     /// An endpoint's address as seen by the endpoint `viewer`.
     fn address(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr;
+
+    /// Further addresses of the client, if the backend has any.
+    fn spare_addresses(&self) -> Option<SpareAddresses> {
+        None
+    }
 
     /// Adds a rule to `rules`. The rule is active when this returns.
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error>;

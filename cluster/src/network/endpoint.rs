@@ -4,6 +4,7 @@
 //! A TUN interface carries plain IP packets. There are no Ethernet addresses and no ARP, so a partition
 //! cannot make neighbour entries expire.
 
+use super::names::{CLIENT, SpareAddresses};
 use super::netlink;
 use crate::error::{Error, failure};
 use crate::kernel::{self, Interface};
@@ -67,6 +68,8 @@ impl Endpoint {
             .map_err(failed("set the address"))?;
         interface.bring_up().map_err(failed("enable the interface"))?;
         netlink::add_group_routes(INTERFACE).map_err(failed("add the routes for broadcast and multicast"))?;
+        netlink::add_network(SpareAddresses::USUAL.network(), INTERFACE, name == CLIENT)
+            .map_err(failed("add the route to the clients"))?;
         let namespace = File::open("/proc/thread-self/ns/net")
             .map_err(|why| build_error("open the network namespace", name, why))?;
         Ok(Endpoint {

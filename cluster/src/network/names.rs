@@ -27,6 +27,29 @@ pub fn address(endpoint: EndpointId, nodes: usize) -> Ipv4Addr {
     )
 }
 
+/// A /16 network of further addresses of the client, on the switch.
+#[derive(Clone, Copy, Debug)]
+pub struct SpareAddresses(Ipv4Addr);
+
+impl SpareAddresses {
+    pub(super) const USUAL: SpareAddresses = SpareAddresses(Ipv4Addr::new(10, 254, 0, 0));
+    pub(super) const ON_LOCALHOST: SpareAddresses = SpareAddresses(Ipv4Addr::new(127, 254, 0, 0));
+
+    /// The address with this number. Addresses repeat after 65,536 numbers.
+    pub fn nth(self, number: usize) -> Ipv4Addr {
+        self.0 | Ipv4Addr::from_bits((number as u16).into())
+    }
+
+    pub(super) fn contains(self, address: Ipv4Addr) -> bool {
+        address.octets()[..2] == self.0.octets()[..2]
+    }
+
+    /// The first address and the length of the prefix.
+    pub(super) fn network(self) -> (Ipv4Addr, u8) {
+        (self.0, 16)
+    }
+}
+
 /// Validates node names, which are used as directory names, in commands and in log lines.
 pub fn check_names(nodes: &[String]) -> Result<(), Error> {
     if nodes.len() > NODES_MAX {

@@ -58,12 +58,26 @@ pub fn add_group_routes(interface: &str) -> Result<(), Errno> {
     add_route(libc::RT_TABLE_MAIN, (Ipv4Addr::BROADCAST, 32), interface, &[])
 }
 
+/// `ip route add NETWORK dev INTERFACE`, or `ip route add local …` if the addresses belong to this namespace.
+pub fn add_network(network: (Ipv4Addr, u8), interface: &str, is_local: bool) -> Result<(), Errno> {
+    let table = if is_local {
+        LOCAL_TABLE
+    } else {
+        libc::RT_TABLE_MAIN
+    };
+    add_route(table, network, interface, &[])
+}
+
 fn add_route(
     table: u8,
     (network, prefix): (Ipv4Addr, u8),
     interface: &str,
     attributes: &[u8],
 ) -> Result<(), Errno> {
+    let (scope, kind) = match table {
+        LOCAL_TABLE => (libc::RT_SCOPE_HOST, libc::RTN_LOCAL),
+        _ => (libc::RT_SCOPE_LINK, libc::RTN_UNICAST),
+    };
     // struct rtmsg: family, prefix lengths, type of service, table, protocol, scope, type, flags.
     let header = [
         libc::AF_INET as u8,
@@ -72,8 +86,8 @@ fn add_route(
         0,
         table,
         libc::RTPROT_STATIC,
-        libc::RT_SCOPE_LINK,
-        libc::RTN_UNICAST,
+        scope,
+        kind,
     ];
     let body = [
         &header[..],

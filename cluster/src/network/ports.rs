@@ -5,6 +5,7 @@ use super::capture::{StrayReason, Tap};
 use super::counters::{ActionRecord, Counters};
 use super::headers::{Headers, Protocol};
 use super::localhost::PortOwners;
+use super::names::SpareAddresses;
 use super::pipeline::PacketSink;
 use super::queue::Link;
 use super::{EndpointId, packet};
@@ -95,21 +96,26 @@ impl Ports {
         if let Some(owners) = self.localhost.as_ref().filter(|_| destination.is_loopback()) {
             return Some(Link::new(from, owners.receiver(from, packet)));
         }
-        if source != self.addresses[from] {
+        if self.owner(source) != Some(from) {
             // Drop spoofed packets, which the receiver would attribute to a different link than the rules do.
             counters.spoofed.fetch_add(1, Ordering::Relaxed);
             self.capture_stray(from, packet, StrayReason::Spoofed);
             return None;
         }
-        let [.., last] = destination.octets();
-        let to = self.by_last_byte[usize::from(last)]
-            .filter(|to| self.addresses[*to] == destination && *to != from);
-        let Some(to) = to else {
+        let Some(to) = self.owner(destination).filter(|to| *to != from) else {
             counters.unroutable.fetch_add(1, Ordering::Relaxed);
             self.capture_stray(from, packet, StrayReason::Unroutable);
             return None;
         };
         Some(Link { from, to })
+    }
+
+    fn owner(&self, address: Ipv4Addr) -> Option<EndpointId> {
+        if SpareAddresses::USUAL.contains(address) {
+            return Some(self.devices.len() - 1);
+        }
+        let [.., last] = address.octets();
+        self.by_last_byte[usize::from(last)].filter(|owner| self.addresses[*owner] == address)
     }
 
     /// Returns a packet to its sender. Rules, counters and captures do not see such packets.

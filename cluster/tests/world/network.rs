@@ -17,6 +17,7 @@ tests![
     broadcast_and_multicast_reach_each_node_that_is_not_cut_off,
     no_packet_passes_after_cut_returns,
     rules_stack,
+    the_spare_addresses_of_the_client_get_responses_and_obey_cuts,
     a_cut_of_an_unknown_link_is_refused,
     a_forged_source_is_dropped_and_counted,
     a_packet_to_an_unknown_address_is_counted,
@@ -248,4 +249,23 @@ fn a_network_can_be_built_again_after_it_was_dropped() {
         one.send_to(b"again", (network.ip("n5"), PORT)).unwrap();
         assert_eq!(receive(&five).1, "again");
     }
+}
+
+fn the_spare_addresses_of_the_client_get_responses_and_obey_cuts() {
+    let network = Network::start(&names(1), 1).unwrap();
+    let spare = network.spare_addresses().unwrap().nth(257);
+    let (client, node) = (
+        UdpSocket::bind((spare, PORT)).unwrap(),
+        udp_socket(&network, "n1"),
+    );
+    client.send_to(b"request", (network.ip("n1"), PORT)).unwrap();
+    assert_eq!(receive(&node).0, spare);
+    node.send_to(b"response", (spare, PORT)).unwrap();
+    eventually("the response arrives", || !is_empty(&client));
+    let cut = network.cut(&[link("n1", CLIENT)]).unwrap();
+    node.send_to(b"lost", (spare, PORT)).unwrap();
+    eventually("the cut drops the response", || {
+        network.rule(&cut).links[0].dropped.packets == 1
+    });
+    assert!(is_empty(&client));
 }

@@ -1,6 +1,7 @@
 //! Why a client got no usable response, for the history, and for the hints and retries of `harness doctor`.
 
 use history::Cause;
+use nix::libc::{EADDRNOTAVAIL, EAGAIN, EMFILE, ENFILE, ENOBUFS, ENOMEM};
 use std::error::Error;
 use std::io;
 
@@ -12,6 +13,8 @@ pub enum Failure {
     Disconnected,
     /// No connection was established in time.
     Unreachable,
+    /// The harness lacked a local resource for the request.
+    NotSent,
     /// The request was sent, and no response came in time.
     TimedOut,
     ProgramNotFound,
@@ -47,6 +50,7 @@ impl Failure {
             Failure::NotListening | Failure::Disconnected => Cause::NoConnection,
             Failure::Unreachable | Failure::TimedOut => Cause::TimedOut,
             Failure::Mismatch => Cause::Mismatch,
+            Failure::NotSent => Cause::NotSent,
             Failure::Unmatched => Cause::Unmatched,
             Failure::InvalidResponse | Failure::NotHttp | Failure::Incomplete | Failure::Unreadable => {
                 Cause::Unreadable
@@ -60,13 +64,17 @@ impl Failure {
 
     /// Classifies an error of a connection by the I/O error among its sources.
     pub(super) fn of_connection(error: &(dyn Error + 'static)) -> Failure {
-        let mut sources = std::iter::successors(Some(error), |&error| error.source());
-        match sources
-            .find_map(|error| error.downcast_ref::<io::Error>())
-            .map(io::Error::kind)
-        {
+        match io_source(error).map(io::Error::kind) {
             Some(io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionReset) => Failure::NotListening,
             _ => Failure::Disconnected,
+        }
+    }
+
+    /// [`Failure::NotSent`] if an error from before the request is a limit of this machine, and otherwise `self`.
+    pub(super) fn unless_local(self, error: &(dyn Error + 'static)) -> Failure {
+        match io_source(error).and_then(io::Error::raw_os_error) {
+            Some(EADDRNOTAVAIL | EAGAIN | EMFILE | ENFILE | ENOBUFS | ENOMEM) => Failure::NotSent,
+            _ => self,
         }
     }
 
@@ -83,6 +91,11 @@ impl Failure {
             message: message.into(),
         }
     }
+}
+
+fn io_source<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a io::Error> {
+    let mut sources = std::iter::successors(Some(error), |&error| error.source());
+    sources.find_map(|error| error.downcast_ref())
 }
 
 /// A client program did not start, or broke the protocol.
@@ -104,5 +117,13 @@ mod tests {
         assert_eq!(Failure::of_connection(&refused), Failure::NotListening);
         let quoted = SqlError::Lost("connection refused".to_owned());
         assert_eq!(Failure::of_connection(&quoted), Failure::Disconnected);
+    }
+
+    #[test]
+    fn only_a_limit_of_this_machine_means_that_a_request_was_not_sent() {
+        let failure =
+            |code| Failure::Other.unless_local(&SqlError::Connect(io::Error::from_raw_os_error(code)));
+        assert_eq!([EMFILE, EADDRNOTAVAIL].map(failure), [Failure::NotSent; 2]);
+        assert_eq!(failure(nix::libc::ECONNREFUSED), Failure::Other);
     }
 }

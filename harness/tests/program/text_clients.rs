@@ -79,3 +79,40 @@ fn a_line_on_the_stdin_of_a_node_is_an_operation() {
         answers = [{ match = 'elected (\w+)', outcome = "ok" }]"#;
     finds_only_the_bug(tables, "first", "value");
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn udp_requests_outnumber_the_local_ports_although_responses_repeat() {
+    test_support::require(&[test_support::NAMESPACES, test_support::PYTHON]);
+    let place = Place::new();
+    let descriptor = r#"name = "twice"
+description = "responds twice, with the source of the request as its ID"
+nodes = 5
+[node]
+localhost = true
+ports = ["6000{index}"]
+ready.log = "ready"
+command = ["python3", "-Suc", """
+import socket
+server = socket.socket(type=socket.SOCK_DGRAM)
+server.bind(('127.0.0.1', {port}))
+print('ready')
+while True:
+    source = server.recvfrom(99)[1]
+    for _ in range(2):
+        server.sendto(('ID %s:%d' % source).encode(), source)
+"""]
+[workload.unique-ids.generate]
+transport = "udp"
+send = "{key}"
+answers = [{ match = 'ID (\S+)', outcome = "ok" }]"#;
+    // The clients have 4,705 ports, which include the ports of the nodes.
+    let path = place.write("system.toml", descriptor);
+    place.expect(
+        0,
+        &format!("test {path} --nemesis none --op-limit 8000 --client-timeout 20s"),
+    );
+    let operations = &place.results()["ops"];
+    assert!(operations["ok"].as_u64() >= Some(8000), "{operations}");
+    assert!(operations["fail"] == 0 && operations["info"] == 0, "{operations}");
+}

@@ -132,8 +132,9 @@ impl Results {
 }
 
 /// Causes that distort all other measurements, so that further advice would be a guess.
-const ROOT_CAUSES: [&str; 8] = [
+const ROOT_CAUSES: [&str; 9] = [
     "step-file",
+    "not-sent",
     "late-service",
     "open-files",
     "failed-restart",
@@ -154,7 +155,8 @@ struct Run<'a> {
 impl Run<'_> {
     /// `None` if the rule's own message is the cause of all later failures, as with a crash.
     fn advise(&self, rule: &str) -> Option<AdviceRow> {
-        if let Some(advice) = causes::open_files(self).or_else(|| faults::failed_restart(self)) {
+        let own_limit = causes::open_files(self).or_else(|| causes::unsent_requests(self));
+        if let Some(advice) = own_limit.or_else(|| faults::failed_restart(self)) {
             return Some(advice);
         }
         match rule {

@@ -1,12 +1,13 @@
 //! The operations that show whether the system is available, grouped by kind.
 //!
 //! Each function is a kind. Read-only transactions are a separate kind, because they may succeed while
-//! updating transactions fail. Two sorts of operations say nothing about availability and are omitted:
-//! operations on a decided decree (consensus instance), which a single node can serve, and correctly refused
-//! attempts to acquire a held lock.
+//! updating transactions fail. Three sorts of operations say nothing about availability and are omitted:
+//! operations on a decided decree (consensus instance), which a single node can serve, correctly refused
+//! attempts to acquire a held lock, and requests that the harness could not send.
 
 mod refusals;
 
+use crate::recorded;
 use checker::{AnyModel, Capability};
 use history::{History, Operation, Outcome};
 
@@ -46,8 +47,8 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
     let transaction = history.function("txn").filter(|_| !history.has_own_model());
     let decided_ns = decided_ns(history);
     let is_refusal = refusals::of_held_locks(history);
-    for (operation, is_refusal) in history.operations.iter().zip(is_refusal) {
-        if operation.start_ns > decided_ns[operation.key as usize] || is_refusal {
+    for (number, operation) in recorded::sent_operations(history) {
+        if operation.start_ns > decided_ns[operation.key as usize] || is_refusal[number] {
             continue;
         }
         let f = usize::from(operation.f);

@@ -4,6 +4,7 @@ use super::attempts::Kind;
 use crate::recorded;
 use history::timeline::{FaultSpan, phase_start_ns};
 use history::{History, Operation, Outcome, Phase};
+use std::collections::BTreeSet;
 
 /// Recovery of each node after the last fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,10 +31,22 @@ impl Recovery {
                 *first = Some(first.map_or(after_ns, |known| known.min(after_ns)));
             }
         }
+        // A node that the harness could not ask is not judged.
+        let (mut asked, mut unasked) = (BTreeSet::new(), BTreeSet::new());
+        let operations = history.operations.iter().enumerate();
+        for (number, operation) in operations.filter(|(_, it)| it.start_ns >= healed_ns) {
+            let nodes = if recorded::was_sent(history, number) {
+                &mut asked
+            } else {
+                &mut unasked
+            };
+            nodes.extend(history.node_name(operation));
+        }
         let nodes = history.nodes.iter().cloned().zip(recovered);
         Recovery {
             nodes: nodes
                 .filter(|(node, _)| history.setup.serves_clients(node))
+                .filter(|(node, _)| asked.contains(&**node) || !unasked.contains(&**node))
                 .collect(),
             served_by_primary: recorded::is_served_by_primary(history),
         }

@@ -5,7 +5,7 @@ use crate::network::backend::{Backend, BackendInfo, Transport};
 use crate::network::counters::Counters;
 use crate::network::endpoint::{Endpoint, INTERFACE};
 use crate::network::localhost::PortOwners;
-use crate::network::names::{CLIENT, address};
+use crate::network::names::{CLIENT, SpareAddresses, address};
 use crate::network::ports::Ports;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
@@ -76,6 +76,14 @@ impl Transport for SwitchTransport {
         } else {
             address(endpoint, self.namespaces.len() - 1)
         }
+    }
+
+    fn spare_addresses(&self) -> Option<SpareAddresses> {
+        Some(if self.shares_localhost {
+            SpareAddresses::ON_LOCALHOST
+        } else {
+            SpareAddresses::USUAL
+        })
     }
 
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {

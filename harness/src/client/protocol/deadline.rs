@@ -18,9 +18,9 @@ pub async fn connected_by<T, E: std::error::Error + 'static>(
     connecting: impl Future<Output = Result<T, E>>,
 ) -> Result<T, Outcome> {
     match timeout_at(deadline, connecting).await {
-        Ok(connection) => {
-            connection.map_err(|error| Outcome::failed(&error).caused_by(Failure::of_connection(&error)))
-        }
+        Ok(connection) => connection.map_err(|error| {
+            Outcome::failed(&error).caused_by(Failure::of_connection(&error).unless_local(&error))
+        }),
         Err(_) => Err(Outcome::failed("timed out while connecting").caused_by(Failure::Unreachable)),
     }
 }

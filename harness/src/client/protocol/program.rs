@@ -204,7 +204,7 @@ impl ProgramConnection {
             let failure = if is_missing {
                 Failure::ProgramNotFound
             } else {
-                Failure::Other
+                Failure::Other.unless_local(&error)
             };
             failure.with_message(format!("{}: {error}", argv[0]))
         })?;

@@ -144,8 +144,9 @@ impl TextCall<'_> {
                 name: &format!("client {}", self.client),
             },
         );
-        let cannot_start = |error| {
-            Outcome::failed(format!("cannot run {name}: {error}")).caused_by(Failure::ProgramNotFound)
+        let cannot_start = |error: std::io::Error| {
+            Outcome::failed(format!("cannot run {name}: {error}"))
+                .caused_by(Failure::ProgramNotFound.unless_local(&error))
         };
         let output = call
             .map_err(cannot_start)?

@@ -192,7 +192,7 @@ pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
     let mut misses = run.misses().filter(|miss| miss.error.contains(EMFILE)).peekable();
     let is_of_harness = if misses.peek().is_some() {
         // The error of a response is about the files of the node.
-        misses.any(|miss| matches!(miss.cause, Cause::NoConnection | Cause::Other))
+        misses.any(|miss| matches!(miss.cause, Cause::NotSent | Cause::NoConnection | Cause::Other))
     } else {
         run.results.reason.detail.iter().any(|text| text.contains(EMFILE))
     };
@@ -204,4 +204,19 @@ pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
     let fewer = fewer.map_or(String::new(), |flag| format!(", or {flag}"));
     let remedy = format!("a higher limit on open files (`ulimit -n`){fewer}");
     Some(AdviceRow::new("open-files", "", remedy))
+}
+
+/// Advice for a run in which most errors are requests that the harness could not send.
+pub fn unsent_requests(run: &Run<'_>) -> Option<AdviceRow> {
+    let dominant = run.dominant(|_| true).filter(|it| it.cause == Cause::NotSent)?;
+    let finding = format!(
+        "The harness could not send {}: {}.",
+        dominant.share(run),
+        dominant.error()
+    );
+    Some(AdviceRow::new(
+        "not-sent",
+        finding,
+        "a lower --rate or --concurrency",
+    ))
 }

@@ -170,4 +170,5 @@ fn the_advice_follows_the_recorded_cause_and_not_the_wording_of_an_error() {
         assert_eq!(remedy(error, Cause::Reported), remedy("busy", Cause::Reported));
     }
     assert!(remedy("busy", Cause::TimedOut).contains("--client-timeout"));
+    assert!(remedy("busy", Cause::NotSent).contains("a lower --rate"));
 }

@@ -115,10 +115,16 @@ impl TextCall<'_> {
         response: &mut TextResponse,
         bind_deadline: Instant,
     ) -> Result<(), Outcome> {
-        let bound = udp_ports::bind(self.operation.identifies_response, bind_deadline).await;
-        let (mut lease, socket) = bound.map_err(Outcome::failed)?;
+        let not_sent = |error| Outcome::failed(error).caused_by(Failure::NotSent);
+        let bound = udp_ports::bind(
+            self.cluster()?.network(),
+            self.operation.identifies_response,
+            bind_deadline,
+        )
+        .await;
+        let (mut lease, socket) = bound.map_err(not_sent)?;
         let sent = socket.send_to(text.as_bytes(), address).await;
-        sent.map_err(Outcome::failed)?;
+        sent.map_err(not_sent)?;
         if !self.operation.has_response() {
             return Ok(());
         }

@@ -3,8 +3,11 @@
 //! Unless the response rules contain `{request}`, only its destination port ties a datagram to a request. The kernel
 //! picks ports at random, so a late or repeated response could reach another operation. Here, ports rotate instead,
 //! and rest between two requests. A sample of the resting ports stays open, to see whether responses repeat.
+//!
+//! On the switch, ports need no rest: before they run out, requests move on to the spare addresses of the client.
 
 use crate::process::mutex::lock;
+use cluster::network::{CLIENT, Network};
 use std::collections::VecDeque;
 use std::io;
 use std::net::Ipv4Addr;
@@ -30,7 +33,11 @@ const DEFAULT_RANGE: RangeInclusive<u16> = 32768..=60999;
 
 static PORTS: LazyLock<Mutex<Ports>> = LazyLock::new(|| {
     let range = ephemeral_range().unwrap_or(DEFAULT_RANGE);
-    Mutex::new(Ports::new(range, Instant::now()))
+    let reserved = std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_reserved_ports").unwrap_or_default();
+    // With `localhost = true`, a response to a reserved port would go to the node that lists that port.
+    let reserved = parse_ranges(&reserved);
+    let usable = range.filter(|port| !reserved.iter().any(|it| it.contains(port)));
+    Mutex::new(Ports::new(usable, Instant::now()))
 });
 
 /// With `localhost = true`, only this range is routed to the clients.
@@ -40,7 +47,19 @@ fn ephemeral_range() -> Option<RangeInclusive<u16>> {
     Some(first.parse().ok()?..=last.trim().parse().ok()?)
 }
 
+/// Parses a list such as `5001,50051-50053`.
+fn parse_ranges(list: &str) -> Vec<RangeInclusive<u16>> {
+    let range = |text: &str| {
+        let (first, last) = text.split_once('-').unwrap_or((text, text));
+        Some(first.parse().ok()?..=last.parse().ok()?)
+    };
+    list.trim().split(',').filter_map(range).collect()
+}
+
 struct Ports {
+    all: Vec<u16>,
+    /// The number of requests that have used a spare address.
+    spare_requests: usize,
     /// The least recently used port comes first.
     free: VecDeque<u16>,
     /// Ports with the end of their last request, in order.
@@ -57,10 +76,13 @@ struct Ports {
 }
 
 impl Ports {
-    fn new(range: RangeInclusive<u16>, now: Instant) -> Ports {
+    fn new(usable: impl Iterator<Item = u16>, now: Instant) -> Ports {
+        let all = Vec::from_iter(usable);
         Ports {
-            reserve: range.len() / 2,
-            free: range.collect(),
+            reserve: all.len() / 2,
+            free: all.clone().into(),
+            all,
+            spare_requests: 0,
             answered: VecDeque::new(),
             unanswered: VecDeque::new(),
             samples: VecDeque::new(),
@@ -92,6 +114,17 @@ impl Ports {
             self.next_slot += next.saturating_duration_since(slot) / (self.free.len() as u32 + 1);
         }
         Some((port, slot))
+    }
+
+    /// The number of a spare address, and a port that no request has used there. `None` while the usual address has
+    /// enough free ports.
+    fn take_spare(&mut self) -> Option<(usize, u16)> {
+        if self.free.len() > self.reserve {
+            return None;
+        }
+        self.spare_requests += 1;
+        let address = 1 + self.spare_requests.checked_div(self.all.len())?;
+        Some((address, self.all[self.spare_requests % self.all.len()]))
     }
 
     /// A port for a request that recognises its own response, and therefore needs no rested port.
@@ -137,8 +170,9 @@ impl Ports {
 }
 
 /// A port that is reserved for one request until it is dropped.
+#[derive(Default)]
 pub(super) struct PortLease {
-    /// `None` once the port has become a sample.
+    /// `None` once the port has become a sample, and on a spare address.
     port: Option<u16>,
     /// Whether a request was sent, and its response has not arrived.
     pub awaits_response: bool,
@@ -166,40 +200,63 @@ impl Drop for PortLease {
     }
 }
 
-/// Opens a socket on a port that has rested, unless the request `identifies_response`. The socket is not connected,
-/// because some servers respond from another port.
-pub(super) async fn bind(identifies_response: bool, deadline: Instant) -> io::Result<(PortLease, UdpSocket)> {
-    static NOTE: Once = Once::new();
+/// Opens a socket that no late response can reach, unless the request `identifies_response`. The socket is not
+/// connected, because some servers respond from another port.
+pub(super) async fn bind(
+    network: &Network,
+    identifies_response: bool,
+    deadline: Instant,
+) -> io::Result<(PortLease, UdpSocket)> {
+    let spare = network.spare_addresses();
+    // A socket without an address would also get the late responses to spare addresses.
+    let usual = spare.map_or(Ipv4Addr::UNSPECIFIED, |_| network.ip(CLIENT));
     loop {
-        let taken = if identifies_response {
-            lock(&PORTS).take_any().map(|port| (port, Instant::now()))
-        } else {
-            lock(&PORTS).take(Instant::now(), deadline)
+        let unused = spare.filter(|_| !identifies_response).and_then(|spare| {
+            let (number, port) = lock(&PORTS).take_spare()?;
+            Some((spare.nth(number), port))
+        });
+        let (lease, address) = match unused {
+            Some(address) => (PortLease::default(), address),
+            None => {
+                let (lease, port) = lease_port(identifies_response, deadline).await?;
+                (lease, (usual, port))
+            }
         };
-        let (port, slot) = taken.ok_or_else(|| {
-            io::Error::other(format!(
-                "no local UDP port is free, because late responses may still arrive; lower --rate, or \
-                 {REMEDY}"
-            ))
-        })?;
-        let lease = PortLease {
-            port: Some(port),
-            awaits_response: false,
-        };
-        if slot > Instant::now() {
-            NOTE.call_once(|| {
-                crate::ui::log::println(&format!(
-                    "note: UDP requests slow down, because their ports rest in case of late responses; to \
-                     avoid that, {REMEDY}"
-                ));
-            });
-            tokio::time::sleep_until(slot).await;
-        }
-        match UdpSocket::bind((Ipv4Addr::UNSPECIFIED, port)).await {
+        match UdpSocket::bind(address).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
             socket => return Ok((lease, socket?)),
         }
     }
+}
+
+/// Waits for a port of the usual address.
+async fn lease_port(identifies_response: bool, deadline: Instant) -> io::Result<(PortLease, u16)> {
+    static NOTE: Once = Once::new();
+    let taken = if identifies_response {
+        lock(&PORTS).take_any().map(|port| (port, Instant::now()))
+    } else {
+        lock(&PORTS).take(Instant::now(), deadline)
+    };
+    let (port, slot) = taken.ok_or_else(|| {
+        io::Error::other(format!(
+            "no local UDP port is free, because late responses may still arrive; lower --rate, or \
+                 {REMEDY}"
+        ))
+    })?;
+    let lease = PortLease {
+        port: Some(port),
+        awaits_response: false,
+    };
+    if slot > Instant::now() {
+        NOTE.call_once(|| {
+            crate::ui::log::println(&format!(
+                "note: UDP requests slow down, because their ports rest in case of late responses; to \
+                     avoid that, {REMEDY}"
+            ));
+        });
+        tokio::time::sleep_until(slot).await;
+    }
+    Ok((lease, port))
 }
 
 #[cfg(test)]
@@ -252,5 +309,25 @@ mod tests {
         ports.give_back(port, true, now);
         assert_eq!(ports.take(now + REST, now + QUARANTINE / 2), None);
         assert_eq!(ports.take_any(), Some(port));
+    }
+
+    #[test]
+    fn with_spare_addresses_no_request_waits_or_repeats_a_source() {
+        let now = Instant::now();
+        let (mut ports, mut used) = (Ports::new(1..=10, now), std::collections::HashSet::new());
+        for _ in 0..1000 {
+            let source = ports.take_spare().unwrap_or_else(|| {
+                let (port, _) = ports.take(now, now).unwrap();
+                ports.give_back(port, true, now);
+                (0, port)
+            });
+            assert!(used.insert(source), "{source:?}");
+        }
+    }
+
+    #[test]
+    fn reserved_ports_are_single_or_ranges() {
+        assert_eq!(parse_ranges("1,5-7\n"), [1..=1, 5..=7]);
+        assert_eq!(parse_ranges("\n"), []);
     }
 }
