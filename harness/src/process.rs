@@ -4,6 +4,7 @@
 #[macro_use]
 mod stderr;
 
+pub mod ci_commands;
 pub mod exit;
 pub mod mutex;
 pub mod parent_death;

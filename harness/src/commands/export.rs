@@ -5,6 +5,7 @@
 mod issue;
 
 use crate::cli::{ExportFormat, ExportOptions, ModelArgs};
+use crate::process::ci_commands::EscapingWriter;
 use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use anyhow::{Context, Result, bail};
 use checker::Watch;
@@ -33,7 +34,7 @@ fn convert(options: &ExportOptions) -> Result<()> {
     // Creates the document before the file, so that an error leaves an existing file untouched.
     let document = Document::new(options, &source)?;
     let Some(path) = &options.output else {
-        return document.write(&mut io::stdout().lock());
+        return document.write(&mut EscapingWriter::new(io::stdout().lock()));
     };
     let file = File::create(path).with_context(|| format!("cannot write --output {}", path.display()))?;
     document

@@ -3,7 +3,7 @@
 //! A closed pipe (`| head`) is not an error. Any other failure, such as a full disk, is reported once on
 //! stderr, and [`exit_code`] then turns success into an error.
 
-use crate::process::exit;
+use crate::process::{ci_commands, exit};
 use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,6 +12,7 @@ static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Prints a text and flushes it. Colours are removed unless `--color` and the terminal allow them.
 pub fn print(text: &str) {
+    let text = ci_commands::escape(text);
     let mut out = anstream::stdout().lock();
     if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         report(&error);

@@ -67,12 +67,11 @@ pub fn publish(runs: &[(&Results, Option<&str>)], junit: Option<&Path>, summary:
         eprintln!("warning: {error:#}");
     }
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") {
-        // stdout may contain a JSON document, and GitHub reads stderr too.
         let invalid = runs
             .iter()
             .find(|(results, _)| results.verdict == Outcome::Invalid || results.is_finding());
         if let Some(line) = invalid.and_then(|(results, _)| annotation(results)) {
-            eprintln!("{line}");
+            crate::process::ci_commands::print_annotation(&line);
         }
     }
     append_job_summary(|| markdown_of(runs));

@@ -264,6 +264,7 @@ impl Stream {
 
 fn write_lines(lines: &mpsc::Receiver<String>) {
     while let Ok(line) = lines.recv() {
+        let line = crate::process::ci_commands::escape(&line);
         let mut out = std::io::stdout().lock();
         if let Err(error) = out.write_all(line.as_bytes()).and_then(|()| out.flush()) {
             return crate::process::stdout::report(&error);

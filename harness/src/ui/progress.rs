@@ -12,6 +12,7 @@ mod view;
 pub use keys::{HELP, Key};
 pub use screen::check_line;
 
+use crate::process::ci_commands::escape;
 use crate::process::mutex::lock;
 use crate::process::{redaction, terminal};
 use crate::recorder::Recorder;
@@ -218,7 +219,7 @@ impl Console {
     pub fn println_always(&self, text: &str) {
         match self.style {
             // The terminal may have closed.
-            Style::Bar => drop(self.lines.println(wrapped(&format!("   {text}"), 3))),
+            Style::Bar => drop(self.lines.println(escape(&wrapped(&format!("   {text}"), 3)))),
             Style::Lines | Style::None => eprintln!("{}", wrapped(text, 2)),
         }
     }
@@ -254,7 +255,7 @@ async fn draw_live_lines(
             Some((time_ns, note)) = notes.recv() => {
                 if let Some(text) = format_note(time_ns, &note, is_verbose) {
                     // The terminal may have closed.
-                    let _ = lines.println(text);
+                    let _ = lines.println(escape(&text));
                 }
                 continue;
             }
@@ -268,7 +269,7 @@ async fn draw_live_lines(
             bars.pop().iter().for_each(|bar| lines.remove(bar));
         }
         for (bar, text) in bars.iter().zip(texts) {
-            bar.set_message(text);
+            bar.set_message(escape(&text));
             bar.tick();
         }
     }

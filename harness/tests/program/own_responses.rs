@@ -202,3 +202,29 @@ fn a_number_that_comes_back_as_text_counts_as_that_number() {
         assert!(err(&output).contains("encoding"), "{}", err(&output));
     }
 }
+
+#[test]
+fn a_response_never_becomes_a_command_for_a_ci_server() {
+    let place = Place::new();
+    let read = r#"["echo", "{key} ##vso[a] [[ATTACHMENT|b]] ::c ::c ::c ::c ::c ::c ::c ::c"]"#;
+    let workload = REGISTERS
+        .replace(r#"["cat", "key{key}"]"#, read)
+        .replace(r"(\d+)", " (.+)");
+    let path = system_of_commands(&place, &workload);
+    let test = format!("test {path} --concurrency 1 --op-limit 4 --no-shrink {OPTIONS}");
+    for line in [&test, "check latest --format json", "export csv latest"] {
+        let mut command = place.command(&Vec::from_iter(line.split(' ')));
+        let output = command
+            .envs([("GITHUB_ACTIONS", "true"), ("COLUMNS", "60")])
+            .output()
+            .unwrap();
+        let text = crate::place::out(&output) + &err(&output);
+        assert!(text.contains("##vso") && !text.contains("##vso["), "{text}");
+        assert!(
+            !text.lines().any(|it| it.trim_start().starts_with("::c")),
+            "{text}"
+        );
+        assert!(line != test || text.contains("\n::error title="), "{text}");
+    }
+    assert!(place.read("junit.xml").contains("[[ATTACHMENT |b]]"));
+}

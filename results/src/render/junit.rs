@@ -37,7 +37,9 @@ pub fn junit_xml_of(runs: &[(&Results, Option<&str>)]) -> Result<String, JunitEr
 }
 
 fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite {
-    let block = final_block(results, directory, BlockOptions::PLAIN);
+    // The block quotes nodes, whose text must not attach files.
+    let block =
+        final_block(results, directory, BlockOptions::PLAIN).replace("[[ATTACHMENT|", "[[ATTACHMENT |");
     let mut suite = TestSuite::new(names.suite());
     add_properties(&mut suite, results, directory);
     let new_case = |check: &str, status: TestCaseStatus| {

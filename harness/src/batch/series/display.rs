@@ -1,5 +1,6 @@
 //! Progress of parallel runs on stderr: a bar on a terminal, otherwise a line for each run.
 
+use crate::process::ci_commands::escape;
 use crate::ui::ProgressKind;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::cell::Cell;
@@ -46,7 +47,7 @@ impl Display {
     /// Prints a line that is not about a run.
     pub fn println(&self, text: &str) {
         match &self.bar {
-            Some(bar) => bar.println(format!("  {text}")),
+            Some(bar) => bar.println(escape(&format!("  {text}"))),
             None if self.has_lines => eprintln!("{text}"),
             None => {}
         }
@@ -65,7 +66,7 @@ impl Display {
         if let Some(bar) = &self.bar {
             bar.inc(1);
             if is_unexpected {
-                bar.println(format!("  {line}"));
+                bar.println(escape(&format!("  {line}")));
             }
         }
         if self.has_lines {
