@@ -13,6 +13,7 @@ mod page;
 mod processes;
 mod random;
 mod redirect;
+mod signals;
 mod sources;
 pub mod stopped;
 mod table;

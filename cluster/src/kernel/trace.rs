@@ -251,6 +251,24 @@ impl Tracee {
         self.transfer(libc::PTRACE_SETREGSET as c_long, &mut registers)
     }
 
+    /// The set of blocked signals. Signal 1 is the lowest bit.
+    pub fn signal_mask(self) -> Result<u64, Errno> {
+        const PTRACE_GETSIGMASK: c_long = 0x420a;
+        self.transfer_mask(PTRACE_GETSIGMASK, 0)
+    }
+
+    pub fn set_signal_mask(self, mask: u64) -> Result<(), Errno> {
+        const PTRACE_SETSIGMASK: c_long = 0x420b;
+        self.transfer_mask(PTRACE_SETSIGMASK, mask).map(drop)
+    }
+
+    fn transfer_mask(self, request: c_long, mut mask: u64) -> Result<u64, Errno> {
+        let (pid, bytes) = (c_long::from(self.0.as_raw()), size_of::<u64>());
+        // SAFETY: both requests access one word at the pointer, which is to a live word.
+        Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request, pid, bytes, &raw mut mask) })?;
+        Ok(mask)
+    }
+
     fn transfer(self, request: c_long, registers: &mut Registers) -> Result<(), Errno> {
         const NT_PRSTATUS: c_long = 1;
         let mut buffer = libc::iovec {

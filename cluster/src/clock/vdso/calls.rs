@@ -23,6 +23,8 @@ pub enum Format {
     Seconds,
     /// An exit status, and no time.
     Status,
+    /// A pointer to something other than a time.
+    Pointer,
     /// The call has no time argument.
     Absent,
 }
@@ -63,6 +65,8 @@ pub enum Meaning {
     Listen,
     /// The call creates an io_uring.
     Ring,
+    /// The call changes the handler of a signal, or the mask of blocked signals.
+    Signals,
     ThreadExit,
     ProcessExit,
 }
@@ -243,6 +247,10 @@ pub fn calls_when_stopped() -> Vec<Call> {
     for number in [83, 85, 258, 280] {
         add(number, &[], 0, Absent, Meaning::Work);
     }
+    for number in [SIGACTION, SIGPROCMASK] {
+        add(number, &[], 1, Format::Pointer, Meaning::Signals);
+    }
+    add(15, &[], 0, Absent, Meaning::Signals); // rt_sigreturn
     add(318, &[], 0, Absent, Meaning::Random); // getrandom
     add(50, &[], 0, Absent, Meaning::Listen);
     add(425, &[], 0, Absent, Meaning::Ring); // io_uring_setup
@@ -252,6 +260,8 @@ pub fn calls_when_stopped() -> Vec<Call> {
     calls
 }
 
+pub const SIGACTION: u32 = 13;
+pub const SIGPROCMASK: u32 = 14;
 const GETITIMER: u32 = 36;
 pub const ALARM: u32 = 37;
 pub const SETITIMER: u32 = 38;

@@ -4,13 +4,15 @@
 //! A thread that asks for a time that no module can serve is never continued. So no program acts on the true time,
 //! and the harness learns the name of the source from the page.
 //!
-//! Read next: `timeouts` for waits and timers, `sources` for other times, `random` for random bytes.
+//! Read next: `timeouts` for waits and timers, `sources` for other times, `random` for random bytes, `signals`
+//! for the side effects of reading the time stamp counter.
 
 use super::calls::{Call, Filter, Format, Meaning};
 use super::filters::{Filters, Progress};
 use super::page::{Deadlines, PageReader, Seed};
-use super::processes::Processes;
+use super::processes::{self, Processes};
 use super::random::{self, Random};
+use super::signals::Signals;
 use super::sources::{Counter, TimeSource};
 use super::timeouts::{Expiry, Timeouts};
 use super::translate::read_time;
@@ -38,6 +40,7 @@ pub struct Emulation {
     processes: Processes,
     timeouts: Timeouts,
     filters: Filters,
+    signals: Signals,
     random: Random,
     counter: Counter,
     /// Whether the node is still loading its program for the first time in the round. Until then, no file has a time
@@ -60,6 +63,7 @@ impl Emulation {
             processes: Processes::new(),
             timeouts: Timeouts::new(),
             filters: Filters::new(),
+            signals: Signals::new(),
             random: Random::new(Seed::default()),
             counter,
             is_loading: true,
@@ -73,15 +77,38 @@ impl Emulation {
         }
     }
 
-    /// Records a thread that may be new.
+    /// Records a stopped thread that may be new.
     pub fn note_thread(&mut self, thread: Tracee) {
         self.processes.note_thread(thread);
+        // A new process may run before its parent reports the fork.
+        if self.signals.note_thread(thread)
+            && self.processes.of(thread) == Some(thread)
+            && let Some(parent) = processes::parent_of(thread)
+        {
+            self.signals.note_fork(parent, thread);
+        }
+    }
+
+    /// Records a thread that may not have stopped yet.
+    pub fn note_clone(&mut self, child: Tracee) {
+        self.processes.note_thread(child);
+    }
+
+    /// Records a process that a thread has created, unless that process has stopped or exited already.
+    pub fn note_fork(&mut self, thread: Tracee, child: Tracee) {
+        if let Some(parent) = self.processes.of(thread)
+            && self.processes.of(child).is_none()
+            && child.belongs_to(child)
+        {
+            self.signals.note_fork(parent, child);
+        }
     }
 
     pub fn note_exec(&mut self, process: Tracee) {
         self.processes.note_exec(process);
         self.timeouts.note_exec(process);
         self.filters.forget(process);
+        self.signals.note_exec(process);
         self.random.fill_start_bytes(process);
     }
 
@@ -89,6 +116,7 @@ impl Emulation {
     pub fn forget(&mut self, thread: Tracee) {
         self.timeouts.forget_thread(thread);
         self.filters.forget(thread);
+        self.signals.forget(thread);
         if self.processes.forget(thread) {
             self.timeouts.forget_process(thread, &self.processes);
         }
@@ -96,10 +124,19 @@ impl Emulation {
 
     /// `None` if the thread is to get the signal.
     pub fn intercept(&mut self, thread: Tracee, signal: i32, page: &PageReader) -> Option<Handled> {
+        let process = self.processes.of(thread).unwrap_or(thread);
         match signal {
-            libc::SIGSEGV => self.counter.serve(thread, page).map(|()| Handled::Completely),
-            libc::SIGABRT => self.explain_failure(thread, page),
-            _ => None,
+            libc::SIGSEGV if self.counter.serve(thread, page).is_some() => {
+                self.signals.repair(thread, process);
+                Some(Handled::Completely)
+            }
+            libc::SIGSEGV if self.signals.is_handler_at_risk(thread, process) => {
+                Some(Handled::Never(TimeSource::BlockedCounter))
+            }
+            _ => {
+                self.signals.note_delivery(thread, process, signal);
+                (signal == libc::SIGABRT).then(|| self.explain_failure(thread, page))?
+            }
         }
     }
 
@@ -113,6 +150,14 @@ impl Emulation {
     ) -> Option<Handled> {
         if self.timeouts.is_full() || self.processes.is_full() {
             return Some(Handled::Never(TimeSource::TooManyTimeouts));
+        }
+        if call.meaning == Meaning::Signals {
+            if self.signals.is_repairing(thread) {
+                return Some(Handled::UntilEnd);
+            }
+            self.signals
+                .note_call(thread, self.processes.of(thread)?, registers);
+            return None;
         }
         let argument = registers.arguments()[call.argument];
         let may_be_loading = match call.meaning {
@@ -144,6 +189,7 @@ impl Emulation {
             Meaning::ProcessExit if argument as u8 == 0 => None,
             Meaning::ProcessExit => self.explain_failure(thread, page),
             Meaning::ThreadExit => {
+                self.signals.note_exit(thread);
                 (!self.processes.note_exit(thread)).then_some(Handled::Never(TimeSource::MainThreadExit))
             }
             _ => self
@@ -218,6 +264,7 @@ impl Emulation {
             Some(Progress::Pending) => {}
             Some(Progress::Added(filter)) => self.processes.note_filter(thread, filter),
             Some(Progress::Refused) => return Some(Handled::Never(TimeSource::Seccomp)),
+            None if self.signals.is_repairing(thread) => self.signals.end_repair(thread)?,
             None => self.timeouts.end_wait(thread, page).then_some(())?,
         }
         Some(Handled::Completely)

@@ -14,7 +14,7 @@ const PRCTL: u64 = 157;
 const SECCOMP: u64 = 317;
 
 /// The bytes below the stack pointer that the program may use.
-const RED_ZONE: u64 = 128;
+pub const RED_ZONE: u64 = 128;
 
 /// The threads that are adding a filter.
 pub struct Filters(Vec<Injection>);

@@ -45,7 +45,13 @@ impl<'a> StopHandler<'a> {
             (libc::PTRACE_EVENT_CLONE, _) => {
                 // The parent can name its new thread in `timer_create` before that thread has reported itself.
                 if let Ok(child) = tracee.new_child() {
-                    self.emulate(|emulation, _| emulation.note_thread(child));
+                    self.emulate(|emulation, _| emulation.note_clone(child));
+                }
+                None
+            }
+            (libc::PTRACE_EVENT_FORK | libc::PTRACE_EVENT_VFORK, _) => {
+                if let Ok(child) = tracee.new_child() {
+                    self.emulate(|emulation, _| emulation.note_fork(tracee, child));
                 }
                 None
             }

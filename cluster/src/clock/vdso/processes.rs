@@ -137,8 +137,17 @@ impl Processes {
     }
 }
 
-/// The result of `gettid` in a thread. `None` if `/proc` belongs to another PID namespace than the tracer.
+/// The result of `gettid` in a thread.
 fn own_id_of(thread: Tracee) -> Option<i32> {
+    status_number(thread, b"NSpid:")
+}
+
+pub fn parent_of(process: Tracee) -> Option<Tracee> {
+    Some(Tracee::new(Pid::from_raw(status_number(process, b"PPid:")?)))
+}
+
+/// The last number in a line of a thread's status. `None` if `/proc` belongs to another PID namespace than the tracer.
+fn status_number(thread: Tracee, name: &[u8]) -> Option<i32> {
     let (mut path, mut status) = ([0; 32], [0; 4096]);
     write!(&mut path[..], "/proc/{}/status", thread.id()).ok()?;
     let path = std::ffi::CStr::from_bytes_until_nul(&path).ok()?;
@@ -148,5 +157,5 @@ fn own_id_of(thread: Tracee) -> Option<i32> {
         let numbers = str::from_utf8(lines.find_map(|line| line.strip_prefix(name))?).ok()?;
         numbers.split_ascii_whitespace().next_back()?.parse().ok()
     };
-    last_number(b"NSpid:").filter(|_| last_number(b"TracerPid:") == Some(Pid::this().as_raw()))
+    last_number(name).filter(|_| last_number(b"TracerPid:") == Some(Pid::this().as_raw()))
 }

@@ -20,10 +20,11 @@ pub enum TimeSource {
     ThreadTimer,
     MainThreadExit,
     TooManyTimeouts,
+    BlockedCounter,
 }
 
 /// The sources in their order, each with a phrase that can follow "uses".
-const SOURCES: [(TimeSource, &str); 9] = [
+const SOURCES: [(TimeSource, &str); 10] = [
     (
         TimeSource::SocketTimestamps,
         "the time stamps of a socket (SO_TIMESTAMP)",
@@ -45,6 +46,10 @@ const SOURCES: [(TimeSource, &str); 9] = [
         "pthread_exit in its main thread, before Linux 6.9",
     ),
     (TimeSource::TooManyTimeouts, "more than 16,000 threads or timers"),
+    (
+        TimeSource::BlockedCounter,
+        "rdtsc in a thread that blocks SIGSEGV while another thread handles that signal",
+    ),
 ];
 
 impl TimeSource {

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -21,6 +22,7 @@
 #include <sys/times.h>
 #include <sys/timex.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <x86intrin.h>
 
@@ -179,6 +181,75 @@ static void check_waits(void) {
     RULE("a receive timeout lasts", recv(silent, &event, 1, 0) < 0 && errno == EAGAIN && now(CLOCK_MONOTONIC) >= end);
 }
 
+static char *guard;
+static volatile int kept_in_handler;
+
+// Returns whether reading the counter leaves the mask and the action for SIGSEGV as they were.
+static int counter_keeps_signals(void) {
+    sigset_t masks[2] = {0};
+    struct sigaction actions[2];
+    for (int i = 0; i < 2; i++) {
+        pthread_sigmask(SIG_BLOCK, NULL, &masks[i]);
+        sigaction(SIGSEGV, NULL, &actions[i]);
+        volatile long ticks = __rdtsc();
+    }
+    return !memcmp(&masks[0], &masks[1], 8) && actions[0].sa_handler == actions[1].sa_handler &&
+           actions[0].sa_flags == actions[1].sa_flags;
+}
+
+static void open_guard(int number) {
+    kept_in_handler += counter_keeps_signals();
+    mprotect(guard, 4096, PROT_WRITE);
+}
+
+static void touch_guard(void) {
+    guard = mmap(NULL, 4096, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    *(volatile char *)guard = 1;
+}
+
+static void *counter_in_thread(void *unused) { return (void *)(long)counter_keeps_signals(); }
+
+static void check_signals(void) {
+    sigset_t all, before;
+    pthread_t thread;
+    void *kept;
+    int status;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    RULE("the counter keeps the mask", counter_keeps_signals());
+    signal(SIGSEGV, open_guard);
+    RULE("the counter keeps a blocked handler", counter_keeps_signals());
+    pthread_create(&thread, NULL, counter_in_thread, NULL);
+    RULE("it does so in a new thread", !pthread_join(thread, &kept) && kept);
+    if (!fork()) _exit(!counter_keeps_signals());
+    RULE("it does so in a new process", wait(&status) > 0 && !status);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    touch_guard();
+    sigaction(SIGUSR2, &(struct sigaction){.sa_handler = open_guard, .sa_mask = all}, NULL);
+    raise(SIGUSR2);
+    RULE("it does so in handlers, and after them", kept_in_handler == 2 && counter_keeps_signals());
+    signal(SIGSEGV, SIG_IGN);
+    RULE("the counter keeps SIGSEGV ignored", counter_keeps_signals());
+    signal(SIGSEGV, SIG_DFL);
+}
+
+static void *read_counter_blocked(void *unused) {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, NULL);
+    counter_keeps_signals();
+    sem_post(&notified);
+    for (;;) pause();
+}
+
+static void fault_beside_blocked_counter(void) {
+    sem_init(&notified, 0, 0);
+    signal(SIGSEGV, open_guard);
+    pthread_create(&(pthread_t){0}, NULL, read_counter_blocked, NULL);
+    sem_wait(&notified);
+    touch_guard();
+}
+
 static void finish(void) {
     fputs("listening\n", stderr);
     if (getenv("EXITS")) exit(0);
@@ -214,12 +285,14 @@ int main(int count, char **words) {
         check_sources();
         check_readings();
         check_files();
+        check_signals();
         check_timers();
         check_waits();
         pthread_t thread;
         if (count > 4 && !pthread_create(&thread, NULL, after_main, (void *)pthread_self())) pthread_exit(NULL);
     }
     if (IS("start")) report_start();
+    if (IS("rdtsc")) fault_beside_blocked_counter();
     if (IS("/proc/uptime")) open(words[2], O_RDONLY);
     if (IS("SO_TIMESTAMP")) setsockopt(socket(AF_INET, SOCK_DGRAM, 0), SOL_SOCKET, SO_TIMESTAMPNS, &(int){1}, sizeof(int));
     if (IS("io_uring") && syscall(SYS_io_uring_setup, 1, parameters) < 0) return 1;

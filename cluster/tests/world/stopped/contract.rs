@@ -112,7 +112,13 @@ fn a_source_that_cannot_be_stopped_is_named_before_the_program_reads_it() {
         let (probe, mode) = (probe(dir), dir.join("mode"));
         let script = format!("exec {probe} /dev/null \"$(cat {})\"", mode.display());
         let cluster = cluster(dir, 1, system(&["sh", "-c", &script]));
-        for source in ["/proc/uptime", "SO_TIMESTAMP", "io_uring", "optional io_uring"] {
+        for source in [
+            "/proc/uptime",
+            "SO_TIMESTAMP",
+            "rdtsc",
+            "io_uring",
+            "optional io_uring",
+        ] {
             std::fs::write(&mode, source).unwrap();
             let named = run_probe(&cluster, &cluster.stop_clocks().unwrap()).await;
             match named {
