@@ -26,7 +26,7 @@ pub use interval::Interval;
 pub use package::process::ProcessForm;
 pub use package::shape::Shape;
 pub use package::{Kind, Package, PackageError, parse};
-pub use schedule::{FailoverTime, MEMBERS_MIN, PlannedFault, Request, Schedule, Trigger};
+pub use schedule::{FailoverTime, MEMBERS_MIN, Outage, PlannedFault, Request, Schedule, Trigger};
 pub use target::Target;
 
 /// A schedule cannot be generated, or is invalid for this run. The message is complete and includes the

@@ -22,7 +22,7 @@
 //! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum rotations,
 //! `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedule files, [`rounds`] for
 //! round-based runs, `targets` for faults limited to one role, `crash_points` for the time that is set aside
-//! for crash points.
+//! for crash points, `outage` for the fault that outlasts a declared failover time.
 
 mod crash_points;
 mod failovers;
@@ -30,6 +30,7 @@ mod file;
 mod generator;
 mod late;
 mod lease;
+mod outage;
 mod phases;
 mod repeat;
 mod roles;
@@ -40,6 +41,7 @@ mod upgrades;
 
 pub use file::schema;
 pub use generator::MEMBERS_MIN;
+pub use outage::Outage;
 
 use crate::{Error, Interval, Package, Target, role};
 use disk::CrashPoint;
@@ -70,6 +72,8 @@ pub struct Request<'a> {
     /// The time that a failover may take, for systems whose nodes report which node is the primary. If
     /// `None`, no fault targets the primary unless requested by name.
     pub failover: Option<FailoverTime>,
+    /// The long fault that the run begins with, if it has the time.
+    pub outage: Option<Outage<'a>>,
 }
 
 /// The time that a failover may take.
@@ -405,6 +409,7 @@ impl Schedule {
         }
         faults.extend(rotation::faults(request));
         faults.extend(failovers::faults(request));
+        faults.extend(outage::faults(request));
         faults.extend(late::faults(request));
         Ok(faults)
     }

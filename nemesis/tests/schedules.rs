@@ -26,6 +26,7 @@ fn generate(request: &str) -> (Schedule, Vec<String>) {
         interval: Interval::Mean(Duration::from_millis(500)),
         time_limit: Duration::from_secs(request["seconds"].as_u64().unwrap()),
         seed: request["seed"].as_u64().unwrap(),
+        outage: None,
         failover: failover_ms.map(|ms| FailoverTime::Declared(Duration::from_millis(ms))),
     });
     (schedule.unwrap(), nodes)

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use descriptor::{NodeInfo, System, suggest};
 use history::Fault;
 use nemesis::package::rollout::Rollout;
-use nemesis::{FailoverTime, Interval, Package, Request, Schedule, Shape};
+use nemesis::{FailoverTime, Interval, Outage, Package, Request, Schedule, Shape};
 use results::RunDir;
 use std::path::Path;
 use std::time::Duration;
@@ -19,6 +19,9 @@ use steps::Script;
 const FAILOVER_DEFAULT: Duration = Duration::from_secs(4);
 /// The default interval of `steady` faults. For systems with a primary, it is extended to outlast a failover.
 const STEADY_INTERVAL: Duration = Duration::from_secs(5);
+/// The time in which operations begin whose progress is judged. The rule needs a second, and ten operations of each
+/// kind; the rest is for slow clients, and for a fault that takes effect late.
+const JUDGED_TIME: Duration = Duration::from_secs(3);
 
 /// Maximum size of a schedule file; enough for a hundred thousand faults.
 const BYTES_MAX: u64 = 64 << 20;
@@ -62,6 +65,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
             Schedule::from_json(&text, nodes, config.time_limit).with_context(option)?
         }
         None => {
+            let dispensable = dispensable_nodes(system, layout);
             let request = Request {
                 packages: &config.nemesis.packages,
                 versions,
@@ -70,6 +74,10 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
                 time_limit: config.time_limit - stepped_time,
                 seed,
                 failover: failover(system),
+                outage: outage_duration(config, system).map(|duration| Outage {
+                    duration,
+                    nodes: &dispensable,
+                }),
             };
             let generate = if mode == Mode::Rounds {
                 Schedule::generate_rounds
@@ -146,6 +154,35 @@ fn failover(system: &System) -> Option<FailoverTime> {
         Some(failover) => FailoverTime::Declared(failover.0),
         None => FailoverTime::Assumed(FAILOVER_DEFAULT),
     })
+}
+
+/// How long a fault has to last for progress to be judged. `None` if isolated faults are long enough, or if no fault
+/// would be alone, because upgrades and faults for certain roles have their own timing. A run with `--op-limit` has no
+/// such fault either, because it could end before any other.
+fn outage_duration(config: &RunConfig, system: &System) -> Option<Duration> {
+    let failover = system.failover.filter(|it| !it.0.is_zero())?;
+    let has_upgrades = config.nemesis.packages.iter().any(|it| it.kind() == "upgrade");
+    (config.nemesis.roles.is_empty() && !has_upgrades && config.op_limit.is_none())
+        .then(|| (failover.0 + JUDGED_TIME).saturating_add(config.client_timeout))
+}
+
+/// The time that the main phase needs for its progress to be judged. Zero if the time limit does not allow that.
+pub fn main_phase_min(config: &RunConfig, system: &System) -> Duration {
+    let needed = outage_duration(config, system).map(Outage::time_limit_min);
+    needed.filter(|it| *it <= config.time_limit).unwrap_or_default()
+}
+
+/// The nodes whose loss leaves a quorum. The first node of a role is omitted, because the others may depend on it.
+fn dispensable_nodes(system: &System, layout: &[NodeInfo]) -> Vec<String> {
+    let is_dispensable = |node: &&NodeInfo| {
+        let votes = node.role.as_ref().is_none_or(|role| system.roles[role].votes);
+        node.index > 1 && (!votes || layout.iter().filter(|it| it.role == node.role).count() > 2)
+    };
+    layout
+        .iter()
+        .filter(is_dispensable)
+        .map(|node| node.name.clone())
+        .collect()
 }
 
 /// Returns the interval of the faults. Steady faults last a whole interval, so their default is longer.

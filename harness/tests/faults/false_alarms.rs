@@ -79,6 +79,7 @@ fn first_fault(kind: &str, form: &str, seed: u64) -> Option<history::Fault> {
         interval: Duration::from_secs(1).into(),
         time_limit: Duration::from_secs(60),
         seed,
+        outage: None,
         failover: None,
     });
     let mut faults = schedule.ok()?.faults.into_iter().map(|planned| planned.fault);

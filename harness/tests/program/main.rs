@@ -55,6 +55,7 @@ mod own_responses;
 mod patroni;
 mod place;
 mod postgres;
+mod progress;
 mod proxy;
 mod queues_and_locks;
 mod rabbitmq;

@@ -195,7 +195,7 @@ impl Shape {
         }
     }
 
-    fn split(self, left: &[String], right: &[String]) -> Fault {
+    pub(crate) fn split(self, left: &[String], right: &[String]) -> Fault {
         let sides = vec![left.to_vec(), right.to_vec()];
         partition(self.name(), sides, both_ways(left, right))
     }

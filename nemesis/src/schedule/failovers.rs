@@ -12,7 +12,7 @@
 //! Without a declared failover time, each fault on the primary lasts until another node has led for a while.
 
 use super::phases::{self, Phase, PhaseKind, SHORTEST_MS};
-use super::{FailoverTime, PlannedFault, Request, Trigger, late};
+use super::{FailoverTime, PlannedFault, Request, Trigger, late, outage};
 use crate::random::{scaled, stream};
 use crate::{Package, ProcessForm, Shape, Target};
 use history::Fault;
@@ -76,7 +76,8 @@ pub fn phases(request: &Request<'_>) -> Option<Vec<Phase>> {
     let mut count = 0;
     // A fault that is cut short by the end of the run causes no failover.
     while start_ms + unit_ms <= limit_ms {
-        let end_ms = start_ms + scaled(&mut rng, unit_ms, FAULT_LENGTH.0, FAULT_LENGTH.1);
+        let length_ms_min = outage::length_ms(request).filter(|_| count == 0).unwrap_or(0);
+        let end_ms = start_ms + scaled(&mut rng, unit_ms, FAULT_LENGTH.0, FAULT_LENGTH.1).max(length_ms_min);
         if count == 0 && end_ms > limit_ms {
             return None;
         }

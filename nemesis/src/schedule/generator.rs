@@ -107,7 +107,7 @@ fn with_primary(package: &Package, request: &Request<'_>) -> Package {
 }
 
 // Ids of further random streams. Each fault kind has a stream id in `KINDS`; `phases` uses 3 and 20 to 31,
-// `rotation` 12, `lease` 17, `failovers` 18 and 19, `late` 40, and the executor's crash points 50.
+// `rotation` 12, `lease` 17, `failovers` 18 and 19, `late` 40, `outage` 41, and the executor's crash points 50.
 const ISOLATED_PARTITIONS: u64 = 4;
 const ISOLATED_KILLS: u64 = 5;
 const BACKGROUND_NOISE: u64 = 10;

@@ -197,6 +197,7 @@ mod tests {
             interval,
             time_limit: Duration::from_secs(limit_s),
             seed: 7,
+            outage: None,
             failover: has_primary.then(|| FailoverTime::Declared(Duration::from_secs(5))),
         };
         let mut faults = Schedule::generate(&request).unwrap().faults;

@@ -52,6 +52,7 @@ mod tests {
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(60),
             seed: 7,
+            outage: None,
             failover: None,
         })
         .unwrap();

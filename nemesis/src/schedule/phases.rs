@@ -8,7 +8,7 @@
 //! phases of systems with a primary.
 
 use super::generator::stream_of;
-use super::{PlannedFault, Request, failovers, rotation};
+use super::{PlannedFault, Request, failovers, outage, rotation};
 use crate::Package;
 use crate::random::{scaled, stream};
 use history::Fault;
@@ -207,6 +207,8 @@ pub enum PhaseKind {
     QuorumRotation,
     /// A single fault of `failovers`.
     Failover,
+    /// The fault of `outage`.
+    Outage,
     /// A round of `late`.
     LateMessages,
     /// No fault at all: the system elects a primary and works.
@@ -238,12 +240,17 @@ pub fn has_dense_faults(request: &Request<'_>) -> bool {
     request.interval.mean().as_millis() as u64 <= INTERVAL_MS_MAX && !request.interval.is_distribution()
 }
 
-/// The reserved phases of a run, which are the same for all fault kinds: rotation, isolated fault, rotation,
-/// and so on, as far as the requested kinds allow. Systems with a primary use the phases from `failovers`.
+/// The reserved phases of a run, which are the same for all fault kinds.
 fn phases(request: &Request<'_>) -> Vec<Phase> {
-    if let Some(phases) = failovers::phases(request) {
-        return phases;
-    }
+    failovers::phases(request).unwrap_or_else(|| {
+        let mut phases = outage::phases(request);
+        phases.extend(alternating(request, phases.last().map_or(0, |it| it.end_ms)));
+        phases
+    })
+}
+
+/// The phases after `from_ms`: rotation, isolated fault, rotation, and so on, as far as the requested kinds allow.
+fn alternating(request: &Request<'_>, from_ms: u64) -> Vec<Phase> {
     let mut rng = stream(request.seed, STREAM_PHASES);
     let limit_ms = request.time_limit.as_millis() as u64;
     let has = |kind: &str| request.phased_packages().any(|package| package.kind() == kind);
@@ -254,7 +261,7 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     }
     let rotates = rotation::is_possible(request);
     let mut phases: Vec<Phase> = Vec::new();
-    let mut start_ms = rng.random_range(FIRST_MIXED_MS.0..FIRST_MIXED_MS.1);
+    let mut start_ms = from_ms + rng.random_range(FIRST_MIXED_MS.0..FIRST_MIXED_MS.1);
     loop {
         let kind = match phases.len() % 3 {
             0 | 2 if rotates => PhaseKind::QuorumRotation,

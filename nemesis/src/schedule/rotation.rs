@@ -224,6 +224,7 @@ mod tests {
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(60),
             seed,
+            outage: None,
             failover: None,
         })
     }

@@ -238,6 +238,7 @@ mod tests {
             interval: Duration::from_secs(1).into(),
             time_limit: Duration::from_secs(5),
             seed,
+            outage: None,
             failover: None,
         })
     }

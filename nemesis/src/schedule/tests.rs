@@ -20,6 +20,7 @@ fn generate(nemesis: &str, nodes: usize, interval_s: u64, limit_s: u64, seed: u6
         interval: Duration::from_secs(interval_s).into(),
         time_limit: Duration::from_secs(limit_s),
         seed,
+        outage: None,
         failover: None,
     };
     Schedule::generate(&request).unwrap().faults
@@ -41,6 +42,7 @@ fn with_interval(
         interval,
         time_limit: Duration::from_secs(limit_s),
         seed,
+        outage: None,
         failover: failover_s.map(|time_s| FailoverTime::Declared(Duration::from_secs(time_s))),
     };
     Schedule::generate(&request).unwrap().faults
@@ -96,6 +98,7 @@ fn a_schedule_is_the_same_after_a_round_trip_through_json() {
         interval: Duration::from_secs(2).into(),
         time_limit: Duration::from_secs(10),
         seed: 1,
+        outage: None,
         failover: None,
     };
     let schedule = Schedule::generate(&request).unwrap();

@@ -163,6 +163,7 @@ mod tests {
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(60),
             seed,
+            outage: None,
             failover: nemesis
                 .contains("kill")
                 .then_some(FailoverTime::Declared(Duration::from_secs(2))),

@@ -35,6 +35,7 @@ fn a_shape_for_larger_clusters_is_refused_if_requested_by_name() {
             interval,
             time_limit,
             seed: 1,
+            outage: None,
             failover: None,
         })
     };

@@ -48,6 +48,7 @@ fn a_node_named_primary_is_refused_with_faults_of_the_primary() {
             interval,
             time_limit,
             seed: 1,
+            outage: None,
             failover: None,
         })
     };
@@ -119,6 +120,7 @@ fn without_a_declared_time_a_fault_of_the_primary_lasts_until_another_node_leads
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(600),
             seed: 7,
+            outage: None,
             failover: Some(failover(Duration::from_secs(4))),
         };
         Schedule::generate(&request).unwrap().faults

@@ -30,6 +30,7 @@ fn every_run_of_half_a_minute_has_several_faults_of_each_kind() {
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(30),
             seed,
+            outage: None,
             failover: None,
         };
         let faults = without_windows(Schedule::generate(&request).unwrap().faults);
@@ -92,6 +93,7 @@ fn an_isolated_fault_leaves_a_majority_and_outlasts_all_others() {
             interval: Duration::from_millis(500).into(),
             time_limit: Duration::from_secs(60),
             seed,
+            outage: None,
             failover: None,
         };
         let faults = Schedule::generate(&request).unwrap().faults;
@@ -136,6 +138,7 @@ fn a_named_distribution_gives_plain_faults_one_after_another() {
             interval,
             time_limit,
             seed: 7,
+            outage: None,
             failover: None,
         };
         let faults = Schedule::generate(&request).unwrap().faults;
