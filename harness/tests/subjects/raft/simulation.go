@@ -1,0 +1,351 @@
+//go:build ignore
+
+// A deterministic simulation of three nodes with the default settings, which classifies a mutant without the harness.
+// It replaces main.go, http.go and storage.go, and prints how many trials showed each class of ../README.md:
+//
+//	go run simulation.go raft.go log.go bugs.go transport.go
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"log"
+	"math"
+	"math/rand"
+	"os"
+	"strconv"
+	"time"
+)
+
+const (
+	size         = 3
+	tickMs       = 20
+	tickInterval = tickMs * time.Millisecond
+	fairMs       = 60_000
+	retryMs      = 200
+	// No trial begins after this many events.
+	eventBudget = 1_000_000
+)
+
+func pointer[T any](value T) *T { return &value }
+
+var snapshotEvery, maxEntries, readMode = pointer(8), pointer(4), pointer("index")
+
+func check(error) {}
+
+// Storage. A kill loses nothing, because the event loop syncs before it releases any output.
+
+type hardState struct{ Term, Vote int }
+
+type storage struct {
+	state hardState
+	log   raftLog
+}
+
+var disks map[string]*storage
+
+func cloneLog(l raftLog) raftLog {
+	return raftLog{l.snapshot, append([]entry(nil), l.entries...)}
+}
+
+func openStorage(dir string) (*storage, hardState, raftLog) {
+	if disks[dir] == nil {
+		disks[dir] = &storage{}
+	}
+	return disks[dir], disks[dir].state, cloneLog(disks[dir].log)
+}
+
+func (s *storage) saveState(state hardState) { s.state = state }
+
+func (s *storage) saveEntry(e entry) {
+	if e.Index > s.log.snapshot.Index && e.Index <= s.log.lastIndex()+1 {
+		s.log.put(e)
+	}
+}
+
+func (s *storage) saveAll(state hardState, l raftLog) {
+	s.state, s.log = state, raftLog{snapshot: l.snapshot}
+	for _, e := range l.entries {
+		s.saveEntry(e)
+	}
+}
+
+// Clients
+
+type outcome int
+
+const (
+	succeeded outcome = iota
+	mismatch
+	refused
+	unknown
+)
+
+type result struct {
+	outcome outcome
+	value   string
+}
+
+type request struct {
+	command
+	client chan result // Only identifies the call.
+}
+
+type call struct {
+	command
+	start int
+}
+
+// A zone sums up the write and the reads of one value. Times are numbers of events.
+type zone struct {
+	firstEnd, lastStart int
+	isRefused           bool
+}
+
+// isLinearizable checks a register with unique values: no two values may each have to precede the other.
+func isLinearizable(zones map[string]*zone) bool {
+	for _, a := range zones {
+		if a.firstEnd == math.MaxInt {
+			continue
+		}
+		for _, b := range zones {
+			if a.isRefused || a != b && a.firstEnd < b.lastStart && b.firstEnd < a.lastStart {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Trials
+
+// A link keeps the order of its messages, and delivers at most one in a millisecond.
+type link struct {
+	queue       []message
+	lossPercent int
+	isHeld      bool
+	delayMaxMs  int
+	nextMs      int
+}
+
+type trial struct {
+	nowMs    int
+	nodes    [size + 1]*node // A killed node is nil.
+	isPaused [size + 1]bool
+	links    [size + 1][size + 1]link
+	calls    map[chan result]call
+	zones    []map[string]*zone // By key and value.
+	// The start of the latest call that has succeeded.
+	lastSuccess int
+}
+
+var events int
+
+func choose(values ...int) int { return values[rand.Intn(len(values))] }
+
+func (t *trial) runs(id int) bool { return t.nodes[id] != nil && !t.isPaused[id] }
+
+func (t *trial) start(id int) {
+	if t.nodes[id] == nil {
+		t.nodes[id] = newNode(id, size, strconv.Itoa(id))
+	}
+	t.isPaused[id] = false
+}
+
+func (t *trial) kill(id int) {
+	t.nodes[id] = nil
+	for from := range t.links {
+		t.links[from][id].queue = nil
+	}
+}
+
+// finishEvent is the end of the event loop's body.
+func (t *trial) finishEvent(n *node) {
+	events++
+	n.apply()
+	n.serveReads()
+	for _, m := range n.messages {
+		l := &t.links[n.id][m.To]
+		if t.nodes[m.To] != nil && len(l.queue) < queueLength && rand.Intn(100) >= l.lossPercent {
+			l.queue = append(l.queue, m)
+		}
+	}
+	for _, r := range n.responses {
+		if c, ok := t.calls[r.client]; ok {
+			delete(t.calls, r.client)
+			t.record(c, r.result)
+		}
+	}
+	n.messages, n.responses = n.messages[:0], n.responses[:0]
+}
+
+func (t *trial) record(c call, r result) {
+	key, _ := strconv.Atoi(c.Key)
+	z := t.zones[key][c.Value+r.value]
+	if r.outcome == succeeded {
+		z.firstEnd, z.lastStart = min(z.firstEnd, events), max(z.lastStart, c.start)
+		t.lastSuccess = max(t.lastSuccess, c.start)
+	} else if r.outcome == refused && c.Op == "write" {
+		z.isRefused = true
+	}
+}
+
+func (t *trial) submit(id int, op string, key int) {
+	if !t.runs(id) {
+		return
+	}
+	events++
+	r := request{command{Op: op, Key: strconv.Itoa(key)}, make(chan result)}
+	if op == "write" {
+		r.Value = strconv.Itoa(events)
+		t.zones[key][r.Value] = &zone{firstEnd: math.MaxInt, lastStart: events}
+	}
+	t.calls[r.client] = call{r.command, events}
+	t.nodes[id].submit(r)
+	t.finishEvent(t.nodes[id])
+}
+
+func (t *trial) passMillisecond() {
+	t.nowMs++
+	for id, n := range t.nodes {
+		if !t.runs(id) {
+			continue
+		}
+		if (t.nowMs+7*id)%tickMs == 0 {
+			n.tick()
+			t.finishEvent(n)
+		}
+		for from := 1; from <= size; from++ {
+			if l := &t.links[from][id]; len(l.queue) > 0 && !l.isHeld && t.nowMs >= l.nextMs {
+				n.receive(l.queue[0])
+				l.queue, l.nextMs = l.queue[1:], t.nowMs+rand.Intn(l.delayMaxMs+1)
+				t.finishEvent(n)
+			}
+		}
+	}
+}
+
+// disturb draws faults and a load, and runs with them for a moment.
+func (t *trial) disturb() {
+	isolated := rand.Intn(size + 1)
+	for id := 1; id <= size; id++ {
+		t.start(id)
+		if t.nodes[id].role == leader && rand.Intn(3) == 0 {
+			isolated = id
+		}
+		switch rand.Intn(16) {
+		case 0:
+			t.kill(id)
+		case 1, 2:
+			t.kill(id)
+			t.start(id)
+		case 3:
+			t.isPaused[id] = true
+		}
+	}
+	for from := 1; from <= size; from++ {
+		for to := 1; to <= size; to++ {
+			l := &t.links[from][to]
+			*l = link{queue: l.queue, lossPercent: choose(0, 0, 0, 30), delayMaxMs: choose(2, 2, 20, 100)}
+			if from == isolated || to == isolated || rand.Intn(8) == 0 {
+				l.isHeld, l.lossPercent = true, choose(0, 100)
+			}
+			if rand.Intn(6) == 0 {
+				l.queue = l.queue[:rand.Intn(len(l.queue)+1)]
+			}
+		}
+	}
+	callEveryMs := choose(8, 40, 40, 400)
+	// Random times would rarely put the next faults inside an election.
+	lastRole := role(choose(-1, -1, int(candidate), int(leader)))
+	before := t.count(lastRole)
+	for left := rand.Intn(choose(50, 600, 900)); left > 0 && t.count(lastRole) <= before; left-- {
+		if rand.Intn(callEveryMs) == 0 {
+			t.submit(1+rand.Intn(size), []string{"read", "write"}[rand.Intn(2)], rand.Intn(len(t.zones)))
+		}
+		t.passMillisecond()
+	}
+}
+
+func (t *trial) count(r role) (count int) {
+	for _, n := range t.nodes {
+		if n != nil && n.role == r {
+			count++
+		}
+	}
+	return count
+}
+
+// silence pauses one node, and gives the other nodes a fair network.
+func (t *trial) silence(silent int) {
+	for from := 1; from <= size; from++ {
+		t.start(from)
+		for to := 1; to <= size; to++ {
+			l := &t.links[from][to]
+			*l = link{queue: l.queue, delayMaxMs: 2}
+			if from == silent || to == silent {
+				l.isHeld, l.lossPercent = true, 100
+			}
+		}
+	}
+	t.isPaused[silent] = true
+}
+
+// serves retries a call at every running node, and says whether one attempt succeeded within the fair period.
+func (t *trial) serves(op string, key int) bool {
+	start := events
+	for ms := 0; ms < fairMs && t.lastSuccess <= start; ms++ {
+		for id := 1; id <= size && ms%retryMs == 0; id++ {
+			t.submit(id, op, key)
+		}
+		t.passMillisecond()
+	}
+	return t.lastSuccess > start
+}
+
+func runTrial(counts map[string]int) {
+	disks = map[string]*storage{}
+	t := trial{calls: map[chan result]call{}}
+	for keys := choose(2, 4, 12); keys > 0; keys-- {
+		t.zones = append(t.zones, map[string]*zone{"null": {}})
+	}
+	defer func() {
+		if recover() != nil {
+			counts["crash"]++
+		}
+		for _, zones := range t.zones {
+			if !isLinearizable(zones) {
+				counts["unsafe"]++
+				break
+			}
+		}
+	}()
+	for left := rand.Intn(30); left > 0; left-- {
+		t.disturb()
+	}
+	for _, silent := range rand.Perm(size) {
+		t.silence(silent + 1)
+		if !t.serves("write", 0) {
+			counts["stall"]++
+			return
+		}
+		for key := range t.zones {
+			if !t.serves("read", key) {
+				counts["read-stall"]++
+				return
+			}
+		}
+	}
+}
+
+func main() {
+	log.SetOutput(io.Discard)
+	rand.Seed(1)
+	counts := map[string]int{}
+	// A hundred finds are enough for a frequency.
+	for events < eventBudget && counts["crash"]+counts["stall"]+counts["read-stall"] < 100 {
+		counts["trials"]++
+		runTrial(counts)
+	}
+	json.NewEncoder(os.Stdout).Encode(counts)
+}
