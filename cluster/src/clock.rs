@@ -21,6 +21,7 @@ mod strobe;
 mod vdso;
 
 pub(crate) use mechanism::Mechanism;
+pub(crate) use vdso::{observer::Observer, resumed::ResumedClock};
 
 use crate::error::{Context, Error, Missing, failure};
 use crate::kernel::trace::Tracing;
@@ -237,7 +238,7 @@ impl Shared {
     }
 }
 
-fn is_exempt(command: &CommandLine) -> bool {
+pub(crate) fn is_exempt(command: &CommandLine) -> bool {
     command.argv.iter().take(EXEMPTION.len()).eq(EXEMPTION)
 }
 

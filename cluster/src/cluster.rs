@@ -9,7 +9,7 @@
 //! fault.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
-//! for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
+//! and `recording` for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
 //! where a node runs.
 
 mod database;
@@ -25,6 +25,7 @@ mod primary;
 mod programs;
 mod proposers;
 mod readiness;
+mod recording;
 mod rejections;
 mod reset;
 mod start;
@@ -56,7 +57,7 @@ use regex::bytes::Regex as LinePattern;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -106,6 +107,9 @@ struct Shared {
     exit_sender: UnboundedSender<UnexpectedExit>,
     /// Whether the `setup` hooks have succeeded.
     is_set_up: AtomicBool,
+    /// Whether [`Cluster::finish_setup`] has succeeded.
+    is_setup_finished: AtomicBool,
+    recording: Mutex<Option<recording::Recording>>,
     /// The threads of the harness and its descendants.
     activity: Mutex<crate::process::Activity>,
 }
@@ -140,6 +144,8 @@ impl Cluster {
             nodes,
             exit_sender,
             is_set_up: AtomicBool::new(false),
+            is_setup_finished: AtomicBool::new(false),
+            recording: Mutex::default(),
             activity: Mutex::default(),
         });
         shared.reset_hooks();
@@ -189,14 +195,19 @@ impl Cluster {
     }
 
     /// Runs the `ready` hooks. Then executes the `setup` statements of `[node.database]`, each on the first
-    /// node that accepts it. Call this once, when all nodes are ready.
+    /// node that accepts it. Call this when all nodes are ready. Further calls do nothing until a reset.
     ///
     /// # Errors
     /// If a hook does not succeed, or no node accepts a statement.
     pub async fn finish_setup(&self) -> Result<(), Error> {
+        if self.shared.is_setup_finished.load(Ordering::Acquire) {
+            return Ok(());
+        }
         let hooks = self.shared.run_ready_hooks().await;
         hooks.map_err(|error| failure!("{error}"))?;
-        self.shared.set_up_database().await
+        self.shared.set_up_database().await?;
+        self.shared.is_setup_finished.store(true, Ordering::Release);
+        Ok(())
     }
 
     /// Starts a node like [`Cluster::start`], but interrupts its startup by sending SIGSTOP to all of its

@@ -331,6 +331,19 @@ pub fn pass_descriptor(command: &mut Command, descriptor: RawFd) {
     };
 }
 
+/// Whether any process has this file open for writing. False if the kernel does not say, as for another user's file.
+pub fn has_writer(file: File) -> bool {
+    const F_SETSIG: libc::c_int = 10;
+    // SAFETY: both commands below take only integers.
+    let set =
+        |command, value: libc::c_int| Errno::result(unsafe { libc::fcntl(file.as_raw_fd(), command, value) });
+    // A writer that arrives during the lease raises a signal. SIGIO would end this process, and SIGURG is ignored.
+    let leased = set(F_SETSIG, libc::SIGURG).and_then(|_| set(libc::F_SETLEASE, libc::F_RDLCK));
+    // A child that is being started may share the file, so closing the file is not enough.
+    let _ = set(libc::F_SETLEASE, libc::F_UNLCK);
+    leased == Err(Errno::EAGAIN)
+}
+
 /// Gives the process of a command a network with only a loopback interface, unless the machine refuses namespaces.
 pub fn leave_network(command: &mut Command) {
     let (user, group) = (nix::unistd::geteuid(), nix::unistd::getegid());

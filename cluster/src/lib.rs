@@ -43,6 +43,7 @@ mod procfs;
 pub mod sandbox;
 mod site;
 mod threads;
+mod undo;
 
 pub use access::Access;
 pub use capabilities::{Capabilities, Need};

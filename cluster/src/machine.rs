@@ -63,7 +63,8 @@ pub(crate) trait Machine: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Prepares the machine to run another version, keeping the node's data. The node must be down.
+    /// Prepares the machine to run another version, keeping the node's data. A node in an image gets a new
+    /// container. The node must be down.
     fn change_version(&self, _recipe: &NodeRecipe, _variables: &NodeVariables<'_>) -> Result<(), Error> {
         Ok(())
     }

@@ -13,6 +13,7 @@ mod file_times;
 
 pub use assistance::Sleep;
 
+use super::ResumedClock;
 use super::faketime::OVERRIDE;
 use super::setting::NS;
 use super::vdso::Redirection;
@@ -21,6 +22,7 @@ use crate::error::Missing;
 use crate::kernel::trace::Tracing;
 use crate::process::ProcessSpec;
 use crate::threads::lock;
+use crate::undo::{IfUnsaved, UndoLog};
 use assistance::Assistance;
 use file_times::FileTimes;
 use nix::unistd::Pid;
@@ -142,6 +144,18 @@ impl NodeTime {
             node.assistance = Assistance::default();
         }
         Ok((!super::is_exempt(spec.command)).then(|| all.nodes[self.node].clock.tracing().clone()))
+    }
+
+    pub fn report_to(&self, undo_log: &Arc<UndoLog>) -> io::Result<()> {
+        self.all().nodes[self.node]
+            .clock
+            .report_to(&undo_log.connect(IfUnsaved::Block)?)
+    }
+
+    /// A clock that runs on from the latest time of any node.
+    pub fn resume(&self) -> ResumedClock {
+        let all = self.all();
+        ResumedClock::new(all.nodes[self.node].clock.time_at(all.latest_ns()))
     }
 
     pub fn tracer(&self) -> Pid {

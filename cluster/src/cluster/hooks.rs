@@ -198,6 +198,7 @@ impl Shared {
     /// Forgets the values of the previous cluster.
     pub(super) fn reset_hooks(&self) {
         self.is_set_up.store(false, Ordering::Release);
+        self.is_setup_finished.store(false, Ordering::Release);
         descriptor::forget_captured();
         self.update_logins();
     }
@@ -279,8 +280,8 @@ impl Shared {
             epoch: self.spec.epoch,
             name: &format!("{} hook", node.name),
         };
-        let call =
-            ClientCall::start(&node.access.environment(), &spec).map_err(|error| failure!("{error}"))?;
+        let call = ClientCall::start_traced(&node.access.environment(), &spec, self.observer().as_ref())
+            .map_err(|error| failure!("{error}"))?;
         let output = call.communicate("").await.map_err(|error| failure!("{error}"))?;
         let status = describe_status(output.status);
         match String::from_utf8_lossy(&output.stderr).lines().last() {

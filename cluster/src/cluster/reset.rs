@@ -3,7 +3,7 @@
 use super::Cluster;
 use super::node::Membership;
 use crate::error::{Context, Error, failure};
-use crate::threads::run_blocking;
+use crate::threads::{lock, run_blocking};
 use futures_util::future::try_join_all;
 use std::io;
 use std::path::Path;
@@ -28,18 +28,32 @@ impl Cluster {
     }
 
     /// Kills all nodes, and deletes their files, shared memory and queued packets. No fault may be active.
-    /// The next start behaves like a first start.
+    /// The next start behaves like a first start. See [`Cluster::begin_recording`] for files in other places.
     ///
     /// # Errors
     /// If the data of a node cannot be deleted.
     pub async fn reset(&self) -> Result<(), Error> {
         self.stop_all().await;
         self.shared.network.flush();
+        let undo_log = self.shared.undo_log();
+        let is_recording = undo_log.is_some();
+        if let Some(undo_log) = undo_log {
+            run_blocking(move || undo_log.undo()).await;
+        }
         let resets = (0..self.nodes().len()).map(|index| {
             let shared = Arc::clone(&self.shared);
             run_blocking(move || {
                 let node = &shared.nodes[index];
-                node.restore_data(&shared.spec, &shared.network, &Membership::all(&shared.layout))?;
+                let members = Membership::all(&shared.layout);
+                node.restore_data(&shared.spec, &shared.network, &members)?;
+                if is_recording {
+                    let values = node.values(&shared.network, &members);
+                    node.machine
+                        .change_version(node.recipe(&shared.spec), &values.variables())?;
+                }
+                if let Some(devices) = node.machine.devices() {
+                    *lock(&devices.resumed) = None;
+                }
                 let cleared = remove_program_files(&node.dir).and_then(|()| shared.lose_memory(index));
                 node.lock().has_been_ready = false;
                 node.lock().proposal = None;

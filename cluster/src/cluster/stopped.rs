@@ -15,8 +15,8 @@ use std::time::Duration;
 
 /// While this exists, nodes start with wall and monotonic clocks that stand still. Clock faults do not reach them.
 ///
-/// Dropping it kills the nodes that are still running. Later starts have the ordinary clocks again, which may
-/// show an earlier time, so delete the data of the nodes first.
+/// Dropping it kills the nodes that are still running. Later starts have clocks that run on from the stopped time,
+/// because the data may contain that time. Only a [reset](Cluster::reset) brings the ordinary clocks back.
 #[derive(Debug)]
 pub struct StoppedClocks {
     shared: Arc<Shared>,
@@ -27,8 +27,10 @@ impl Cluster {
     /// Stops the clocks of all nodes at the true time. They keep their time across restarts of a node.
     ///
     /// # Errors
-    /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met.
+    /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met. Also as
+    /// [`Cluster::check_recording`].
     pub fn stop_clocks(&self) -> Result<StoppedClocks, Error> {
+        self.check_recording()?;
         let mut slots = Vec::new();
         for node in &self.shared.nodes {
             let Some(devices) = node.machine.devices() else {
@@ -52,6 +54,11 @@ impl Cluster {
         let in_sandbox = self.network().backend().info().needs_sandbox;
         let nodes = stopped::create(self.nodes(), &redirection, in_sandbox)
             .context("cannot stop the clocks of the nodes")?;
+        for (node, time) in self.shared.nodes.iter().zip(&nodes) {
+            if let (Some(undo_log), None) = (self.shared.undo_log(), &node.recipe(&self.shared.spec).image) {
+                time.report_to(&undo_log).context("cannot trace the nodes")?;
+            }
+        }
         for (mut slot, time) in slots.into_iter().zip(&nodes) {
             *slot = Some(time.clone());
         }
@@ -127,7 +134,8 @@ impl Drop for StoppedClocks {
         // The end of the tracers would kill the nodes too, but as unexpected exits.
         self.shared.kill_all();
         for devices in self.shared.nodes.iter().filter_map(|node| node.machine.devices()) {
-            *lock(&devices.stopped) = None;
+            let stopped = lock(&devices.stopped).take();
+            *lock(&devices.resumed) = stopped.map(|time| time.resume());
         }
     }
 }

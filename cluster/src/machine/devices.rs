@@ -2,7 +2,7 @@
 
 use super::MachineSpec;
 use crate::clock::stopped::NodeTime;
-use crate::clock::{Clock, ClockReading, ClockScope, Mechanism};
+use crate::clock::{Clock, ClockReading, ClockScope, Mechanism, ResumedClock, is_exempt};
 use crate::error::Error;
 use crate::kernel::trace::Tracing;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
@@ -157,6 +157,10 @@ pub struct Devices {
     pub clock: Option<Clock>,
     /// Replaces the clock while the clocks of the cluster are stopped.
     pub stopped: Mutex<Option<NodeTime>>,
+    /// Replaces the clock from the end of the stopped clocks until the next reset.
+    pub resumed: Mutex<Option<ResumedClock>>,
+    /// During a recording, traces the programs that have neither of these two clocks.
+    pub observer: Mutex<Option<Tracing>>,
 }
 
 impl Devices {
@@ -178,7 +182,7 @@ impl Devices {
         Ok(Devices {
             disk,
             clock,
-            stopped: Mutex::default(),
+            ..Devices::default()
         })
     }
 
@@ -216,13 +220,14 @@ impl Devices {
         shared_memory: Option<&Path>,
     ) -> io::Result<Option<Tracing>> {
         let stopped = lock(&self.stopped).clone();
-        match stopped {
-            Some(stopped) => stopped.prepare_start(spec, shared_memory),
-            None => Ok(self
-                .clock
-                .as_ref()
-                .and_then(|clock| clock.tracing(spec.command))
-                .cloned()),
-        }
+        let tracing = match (stopped, &mut *lock(&self.resumed)) {
+            (Some(stopped), _) => stopped.prepare_start(spec, shared_memory)?,
+            (None, Some(resumed)) if !is_exempt(spec.command) => {
+                Some(resumed.tracing(spec.node, shared_memory)?)
+            }
+            (None, _) => None,
+        };
+        let ordinary = || self.clock.as_ref()?.tracing(spec.command).cloned();
+        Ok(tracing.or_else(|| lock(&self.observer).clone()).or_else(ordinary))
     }
 }

@@ -12,6 +12,7 @@ use super::start::spawn;
 use super::supervisor::{Supervisor, oom_kills};
 use super::tree::{ProcessScope, ProcessTree};
 use super::{Control, Exit, environment, supervised, tagged, wait_for_exit};
+use crate::kernel::trace::Tracing;
 use crate::process::reaper;
 use crate::{kernel, log};
 use descriptor::CommandLine;
@@ -130,13 +131,14 @@ impl Program {
     /// # Errors
     /// As [`Program::start`].
     pub fn start_with(env: &BTreeMap<String, String>, spec: &ProgramSpec<'_>) -> io::Result<Program> {
-        Program::start_observed(env, spec, log::LINE_BYTES_MAX, |_, _| {})
+        Program::start_observed(env, spec, None, log::LINE_BYTES_MAX, |_, _| {})
     }
 
     /// Like [`Program::start_with`]. `on_line` gets each line of stderr, up to `line_bytes_max` bytes.
     fn start_observed(
         env: &BTreeMap<String, String>,
         spec: &ProgramSpec<'_>,
+        tracing: Option<&Tracing>,
         line_bytes_max: usize,
         on_line: impl FnMut(&[u8], Duration) + Send + 'static,
     ) -> io::Result<Program> {
@@ -158,6 +160,9 @@ impl Program {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(stderr_end);
+        if let Some(tracing) = tracing {
+            tracing.apply_to(&mut command);
+        }
         let scope = match reaper::get() {
             Some(reaper) => ProcessScope::Mark(reaper.mark(spec.name).into()),
             None => ProcessScope::Session,

@@ -17,6 +17,7 @@ tests![
     symlinks_cannot_escape_an_image,
     a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure: [FUSE],
     a_node_in_an_image_starts_with_a_stopped_clock,
+    a_recorded_reset_discards_the_changes_to_an_image,
     a_node_in_an_image_loses_unsynced_data: [FUSE],
 ];
 
@@ -196,6 +197,23 @@ fn a_node_in_an_image_starts_with_a_stopped_clock() {
                 cluster.is_harness_idle() && cluster.is_idle(0)
             });
             cluster.kill("n1").await.unwrap();
+        }
+    });
+}
+
+fn a_recorded_reset_discards_the_changes_to_an_image() {
+    run(async |dir| {
+        let cluster = cluster(dir, None, |root| {
+            fs::write(root.join("state"), "old ").unwrap();
+        });
+        cluster.begin_recording().unwrap();
+        let _clocks = cluster.stop_clocks().unwrap();
+        for _ in 0..3 {
+            cluster.start("n1").await.unwrap();
+            let state = sh(&cluster, dir, "n1", "echo new >>/state; cat /state").await;
+            assert_eq!(state.trim(), "old new");
+            crate::suite::eventually("everything is idle", || cluster.is_harness_idle());
+            cluster.reset().await.unwrap();
         }
     });
 }

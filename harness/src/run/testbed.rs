@@ -144,13 +144,26 @@ impl Testbed {
         };
         // A probe for the primary would be an input that no step records.
         if plan.stepping.is_some() {
-            testbed.cluster.start_all().await?;
+            testbed.start_before_steps().await?;
         } else {
             testbed.start_and_monitor(plan).await?;
         }
         testbed.cluster.check_access(&plan.operations).await?;
         try_join_all(testbed.clients.iter_mut().map(Client::open)).await?;
         Ok(testbed)
+    }
+
+    /// Starts the nodes in such a way that a reset can undo the start.
+    async fn start_before_steps(&self) -> Result<()> {
+        self.cluster.begin_recording()?;
+        let started = self.cluster.start_all().await;
+        if started.is_ok() || self.cluster.check_recording().is_ok() {
+            return Ok(started?);
+        }
+        // The recording may be the cause. The stepped rounds will name it.
+        self.cluster.reset().await?;
+        self.cluster.end_recording();
+        Ok(self.cluster.start_all().await?)
     }
 
     /// Starts the nodes for the main phase, and follows their primary from the first election on.
@@ -204,13 +217,18 @@ impl Testbed {
         let is_over = has_violation || !plan.has_main_phase() || *self.controls.stop.borrow();
         if is_over {
             if plan.config.leave_db_running {
+                self.cluster.end_recording();
                 self.cluster.start_all().await?;
             }
             return Ok(None);
         }
         let timed = plan.timed_part(start.elapsed())?;
         self.cluster.reset().await?;
-        self.start_and_monitor(plan).await?;
+        self.cluster.end_recording();
+        self.start_and_monitor(plan).await.context(
+            "the nodes started at first, but not after the reset that follows the stepped rounds; if a hook or a node \
+             can be set up only once, pass --steps off, or write `steps = false` in the descriptor",
+        )?;
         Ok(Some(timed))
     }
 

@@ -192,7 +192,8 @@ fn a_node_that_spins_ends_only_its_round() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let subject = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/subjects/c/paxos");
-    let (program, starts) = (place.write("paxos", ""), place.write("starts", ""));
+    // A reset leaves caches alone.
+    let (program, starts) = (place.write("paxos", ""), place.write(".cache", ""));
     let compiled = Command::new("cc")
         .args([&format!("{subject}.c"), "-o", &program])
         .status();

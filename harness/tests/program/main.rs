@@ -67,6 +67,7 @@ mod redis;
 mod refusals;
 mod registries;
 mod replay;
+mod resets;
 mod roles;
 mod rounds;
 mod scenarios;

@@ -243,10 +243,6 @@ pub fn calls_when_stopped() -> Vec<Call> {
     for family in [libc::AF_INET, libc::AF_INET6] {
         add(41, &[equals(0, family as u32)], 0, Absent, Meaning::Work); // socket
     }
-    // mkdir, creat, mkdirat and utimensat
-    for number in [83, 85, 258, 280] {
-        add(number, &[], 0, Absent, Meaning::Work);
-    }
     for number in [SIGACTION, SIGPROCMASK] {
         add(number, &[], 1, Format::Pointer, Meaning::Signals);
     }
@@ -256,6 +252,22 @@ pub fn calls_when_stopped() -> Vec<Call> {
     add(425, &[], 0, Absent, Meaning::Ring); // io_uring_setup
     add(60, &[], 0, Absent, Meaning::ThreadExit);
     add(231, &[], 0, Format::Status, Meaning::ProcessExit); // exit_group
+    with_file_calls(calls)
+}
+
+/// Adds the calls that the undo log needs, and orders all calls by their numbers.
+pub fn with_file_calls(mut calls: Vec<Call>) -> Vec<Call> {
+    for number in crate::undo::calls::NUMBERS {
+        if calls.iter().all(|call| call.number != number) {
+            calls.push(Call {
+                number,
+                conditions: Vec::new(),
+                argument: 0,
+                format: Format::Absent,
+                meaning: Meaning::Work,
+            });
+        }
+    }
     calls.sort_by_key(|call| call.number);
     calls
 }

@@ -7,8 +7,10 @@ use super::redirect::{MARKER, Redirection};
 use super::sources::TimeSource;
 use super::translate;
 use crate::kernel::trace::{Registers, Tracee};
+use crate::undo;
 use nix::errno::Errno;
 use nix::libc;
+use std::os::unix::net::UnixStream;
 
 /// The stop signal at the end of a system call.
 const CALL_ENDED: i32 = libc::SIGTRAP | 0x80;
@@ -19,6 +21,7 @@ pub struct StopHandler<'a> {
     pub calls: &'a [Call],
     /// `None` unless the clock is stopped.
     pub emulation: Option<&'a mut Emulation>,
+    pub undo_log: Option<UnixStream>,
 }
 
 impl<'a> StopHandler<'a> {
@@ -55,13 +58,20 @@ impl<'a> StopHandler<'a> {
                 }
                 None
             }
+            // An observer leaves the clocks alone.
+            (libc::PTRACE_EVENT_EXEC, _) if self.calls.iter().all(|call| call.meaning == Meaning::Work) => {
+                None
+            }
             (libc::PTRACE_EVENT_EXEC, _) => {
                 self.emulate(|emulation, _| emulation.note_exec(tracee));
                 // After an error the program has the true time.
                 let is_foreign = self.redirection.begin(tracee) == Err(Errno::ENOEXEC);
                 (is_foreign && self.emulation.is_some()).then_some(Handled::Never(TimeSource::ForeignProgram))
             }
-            (libc::PTRACE_EVENT_SECCOMP, _) => self.begin_call(tracee),
+            (libc::PTRACE_EVENT_SECCOMP, _) => match (self.begin_call(tracee), &self.undo_log) {
+                (None, Some(undo_log)) if !undo::calls::report(undo_log, tracee) => return Ok(()),
+                (handled, _) => handled,
+            },
             _ => None,
         };
         match handled {

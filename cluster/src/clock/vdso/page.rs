@@ -237,6 +237,15 @@ impl PageWriter {
         })
     }
 
+    /// Makes all clocks run at the true rate, beginning at the start of `time`.
+    pub fn run_from(&mut self, time: &StoppedTime) -> io::Result<()> {
+        self.write(|page| {
+            for (source, start_ns) in SOURCE_CLOCKS.into_iter().zip(time.start_ns) {
+                page.settings[source] = Setting::offset(start_ns - true_ns(source));
+            }
+        })
+    }
+
     /// Like [`PageWriter::stop_at`] for clocks that are stopped at the same start, but faster.
     pub fn advance_to(&mut self, advanced_ns: i128) -> io::Result<()> {
         let word = (advanced_ns as i64).to_ne_bytes();

@@ -5,11 +5,11 @@
 //! inherits a descriptor of the page.
 
 use super::emulation::Emulation;
-use super::page::{self, PageWriter};
+use super::page::PageWriter;
 pub use super::page::{Mark, Seed, Start, StoppedTime, Usage};
 pub use super::sources::Counter;
 pub use super::timeouts::Expiry;
-use super::tracer::Tracer;
+use super::tracer::{self, Tracer};
 use super::{Redirection, calls};
 use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
@@ -17,14 +17,13 @@ use crate::kernel::trace::Tracing;
 use crate::sandbox::SHARED_MEMORY;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::Pid;
-use std::os::fd::AsRawFd;
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::net::SocketAddr;
+use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::{fs, io};
 
 const PAGE_FILE: &str = ".harness-clock";
-const SCOPE: ClockScope = ClockScope::WallAndMonotonic;
+pub(super) const SCOPE: ClockScope = ClockScope::WallAndMonotonic;
 
 /// The time that reads through the vDSO may take while a node is busy. Later reads take almost no time. Otherwise the
 /// timeouts of a program that polls its clock would end without a request.
@@ -41,6 +40,24 @@ pub fn prepare() -> Result<Redirection, Error> {
         return Err(failure!("a traced program does not see a stopped clock"));
     }
     Ok(redirection)
+}
+
+/// Creates a page in a node's private `/dev/shm`, or else without a name.
+pub(super) fn create_page(shared_memory: Option<&Path>) -> io::Result<PageWriter> {
+    let Some(path) = shared_memory.map(|dir| dir.join(PAGE_FILE)) else {
+        return PageWriter::new(memfd_create("clock", MFdFlags::MFD_CLOEXEC)?.into(), SCOPE);
+    };
+    // If an old page stays, creating the new page fails.
+    let _ = fs::remove_file(&path);
+    PageWriter::create(&path, SCOPE)
+}
+
+/// The path at which programs find their page. Outside the sandbox, they inherit a descriptor.
+pub(super) fn page_path(descriptor: Option<RawFd>) -> String {
+    match descriptor {
+        Some(descriptor) => format!("/proc/self/fd/{descriptor}"),
+        None => format!("{SHARED_MEMORY}/{PAGE_FILE}"),
+    }
 }
 
 /// The state of a stopped clock at one moment.
@@ -67,17 +84,12 @@ impl StoppedClock {
         counter: Counter,
         in_sandbox: bool,
     ) -> io::Result<StoppedClock> {
-        let mut page = PageWriter::new(memfd_create("clock", MFdFlags::MFD_CLOEXEC)?.into(), SCOPE)?;
+        let mut page = create_page(None)?;
         page.stop_at(&time)?;
         page.limit_reads(READ_BUDGET_NS)?;
         let descriptor = (!in_sandbox).then(|| page.file().as_raw_fd());
-        let path = match descriptor {
-            Some(descriptor) => format!("/proc/self/fd/{descriptor}"),
-            None => format!("{SHARED_MEMORY}/{PAGE_FILE}"),
-        };
-        let redirection = redirection.with_page(&path);
-        let socket =
-            SocketAddr::from_abstract_name(format!("harness-clock-{:x}", page::true_ns(page::WALL)))?;
+        let redirection = redirection.with_page(&page_path(descriptor));
+        let socket = tracer::abstract_socket()?;
         let (calls, emulation) = (calls::calls_when_stopped(), Some(Emulation::new(counter)));
         let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, emulation)?;
         tracer.tracing.descriptor = descriptor;
@@ -92,11 +104,8 @@ impl StoppedClock {
         start: &Start,
         marks: &[Mark],
     ) -> io::Result<()> {
-        if let Some(shared_memory) = shared_memory {
-            let path = shared_memory.join(PAGE_FILE);
-            // If an old page stays, creating the new page fails.
-            let _ = fs::remove_file(&path);
-            let page = PageWriter::create(&path, SCOPE)?;
+        if shared_memory.is_some() {
+            let page = create_page(shared_memory)?;
             self.time.advanced_ns = self.status().now_ns;
             self.page = page;
             self.page.stop_at(&self.time)?;
@@ -145,6 +154,15 @@ impl StoppedClock {
 
     pub fn expire(&mut self, expiry: Expiry) -> io::Result<()> {
         self.tracer.expire(expiry)
+    }
+
+    pub fn report_to(&mut self, undo_log: &UnixStream) -> io::Result<()> {
+        self.tracer.report_to(undo_log)
+    }
+
+    /// The time that the clock shows after this elapsed time.
+    pub fn time_at(&self, elapsed_ns: i128) -> StoppedTime {
+        self.time.shifted(elapsed_ns)
     }
 
     pub fn tracing(&self) -> &Tracing {

@@ -10,7 +10,7 @@
 use super::calls::{self, Call};
 use super::emulation::Emulation;
 use super::handler::StopHandler;
-use super::page::PageReader;
+use super::page::{self, PageReader};
 use super::redirect::Redirection;
 use super::timeouts::Expiry;
 use crate::kernel::trace::{self, Tracee, Tracing};
@@ -28,14 +28,21 @@ use nix::unistd::{Pid, chdir, geteuid, setpgid};
 use std::fs::File;
 use std::io::{self, IoSlice, Read, Write};
 use std::os::fd::{AsFd, AsRawFd};
+use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixListener, UnixStream};
 
 /// The number of stops that the tracer handles before it looks for new programs again.
 const STOPS_MAX: usize = 64;
 
-/// The request to use the page that is sent with it. The other requests are the values of [`Expiry`]. The tracer
+/// The requests to use the file that is sent with them. The other requests are the values of [`Expiry`]. The tracer
 /// responds with a zero byte, or with the number of an error.
 const USE_PAGE: u8 = u8::MAX;
+const USE_UNDO_LOG: u8 = u8::MAX - 1;
+
+/// A new address that needs no directory.
+pub fn abstract_socket() -> io::Result<SocketAddr> {
+    SocketAddr::from_abstract_name(format!("harness-clock-{:x}", page::true_ns(page::WALL)))
+}
 
 /// A running tracer. Dropping it kills the tracer and its tracees.
 #[derive(Debug)]
@@ -88,6 +95,14 @@ impl Tracer {
     /// Replaces the page, and reads its start. No traced program may be running.
     pub fn use_page(&mut self, page: &File) -> io::Result<()> {
         self.send(USE_PAGE, &[ControlMessage::ScmRights(&[page.as_raw_fd()])])
+    }
+
+    /// Makes the tracer report the calls that name a file.
+    pub fn report_to(&mut self, undo_log: &UnixStream) -> io::Result<()> {
+        self.send(
+            USE_UNDO_LOG,
+            &[ControlMessage::ScmRights(&[undo_log.as_raw_fd()])],
+        )
     }
 
     /// Waits until the tracer has ended these overdue timeouts, and has published the deadlines.
@@ -150,6 +165,7 @@ fn run(
         redirection,
         calls,
         emulation,
+        undo_log: None,
     };
     lifeline.write_all(&[0])?;
     let (mut timeout, mut published) = (PollTimeout::NONE, None);
@@ -163,11 +179,13 @@ fn run(
         let [has_request, has_new_program, _] = sources.map(|source| source.any() == Some(true));
         let mut request = None;
         if has_request {
-            let Some((byte, page)) = trace::receive_byte(lifeline)? else {
+            let Some((byte, file)) = trace::receive_byte(lifeline)? else {
                 return Ok(());
             };
             request = Expiry::ALL.into_iter().find(|it| *it as u8 == byte);
-            if let Some(page) = page {
+            if byte == USE_UNDO_LOG {
+                handler.undo_log = file.map(UnixStream::from);
+            } else if let Some(page) = file {
                 handler.page = PageReader(page.into());
                 if let Some(emulation) = &mut handler.emulation {
                     emulation.note_start(&handler.page);

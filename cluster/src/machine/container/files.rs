@@ -31,6 +31,10 @@ impl NodeFiles {
     /// Returns the directory for the next container's changes. As with `docker run`, only volumes outlive a
     /// container.
     pub fn next_changes(&mut self) -> PathBuf {
+        if self.containers > 1 {
+            // The latest container is still mounted. After an error, the drop tries again.
+            let _ = fs::remove_dir_all(self.changes(self.containers - 1));
+        }
         self.containers += 1;
         self.changes(self.containers)
     }

@@ -70,6 +70,11 @@ fn clocks_keep_their_time_across_a_reset_and_run_again_afterwards() {
         assert!(exits.try_recv().is_err());
         cluster.start("n1").await.unwrap();
         assert!(cluster.stop_clocks().is_err());
+        let resumed_ms = wall_ms(&cluster, "n1");
+        assert!(resumed_ms >= first_ms + 3_600_000);
+        eventually("the clock runs", || wall_ms(&cluster, "n1") > resumed_ms + 100);
+        cluster.reset().await.unwrap();
+        cluster.start("n1").await.unwrap();
         assert!((first_ms - 1..first_ms + 3_600_000).contains(&wall_ms(&cluster, "n1")));
         cluster.stop_all().await;
     });

@@ -118,6 +118,7 @@ impl<'a> Nodes<'a> {
     /// Kills all nodes, and deletes their data and messages. The seed determines the random bytes of later starts.
     pub fn reset(&mut self, seed: u64) -> Result<()> {
         Handle::current().block_on(self.cluster.reset())?;
+        self.cluster.check_recording()?;
         self.network.clear();
         self.contents.take();
         self.clocks.begin_round(seed);
@@ -295,8 +296,9 @@ impl<'a> Nodes<'a> {
         }
     }
 
-    /// Fails if a node waits for a time that cannot be stopped.
+    /// Fails if a node waits for a time that cannot be stopped, or to change a file that no reset could restore.
     fn check_sources(&self) -> Result<()> {
+        self.cluster.check_recording()?;
         for (node, name) in self.cluster.nodes().iter().enumerate() {
             if let Some(source) = self.clocks.unserved_source(node) {
                 bail!("{name} uses {source}, whose time cannot be stopped (`harness docs stopped-clocks`)");

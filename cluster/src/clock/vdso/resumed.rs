@@ -1,0 +1,45 @@
+//! A clock that runs on from the time of the stopped clocks, for a node that keeps the data of a stepped round.
+
+use super::page::{self, MONOTONIC, PageWriter, StoppedTime};
+use super::stopped::{SCOPE, create_page, page_path};
+use super::tracer::{self, Tracer};
+use super::{Redirection, calls};
+use crate::kernel::trace::Tracing;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::path::Path;
+
+/// Dropping the clock kills the programs that use it.
+#[derive(Debug)]
+pub struct ResumedClock {
+    /// The time that the clock would have shown when the true monotonic clock was zero.
+    origin: StoppedTime,
+    /// Most runs reset the nodes instead, so the tracer starts on demand.
+    running: Option<(Tracer, PageWriter)>,
+}
+
+impl ResumedClock {
+    pub fn new(now: StoppedTime) -> ResumedClock {
+        ResumedClock {
+            origin: now.shifted(-page::true_ns(MONOTONIC)),
+            running: None,
+        }
+    }
+
+    /// `shared_memory` is the node's private `/dev/shm` in the sandbox.
+    pub fn tracing(&mut self, node: &str, shared_memory: Option<&Path>) -> io::Result<Tracing> {
+        if let Some((tracer, _)) = &self.running {
+            return Ok(tracer.tracing.clone());
+        }
+        let mut page = create_page(shared_memory)?;
+        page.run_from(&self.origin.shifted(page::true_ns(MONOTONIC)))?;
+        let descriptor = shared_memory.is_none().then(|| page.file().as_raw_fd());
+        let redirection = Redirection::new()
+            .map_err(io::Error::other)?
+            .with_page(&page_path(descriptor));
+        let (socket, calls) = (tracer::abstract_socket()?, calls::calls(SCOPE));
+        let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, None)?;
+        tracer.tracing.descriptor = descriptor;
+        Ok(self.running.insert((tracer, page)).0.tracing.clone())
+    }
+}
