@@ -23,7 +23,7 @@ const (
 	tickInterval = tickMs * time.Millisecond
 	fairMs       = 60_000
 	retryMs      = 200
-	// No trial begins after this many events.
+	// No trial begins after this many events. An event counts several times if it is slow.
 	eventBudget = 1_000_000
 )
 
@@ -161,7 +161,8 @@ func (t *trial) kill(id int) {
 
 // finishEvent is the end of the event loop's body.
 func (t *trial) finishEvent(n *node) {
-	events++
+	// A node scans its backlog in most events.
+	events += 1 + (len(n.reads)+len(n.log.entries))/16
 	n.apply()
 	n.serveReads()
 	for _, m := range n.messages {
@@ -181,8 +182,16 @@ func (t *trial) finishEvent(n *node) {
 
 func (t *trial) record(c call, r result) {
 	key, _ := strconv.Atoi(c.Key)
-	z := t.zones[key][c.Value+r.value]
+	if c.Op == "read" {
+		c.Value = r.value
+	}
+	z := t.zones[key][c.Value]
 	if r.outcome == succeeded {
+		if z == nil {
+			// No client has written this value.
+			z = &zone{isRefused: true}
+			t.zones[key][c.Value] = z
+		}
 		z.firstEnd, z.lastStart = min(z.firstEnd, events), max(z.lastStart, c.start)
 		t.lastSuccess = max(t.lastSuccess, c.start)
 	} else if r.outcome == refused && c.Op == "write" {
