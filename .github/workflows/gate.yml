@@ -37,7 +37,7 @@ jobs:
       # The runner's image has Go, Java, Node and Python.
       - name: Run the live tests of stepped rounds
         run: |
-          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: logs:: resets:: search:: stories::
+          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: logs:: resets:: search:: stalls:: stories::
       - name: Compare the libraries' APIs with their release
         run: .ci/api/check.py --workspace
       - name: Use each library outside the workspace

@@ -540,7 +540,7 @@ mod tests {
         let read = ("read", Value::Null, OK, json!(5));
         let violation = |operations: &[_]| {
             let mut oracle = oracle(Model::CasRegister, operations);
-            oracle.events = without_earlier_failures(oracle.events);
+            oracle.excerpt.events = without_earlier_failures(oracle.excerpt.events);
             oracle.violation()
         };
         assert!(violation(&[write.clone(), refused.clone()]).is_some());

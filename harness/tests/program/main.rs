@@ -80,6 +80,7 @@ mod several_files;
 mod shrink;
 mod shrinking;
 mod signals;
+mod stalls;
 mod start_errors;
 mod stepped;
 mod store;

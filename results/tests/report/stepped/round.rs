@@ -173,6 +173,7 @@ impl Round {
             action,
             elapsed_ms,
             log: Vec::new(),
+            waiting: Vec::new(),
         });
         match action {
             Action::Propose { node, value } => {
