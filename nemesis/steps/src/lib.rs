@@ -9,7 +9,6 @@
 //! `progress`.
 
 mod content;
-mod finding;
 pub mod payload;
 mod progress;
 mod reigns;
@@ -20,7 +19,6 @@ mod shrink;
 mod stepper;
 mod trace;
 
-pub use finding::{Exit, Finding, ProgressCheck, StallNote};
 pub use reigns::{Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, replay};
 pub use script::{Script, ScriptError};
@@ -30,3 +28,4 @@ pub use stepper::{Options, Quorums, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, Operation, Outcome, Step, Trace,
 };
+pub use trace::{Exit, Finding, ProgressCheck, StallNote};

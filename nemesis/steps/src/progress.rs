@@ -19,9 +19,8 @@ mod sample;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::finding::ProgressCheck;
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Operation, Trace};
+use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
 use offers::Offers;
 
 /// The number of further spans that confirm a stall.

@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::finding::ProgressCheck;
-use crate::trace::{Action, Call, Operation, Trace};
+use crate::trace::{Action, Call, Operation, ProgressCheck, Trace};
 
 /// A system that runs one step at a time.
 pub trait Stepper {

@@ -1,12 +1,14 @@
 //! The record of a stepped round: its steps, messages and calls. Each refers to the others by index.
 
+mod finding;
+
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::finding::{Exit, ProgressCheck};
+pub use finding::{Exit, Finding, ProgressCheck, StallNote};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

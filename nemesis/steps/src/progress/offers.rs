@@ -5,9 +5,8 @@
 
 use std::collections::VecDeque;
 
-use crate::finding::ProgressCheck;
 use crate::stepper::{Options, Stepper, Stopped, Store};
-use crate::trace::{Action, Call, Operation, Outcome, Trace};
+use crate::trace::{Action, Call, Operation, Outcome, ProgressCheck, Trace};
 
 /// Clients retry after each of this many first waits, and then this often in a span.
 const EAGER_WAITS: usize = 6;

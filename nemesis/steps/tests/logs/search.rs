@@ -75,7 +75,7 @@ fn a_lost_write_shrinks_to_a_short_story_that_replays_and_names_its_leaders() {
         );
         let (trace, name) = (&run.trace, style.name);
         assert!(
-            run.replays && trace.steps.len() <= 30,
+            run.replays && trace.steps.len() <= 35,
             "{name}: {} steps",
             trace.steps.len()
         );

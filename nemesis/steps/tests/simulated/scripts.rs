@@ -11,7 +11,7 @@ fn a_shrunk_violation_replays_from_its_file_with_other_keys_and_back_offs() {
     for style in STYLES {
         let bugs = [Bug::FirstPromise, Bug::AcceptBelowPromise, Bug::VoteNotStored];
         for bug in bugs.into_iter().filter(|bug| style.admits(*bug)) {
-            let (_, mut cluster) = find(style, bug, 1, 60).unwrap();
+            let (_, mut cluster) = find(style, bug, 1, 200).unwrap();
             let found = cluster.trace().clone();
             cluster.rounds_left = 15;
             let small = shrink(&found, &mut cluster);

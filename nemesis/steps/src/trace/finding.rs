@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{Action, Trace};
+use super::{Action, Trace};
 
 /// The kind of a finding. A greater kind takes the headline from a lesser kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
