@@ -27,11 +27,11 @@ fn check(report: &str, word: &str) -> usize {
             words[1].starts_with("net:") && words[1] != own.as_os_str(),
             "{text}"
         );
-        // Routes lead only to the other nodes: 10.0.0.0/24, multicast and broadcast.
+        // Routes lead only to the switch: 10.0.0.0/24, the clients in 10.254.0.0/16, multicast and broadcast.
         assert!(
             words[2..]
                 .iter()
-                .all(|destination| ["0000000A", "000000E0", "FFFFFFFF"].contains(destination)),
+                .all(|destination| ["0000000A", "0000FE0A", "000000E0", "FFFFFFFF"].contains(destination)),
             "{text}"
         );
     }
