@@ -4,7 +4,7 @@
 //! all. A leader that gets no call in the trace stays unknown.
 
 use crate::content::Content;
-use crate::trace::{Action, Call, Message, Trace};
+use crate::trace::{Action, Call, Message, Outcome, Trace};
 
 /// The beginning of a reign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,11 +63,19 @@ fn victory(trace: &Trace, leader: usize, before: usize) -> Option<usize> {
             && trace.delivered(*step).is_some_and(|vote| trace.is_reply(vote))
     };
     let root = |step: usize| trace.lineage(step).last().unwrap_or(step);
-    let has_timer = |step: &usize| !matches!(trace.steps[root(*step)].action, Action::Call { .. });
+    // A campaign begins with a timer, or with a call that the node refuses at once.
+    let is_refused = |call: &Call| call.outcome == Outcome::Fail && call.ended == Some(call.started);
+    let is_campaign = |step: &usize| match trace.steps[root(*step)].action {
+        Action::Call { .. } => trace
+            .calls
+            .iter()
+            .any(|call| call.started == root(*step) && is_refused(call)),
+        _ => true,
+    };
     let since_restart = (0..=before)
         .rev()
         .take_while(|step| !(is_own(step) && trace.is_restart(*step)));
-    let last = since_restart.filter(is_relay).find(has_timer)?;
+    let last = since_restart.filter(is_relay).find(is_campaign)?;
     // Pre-votes precede the victory, and news of the first commit can follow it. An earlier broadcast was already a
     // leader's only if it has the words that tell a leader's requests from the campaign.
     let request = |step: usize| sent_by(trace, leader, step).last().map(Content::of);
