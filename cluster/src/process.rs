@@ -11,6 +11,7 @@ mod activity;
 mod cleanup;
 mod exit;
 pub(crate) mod listening;
+mod load;
 pub(crate) mod marked;
 mod members;
 pub(crate) mod pause;
@@ -27,6 +28,7 @@ mod tree;
 
 pub(crate) use activity::{Activity, Extent, Roots};
 pub use exit::{End, Exit, describe_status, ending};
+pub use load::ThreadTimes;
 pub(crate) use pause::ProcessCount;
 pub use program::{
     CallOutput, ClientCall, LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec,
@@ -132,6 +134,19 @@ impl Process {
             };
             lock(&self.activity).is_asleep(&roots, is_disk_frozen, Extent::All)
         }) && self.has_terminal_output() != Some(true)
+    }
+
+    pub fn thread_times(&self) -> ThreadTimes {
+        self.control.tree().map(ThreadTimes::of).unwrap_or_default()
+    }
+
+    /// Like [`Process::pause`] or [`Process::resume`], but blocks.
+    pub fn set_paused(&self, is_paused: bool) -> Result<ProcessCount, Error> {
+        if is_paused {
+            self.control.pause()
+        } else {
+            self.control.resume()
+        }
     }
 
     /// Completes the transfer of the output, and returns whether some is unread. `None` without a terminal.

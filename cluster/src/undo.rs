@@ -4,11 +4,12 @@
 //! then saves the file. The tracer cannot do that itself, because it cannot allocate.
 //!
 //! Read next: `calls` for the system calls, `paths` for the file that a call means, `saved` for the copies, `writers`
-//! for files that other processes write.
+//! for files that other processes write, `sharing` for files that several nodes write.
 
 pub mod calls;
 mod paths;
 mod saved;
+mod sharing;
 mod writers;
 
 use crate::error::{Error, failure};
@@ -16,6 +17,7 @@ use crate::threads::lock;
 use calls::{Effect, Report, Request};
 use paths::Scope;
 use saved::SavedFiles;
+use sharing::Sharing;
 use std::io::{self, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub struct UndoLog {
     scope: Scope,
     files: Mutex<SavedFiles>,
+    sharing: Mutex<Sharing>,
     /// The first reason why a reset is incomplete.
     obstacle: OnceLock<String>,
 }
@@ -43,18 +46,20 @@ impl UndoLog {
         UndoLog {
             scope: Scope::new(node_dirs, descriptor_dir),
             files: Mutex::default(),
+            sharing: Mutex::default(),
             obstacle: OnceLock::new(),
         }
     }
 
-    /// Returns a socket for [`calls::report`]. A thread serves the socket until it is closed.
-    pub fn connect(self: &Arc<Self>, if_unsaved: IfUnsaved) -> io::Result<UnixStream> {
+    /// Returns a socket for [`calls::report`]. A thread serves the socket until it is closed. `node` is the
+    /// only node that the tracer serves, if there is one.
+    pub fn connect(self: &Arc<Self>, if_unsaved: IfUnsaved, node: Option<String>) -> io::Result<UnixStream> {
         let (log, (mut socket, tracer_end)) = (Arc::clone(self), UnixStream::pair()?);
         std::thread::Builder::new()
             .name("undo log".to_owned())
             .spawn(move || {
                 while let Some(report) = Report::receive(&socket) {
-                    let saved = log.record(&report, if_unsaved);
+                    let saved = log.record(&report, if_unsaved, node.as_deref());
                     let may_proceed = log.note_obstacle(saved) || if_unsaved == IfUnsaved::Proceed;
                     // If the tracer has exited, the next read ends the loop.
                     let _ = socket.write_all(&[may_proceed.into()]);
@@ -63,10 +68,18 @@ impl UndoLog {
         Ok(tracer_end)
     }
 
-    fn record(&self, report: &Report, if_unsaved: IfUnsaved) -> Result<(), Error> {
+    fn record(&self, report: &Report, if_unsaved: IfUnsaved, node: Option<&str>) -> Result<(), Error> {
+        let note = |path: &Path, effect| {
+            if let Some(node) = node {
+                lock(&self.sharing).note(node, path, effect);
+            }
+        };
         let locate = |name, follows_link| self.scope.locate(report.thread, name, follows_link);
         let save = |name, effect: Effect| match locate(name, effect.follows_link()) {
-            Some(path) => lock(&self.files).save(&path, effect),
+            Some(path) => {
+                note(&path, effect);
+                lock(&self.files).save(&path, effect)
+            }
             None => Ok(()),
         };
         match &report.request() {
@@ -88,6 +101,7 @@ impl UndoLog {
             }
             Some(Request::Rename(old, new)) => {
                 let paths = Vec::from_iter([old, new].into_iter().filter_map(|name| locate(name, false)));
+                paths.iter().for_each(|path| note(path, Effect::Replace));
                 let mut files = lock(&self.files);
                 let saved = files.save_rename(&paths);
                 if saved.is_err() && if_unsaved == IfUnsaved::Proceed {
@@ -106,6 +120,11 @@ impl UndoLog {
     /// Restores all saved files. No node may be running. [`UndoLog::check`] reports a failure.
     pub fn undo(&self) {
         self.note_obstacle(lock(&self.files).restore());
+    }
+
+    /// A file in which several nodes seem to keep their state.
+    pub fn shared_file(&self) -> Option<PathBuf> {
+        lock(&self.sharing).shared_file(|path| lock(&self.files).may_be_read(path))
     }
 
     /// Returns whether there was none.

@@ -110,7 +110,8 @@ impl Target {
                 is_keyless: chosen.is_keyless(),
                 reads_may_lag: chosen.reads_may_lag,
                 may_be_stale: chosen.kind.model.has(Capability::Eventual)
-                    || consistency.is_some_and(allows_stale_reads),
+                    || consistency.is_some_and(allows_stale_reads)
+                    || chosen.reads_may_lag && !chosen.kind.model.has(Capability::DecidedOnce),
                 name: chosen.name,
                 kind: chosen.kind,
                 operations: Arc::new(chosen.operations),

@@ -4,7 +4,8 @@
 //! Read next: `requested` for the steps that make a plan, `config` for the configuration, `systems` and
 //! `workload` for the system and its operations, `schedule` for the faults, `stepping` for stepped rounds,
 //! `placement` for the machines, `capabilities` for their limits, `guarantees` for what is checked,
-//! `durations` for the lengths of the phases, `info` for the description of the run in its files.
+//! `durations` for the lengths of the phases, `pace` for slow programs,
+//! `info` for the description of the run in its files.
 
 mod capabilities;
 pub mod config;
@@ -15,6 +16,7 @@ mod info;
 mod mix;
 mod mode;
 pub mod network;
+pub mod pace;
 pub mod placement;
 mod requested;
 mod schedule;
@@ -46,6 +48,7 @@ pub const SUBSCRIBERS_PER_NODE: usize = 2;
 pub type Subscriptions = BTreeMap<String, Arc<SubscriptionRecipe>>;
 
 /// The system, the operations and the faults of a run. A plan is immutable plain data.
+#[derive(Clone)]
 pub struct Plan {
     /// The configuration, with the seed and the network resolved, and with only the available faults.
     pub config: RunConfig,
@@ -75,6 +78,8 @@ pub struct Plan {
     pub mode: Mode,
     /// The stepped rounds that precede the main phase.
     pub stepping: Option<Stepping>,
+    /// Why the system and the options rule out stepped rounds.
+    pub unstepped: Option<stepping::Unstepped>,
     /// The isolation level that the workload's transactions must satisfy, if any.
     pub isolation: Option<isolation::Level>,
     /// The consistency model that the workload's objects must satisfy.

@@ -86,6 +86,7 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
     if let Some(timed) = testbed.run_stepped_rounds(plan, &files.directory).await? {
         // 5. Run the clients while faults are injected and healed. A system with a single decree gets many
         // rounds, each of which includes steps 7 to 9.
+        let plan = timed.paced.as_ref().unwrap_or(plan);
         files.update_schedule(&timed.schedule);
         executed = testbed.run_load_and_faults(plan, &timed).await?;
         context.site.check_connections()?;

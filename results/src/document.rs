@@ -28,6 +28,7 @@ mod errors;
 mod faults;
 mod isolation;
 mod losses;
+mod mistakes;
 pub mod observations;
 mod outcome;
 pub(crate) mod phases;
@@ -172,6 +173,9 @@ pub struct Results {
     /// Whether the history has a stall of a stepped round that counts.
     #[serde(skip)]
     pub(crate) has_stepped_stall: bool,
+    /// Whether the descriptor has `reads_may_lag`.
+    #[serde(skip)]
+    pub(crate) reads_may_lag: bool,
     /// Elements of queues, sets and lists, grouped by fate (lost, stale, and so on). Absent for other
     /// objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]

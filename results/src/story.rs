@@ -3,12 +3,14 @@
 //! A [`Story`] is built from a [`Trace`], which is untrusted: `check` rejects indexes that are out of range, so
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
-//! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours, `text`
+//! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours,
+//! `keys` for the names of keys, `text`
 //! for the numbered list, `ending` for stalls and crashes. `render::html::stepped` draws the diagram.
 
 mod check;
 mod ending;
 mod json;
+pub mod keys;
 mod labels;
 mod outline;
 mod text;
@@ -67,7 +69,10 @@ impl<'a> Story<'a> {
     /// `None` if the trace is damaged. Values that are also in `headline` get their colours in that order.
     pub fn new(trace: &'a Trace, headline: &[&serde_json::Value]) -> Option<Story<'a>> {
         check(trace).ok()?;
-        let labels = Labels::new(trace);
+        let mut labels = Labels::new(trace);
+        for text in &mut labels.texts {
+            *text = keys::shorten(trace, text, |offset| offset);
+        }
         let mut broadcasts: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let mut loopbacks: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let content = |index: usize| &labels.texts[index];
@@ -138,8 +143,14 @@ impl<'a> Story<'a> {
             .then(|| untested.to_owned());
         let folded = "Routine steps, such as heartbeats, carry no marked value and end no call. The report's text has \
                       them in full.";
+        let unfinished =
+            "Shrinking ran out of time, so some steps may be needless; `harness shrink` continues it.";
+        let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values
             .into_iter()
+            .chain(self.trace.is_partly_shrunk.then(|| unfinished.to_owned()))
+            .chain((!self.trace.spinning.is_empty()).then(|| spinning.to_owned()))
+            .chain(keys::note(self.trace))
             .chain(untested)
             .chain(self.folds.contains(&true).then(|| folded.to_owned()))
             .chain(self.labels.notes.clone())
@@ -252,7 +263,11 @@ impl<'a> Story<'a> {
 
     /// A log line without its timestamp.
     pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
-        let text = values::one_line(&without_timestamp(text));
+        let text = keys::shorten(
+            self.trace,
+            &values::one_line(&without_timestamp(text)),
+            |offset| offset,
+        );
         values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
     }
 
@@ -268,17 +283,14 @@ impl<'a> Story<'a> {
 
     /// Names the key if the round can have several.
     fn invocation_of(&self, call: &Call) -> Vec<Span> {
-        let key = self
-            .trace
-            .has_keys()
-            .then(|| self.trace.key.saturating_add(call.key));
+        let key = self.trace.has_keys().then(|| keys::name(self.trace, call.key));
         self.invocation(&call.function, key, call.argument.as_ref())
     }
 
     fn invocation(
         &self,
         function: &str,
-        key: Option<u64>,
+        key: Option<String>,
         argument: Option<&serde_json::Value>,
     ) -> Vec<Span> {
         let mut spans = vec![Span::plain(format!("{}(", visible(function, NAME_CHARS_MAX)))];

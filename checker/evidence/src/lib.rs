@@ -37,7 +37,7 @@ pub use elements::missing;
 pub use finished::{RunFacts, Writer};
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
-pub use rounds::{STEPS_FIT, search_report, stepped_stall};
+pub use rounds::{FAILOVER_NOTE, STEPS_FIT, search_report, stepped_stall};
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;
 
@@ -70,6 +70,10 @@ pub fn rules(
         rules.push(rounds::stepped(history, has_main_phase));
     } else if is_stepped {
         rules.push(rounds::writes_read(history, has_main_phase));
+        rules.extend(
+            rounds::plans_reached(history)
+                .filter(|_| !has_main_phase && analysis.verdict != Verdict::Invalid && stall.is_none()),
+        );
     }
     if !has_main_phase {
         rules.push(faults::no_unexpected_exit(history, &coverage.faults));

@@ -83,7 +83,7 @@ pub struct WorkloadRecipe {
     pub consistency: Option<String>,
     /// For decrees: the values that clients propose.
     pub values: Values,
-    /// For decrees: whether a read returns a learner's view, which may still be null after the decision.
+    /// For decrees and registers: whether a read returns a node's own view, which may lag behind.
     pub reads_may_lag: bool,
     /// For decrees: whether the nodes choose values that no client has proposed.
     pub own_values: bool,
@@ -249,7 +249,7 @@ impl JsonSchema for WorkloadRecipe {
                 "values": generator.subschema_for::<Values>(),
                 "peers": generator.subschema_for::<PeerList>(),
                 "reads_may_lag": {
-                    "description": "For decrees: whether a read may return null after the decision, as a lagging learner does.",
+                    "description": "For decrees and registers: whether a read returns a node's own view, which may lag behind.",
                     "type": "boolean",
                 },
                 "own_values": {

@@ -72,6 +72,7 @@ pub fn create(nodes: &[String], redirection: &Redirection, in_sandbox: bool) -> 
             )?,
             assistance: Assistance::default(),
             starts: 0,
+            is_paused: false,
             unserved_source: None,
         })
     });
@@ -115,6 +116,7 @@ struct Node {
     assistance: Assistance,
     /// The number of starts in this round.
     starts: u64,
+    is_paused: bool,
     unserved_source: Option<&'static str>,
 }
 
@@ -141,21 +143,27 @@ impl NodeTime {
             };
             node.clock
                 .prepare_start(shared_memory, &start, &all.file_times.marks)?;
-            node.assistance = Assistance::default();
+            (node.assistance, node.is_paused) = (Assistance::default(), false);
         }
         Ok((!super::is_exempt(spec.command)).then(|| all.nodes[self.node].clock.tracing().clone()))
     }
 
-    pub fn report_to(&self, undo_log: &Arc<UndoLog>) -> io::Result<()> {
+    pub fn report_to(&self, undo_log: &Arc<UndoLog>, name: &str) -> io::Result<()> {
         self.all().nodes[self.node]
             .clock
-            .report_to(&undo_log.connect(IfUnsaved::Block)?)
+            .report_to(&undo_log.connect(IfUnsaved::Block, Some(name.to_owned()))?)
     }
 
     /// A clock that runs on from the latest time of any node.
     pub fn resume(&self) -> ResumedClock {
         let all = self.all();
         ResumedClock::new(all.nodes[self.node].clock.time_at(all.latest_ns()))
+    }
+
+    /// A paused node gets no assistance, and no new budget for reads of its clock.
+    pub fn set_paused(&self, is_paused: bool) {
+        let node = &mut self.all().nodes[self.node];
+        (node.assistance, node.is_paused) = (Assistance::default(), is_paused);
     }
 
     pub fn tracer(&self) -> Pid {
@@ -177,12 +185,15 @@ impl NodeTime {
     /// Whether [`Sleep::Likely`] would end a short wait.
     pub fn has_early_short_wait(&self) -> bool {
         let node = &self.all().nodes[self.node];
-        node.assistance.has_early_short_wait(&node.clock.status())
+        !node.is_paused && node.assistance.has_early_short_wait(&node.clock.status())
     }
 
     /// Lets the time pass that the node's runtime needs, and returns whether the node is idle.
     pub fn assist(&self, sleep: Sleep) -> io::Result<bool> {
         let node = &mut self.all().nodes[self.node];
+        if node.is_paused {
+            return Ok(sleep == Sleep::Certain);
+        }
         if sleep == Sleep::Unlikely && !node.assistance.is_due() {
             return Ok(false);
         }

@@ -39,8 +39,8 @@ pub enum StartError {
     },
     /// The node exited before it was ready, or before the other nodes of its start group were ready.
     #[error(
-        "{node} ended during the start: {} after {} ms{}",
-        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.output)
+        "{node} ended during the start: {} after {} ms{}{}",
+        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.output), stdin_hint(.status, .output)
     )]
     Exited {
         /// The node.
@@ -160,6 +160,16 @@ impl ReadinessError {
 /// Formats an exit status, prefixed with the companion's name if a companion exited.
 fn status_of(companion: Option<&str>, status: &str) -> String {
     companion.map_or(status.to_owned(), |name| format!("{name} ended: {status}"))
+}
+
+/// A console ends quietly at the end of its input, or with one of these exceptions.
+fn stdin_hint(status: &str, output: &[String]) -> &'static str {
+    let is_at_end = |line: &String| line.contains("EOFError") || line.contains("No line found");
+    if status == "exit status 0" || output.iter().any(is_at_end) {
+        "\nif the program reads commands from its standard input, keep that open with `terminal = true` in [node]"
+    } else {
+        ""
+    }
 }
 
 /// Lists the addresses on which a node listens, in case the probe used the wrong address.

@@ -75,7 +75,7 @@ fn assist(time: &NodeTime, sleep: Sleep) -> bool {
     time.assist(sleep).unwrap_or(false)
 }
 
-fn stopped_time(node: &Node) -> Option<NodeTime> {
+pub(super) fn stopped_time(node: &Node) -> Option<NodeTime> {
     lock(&node.machine.devices()?.stopped).clone()
 }
 

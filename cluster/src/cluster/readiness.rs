@@ -98,6 +98,11 @@ pub(super) async fn wait(
     let mut last_try = ReadinessError::TimedOut(try_timeout);
     let mut rejections = Rejections::new(shared, node);
     let begin = Instant::now();
+    let interval = if super::idle::stopped_time(node).is_some() {
+        ready.stepped_interval
+    } else {
+        ready.interval
+    };
     let probing = async {
         loop {
             let attempt = probe_once(node, shared.spec.epoch, probe);
@@ -108,12 +113,12 @@ pub(super) async fn wait(
             };
             let pause = match &last_try {
                 ReadinessError::Rejected(rejection) if rejections.is_fatal(rejection) => return false,
-                ReadinessError::Rejected(_) => ready.interval.max(RETRY_PAUSE),
+                ReadinessError::Rejected(_) => interval.max(RETRY_PAUSE),
                 // This probe examines all processes of the node, which takes processor time from a slow start.
                 _ if matches!(probe, ReadyProbe::Bound(_)) => {
-                    ready.interval.max((begin.elapsed() / 8).min(BOUND_PAUSE_MAX))
+                    interval.max((begin.elapsed() / 8).min(BOUND_PAUSE_MAX))
                 }
-                _ => ready.interval,
+                _ => interval,
             };
             // Nodes do not announce that they are ready, so polling is the only way.
             tokio::time::sleep(pause).await;

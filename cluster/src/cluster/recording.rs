@@ -9,7 +9,7 @@ use crate::error::{Context, Error};
 use crate::kernel::trace::Tracing;
 use crate::threads::lock;
 use crate::undo::UndoLog;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 #[derive(Debug)]
@@ -41,6 +41,11 @@ impl Cluster {
             recording.observer = None;
         }
         self.shared.update_observed_nodes();
+    }
+
+    /// A file outside the nodes' directories that several nodes have written and read while their clocks were stopped.
+    pub fn shared_file(&self) -> Option<PathBuf> {
+        lock(&self.shared.recording).as_ref()?.undo_log.shared_file()
     }
 
     /// Checks that resets have been complete, and still can be.

@@ -7,6 +7,7 @@
 use super::{Cluster, NodeState, Shared};
 use crate::clock::stopped::{self, Clocks, NodeTime};
 use crate::error::{Context, Error, failure};
+use crate::process::ThreadTimes;
 use crate::threads::lock;
 use std::io;
 use std::ops::Range;
@@ -56,7 +57,8 @@ impl Cluster {
             .context("cannot stop the clocks of the nodes")?;
         for (node, time) in self.shared.nodes.iter().zip(&nodes) {
             if let (Some(undo_log), None) = (self.shared.undo_log(), &node.recipe(&self.shared.spec).image) {
-                time.report_to(&undo_log).context("cannot trace the nodes")?;
+                time.report_to(&undo_log, &node.name)
+                    .context("cannot trace the nodes")?;
             }
         }
         for (mut slot, time) in slots.into_iter().zip(&nodes) {
@@ -114,6 +116,20 @@ impl StoppedClocks {
     /// year do not count. The timeout may belong to the node's runtime, and have no visible effect.
     pub fn next_timer(&self, node: usize) -> Option<Duration> {
         self.nodes[node].next_timer()
+    }
+
+    /// The processor time of the node's threads. Empty if the node is down.
+    pub fn thread_times(&self, node: usize) -> ThreadTimes {
+        let process = self.shared.nodes[node].lock().process.clone();
+        process.map(|process| process.thread_times()).unwrap_or_default()
+    }
+
+    /// Pauses a node that never becomes idle, or lets it go on. A paused node counts as idle, and as up.
+    pub fn set_paused(&self, node: usize, is_paused: bool) {
+        let process = self.shared.nodes[node].lock().process.clone();
+        // An error means that the node has exited, or is still busy. The next test for idle nodes shows either.
+        let has_changed = process.is_some_and(|process| process.set_paused(is_paused).is_ok());
+        self.nodes[node].set_paused(is_paused && has_changed);
     }
 
     /// Ends the node's overdue waits, as timeouts. The node is then busy until these threads have run.

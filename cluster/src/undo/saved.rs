@@ -49,6 +49,12 @@ impl SavedFiles {
         self.logs.keys().any(|log| log.file_name() == path.file_name())
     }
 
+    /// Whether a file with this last component has been opened for reading.
+    pub fn may_be_read(&self, path: &Path) -> bool {
+        path.file_name()
+            .is_some_and(|name| self.read_names.contains(name))
+    }
+
     /// Call this before the effect.
     pub fn save(&mut self, path: &Path, effect: Effect) -> Result<(), Error> {
         let saved = self.try_save(path, effect);

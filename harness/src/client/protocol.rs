@@ -14,7 +14,7 @@ pub mod text;
 
 mod deadline;
 pub mod stream;
-mod uptime;
+pub mod uptime;
 mod usage;
 
 pub use usage::EXTRA_RESPONSE_WAIT;

@@ -37,6 +37,8 @@ pub struct ClientSpec {
     pub model: Option<AnyModel>,
     /// The offset between the keys in the history and the keys in requests.
     pub keys: KeyShift,
+    /// Whether a read of a register first waits for its node to catch up.
+    pub fences_reads: bool,
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
     /// In stepped rounds: changes after each step. A client then waits for that instead of a time.

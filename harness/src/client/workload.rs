@@ -1,10 +1,12 @@
 //! The behaviour of a client that depends on the workload, whatever the protocol.
 //!
 //! Read next: `request` for arguments that depend on earlier results; `recorded` and `transaction` for results;
-//! `decree` and `proposal` for decrees; `lock` and `job` for clients that hold locks; `backlog` for queues.
+//! `decree` and `proposal` for decrees; `lock` and `job` for clients that hold locks; `backlog` for queues; `fence`
+//! for reads that may lag.
 
 mod backlog;
 mod decree;
+mod fence;
 mod job;
 mod lock;
 mod proposal;
@@ -32,6 +34,8 @@ pub struct WorkloadState {
     held_lock: Option<HeldLock>,
     /// Number of owner names that this client has used for locks.
     owners: u64,
+    /// Number of markers that this client has written before its reads.
+    markers: u64,
     /// Number of operations that went to another node, because the client's node does not serve them.
     visits: usize,
     /// Whether the current or last job has written its increment.
@@ -70,6 +74,7 @@ impl Client {
         match self.spec.resources.clone() {
             Some(resources) => self.work(&resources, f, key).await,
             None if f == "propose" && self.spec.decrees.is_some() => self.propose(key, argument).await,
+            None if f == "read" && self.spec.fences_reads => self.read_behind_fence(key).await,
             None => self.send(f, key, argument).await,
         }
     }

@@ -235,9 +235,12 @@ pub async fn check_outcome(
         });
         if let Some(lag) = attempt.lag {
             let lag = format_duration(lag);
-            report.note(&format!(
-                "the read was stale for {lag}, which `consistency` allows"
-            ));
+            let key = if session.workload.reads_may_lag {
+                "reads_may_lag"
+            } else {
+                "consistency"
+            };
+            report.note(&format!("the read was stale for {lag}, which `{key}` allows"));
         }
         return StepResult::Passed;
     }

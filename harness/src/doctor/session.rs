@@ -225,6 +225,7 @@ impl Session {
             descriptor_dir: target.system.dir.clone(),
             workload: workload.name.clone(),
             keeps_exchanges: true,
+            fences_reads: false,
             backlog: Arc::default(),
             framing: Arc::default(),
             resources: None,

@@ -1,4 +1,4 @@
-//! Says whether a test of a decree or a register will have stepped rounds, and what their search recognises.
+//! Says whether a test will have stepped rounds, and what their search recognises.
 
 use super::Target;
 use super::report::{Evidence, Report};
@@ -6,7 +6,7 @@ use super::session::Workload;
 use super::testbed::Testbed;
 use crate::plan::Plan;
 use crate::plan::config::{Origin, RunConfig, StepsChoice};
-use crate::plan::stepping::fallback;
+use crate::plan::stepping::{Unstepped, fallback};
 use crate::recorder::Recorder;
 use crate::run::stepped::{Trial, trial};
 use anyhow::{Context, Result};
@@ -17,35 +17,38 @@ use tokio::sync::mpsc;
 
 /// Plays a few stepped rounds, which deletes the data of the nodes. A system that cannot be stepped fails no check.
 pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
-    let primary = target.system.node.primary.as_ref();
-    let is_decree = |it: &&Workload| it.kind.model == Model::Decree;
-    let is_store = |it: &&Workload| {
-        ["register", "cas-register"].contains(&it.kind.name)
-            && !(it.is_keyless || it.may_be_stale || primary.is_some_and(|primary| primary.is_fixed))
-    };
-    let workloads = || target.workloads.iter();
-    let workload = workloads().find(is_decree).or_else(|| workloads().find(is_store));
-    let Some(workload) = workload.filter(|_| target.nodes.len() > 1 && target.system.steps != Some(false))
-    else {
+    let plans = target
+        .workloads
+        .iter()
+        .filter_map(|it| Some((it, plan(target, testbed, it, StepsChoice::Auto).ok()?.unstepped)));
+    let suitable =
+        plans.filter(|(_, reason)| !matches!(reason, Some(Unstepped::Unfit(_) | Unstepped::Unwanted(_))));
+    let Some((workload, reason)) = suitable.min_by_key(|(it, _)| it.kind.model != Model::Decree) else {
         return;
     };
     report.heading("stepped rounds");
-    if is_decree(&workload) && !workload.is_keyless && primary.is_some() {
-        return report.note(&fallback(
-            "the system has keys and a primary; --steps on adds them",
-        ));
+    if let Some(reason) = reason {
+        return report.note(&reason.note());
     }
     match tokio::task::block_in_place(|| play(target, testbed, workload)) {
         Ok(trial) => describe(&trial, report),
         Err(obstacle) => report.note(&fallback(&visible(&format!("{obstacle:#}"), 300))),
     }
+    if let Some(path) = testbed.cluster.shared_file() {
+        report.warn(
+            &results::observations::shared_file_advice(&path.to_string_lossy()),
+            &Evidence::default(),
+        );
+    }
 }
 
-fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial> {
+/// The plan of a test with the default faults, except for kills.
+fn plan(target: &Target, testbed: &Testbed, workload: &Workload, steps: StepsChoice) -> Result<Plan> {
     let mut config = RunConfig {
         workload: Some(workload.name.clone()),
         nodes: target.nodes.clone(),
-        steps: StepsChoice::Only,
+        steps,
+        nemesis_is_default: true,
         ..target.run.clone()
     };
     if !target.system.has_fixed_nodes() {
@@ -53,7 +56,11 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     }
     // A program without stable storage would end the search at its first crash.
     config.nemesis.packages.retain(|package| package.kind() != "kill");
-    let mut plan = Plan::new(config, testbed.cluster.network().backend())?;
+    Plan::new(config, testbed.cluster.network().backend())
+}
+
+fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial> {
+    let mut plan = plan(target, testbed, workload, StepsChoice::Only)?;
     // The programs of a built-in system are in the doctor's directory.
     (plan.system, plan.operations) = (target.system.clone(), Arc::clone(&workload.operations));
     let dir = testbed.dir.join("stepped");
@@ -71,7 +78,12 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
         notes,
     );
     let recorder = recorder.context("cannot record the operations")?;
-    trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"))
+    tokio::runtime::Handle::current().block_on(testbed.cluster.stop_all());
+    testbed.cluster.begin_recording()?;
+    let played = trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"));
+    tokio::runtime::Handle::current().block_on(testbed.cluster.reset())?;
+    testbed.cluster.end_recording();
+    played
 }
 
 fn describe(trial: &Trial, report: &mut Report) {

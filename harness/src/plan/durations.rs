@@ -17,6 +17,8 @@ const REDELIVERED_WITHIN: Duration = Duration::from_secs(10);
 
 /// The length and the faults of the main phase.
 pub struct TimedPart {
+    /// The plan at the program's pace, if that differs from the run's plan.
+    pub paced: Option<Plan>,
     pub duration: Duration,
     pub schedule: Schedule,
 }
@@ -59,24 +61,34 @@ impl Plan {
     ///
     /// # Errors
     /// If no faults can be drawn for that time.
-    pub fn timed_part(&self, stepped_time: Duration) -> Result<TimedPart> {
+    pub fn timed_part(&self, stepped_time: Duration, paced: Option<Plan>) -> Result<TimedPart> {
         let planned = self.stepping.as_ref().map_or(Duration::ZERO, Stepping::time);
         let used = planned.min(Duration::from_secs(stepped_time.as_secs_f64().ceil() as u64));
-        let duration = self.config.time_limit - used;
+        let duration = (self.config.time_limit - used)
+            .max(paced.as_ref().map_or(Duration::ZERO, Plan::paced_duration_min));
         // A schedule of rounds covers the whole time limit.
-        if self.mode == Mode::Rounds || used == planned {
+        if self.mode == Mode::Rounds || used == planned && paced.is_none() {
             let schedule = self.schedule.clone();
-            return Ok(TimedPart { duration, schedule });
+            return Ok(TimedPart {
+                paced,
+                duration,
+                schedule,
+            });
         }
+        let plan = paced.as_ref().unwrap_or(self);
         let config = RunConfig {
             time_limit: duration,
-            ..self.config.clone()
+            ..plan.config.clone()
         };
-        let mut schedule = schedule::new(&config, &self.schedule_inputs(None))?;
+        let mut schedule = schedule::new(&config, &plan.schedule_inputs(None))?;
         // The nodes already have their devices.
         let (has_disks, has_clocks) = (self.disks().is_some(), self.clocks().is_some());
         (schedule.faults).retain(|it| (has_disks || !it.needs_disks()) && (has_clocks || !it.needs_clocks()));
-        Ok(TimedPart { duration, schedule })
+        Ok(TimedPart {
+            paced,
+            duration,
+            schedule,
+        })
     }
 
     /// Quiet period before the final reads, in which nodes that may return stale state catch up.

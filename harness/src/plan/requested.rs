@@ -6,7 +6,7 @@ use super::config::{RunConfig, Seed, StepsChoice, parse_bug};
 use super::guarantees::{consistency, isolation_level, subscriptions};
 use super::mix::Mix;
 use super::placement::{self, FaultChoice};
-use super::stepping::{self, Stepping};
+use super::stepping::{self, Stepping, Unstepped};
 use super::workload::{self, Chosen};
 use super::{Mode, Plan, SUBSCRIBERS_PER_NODE, draw_seed, schedule, systems};
 use anyhow::{Context, Result, bail};
@@ -56,6 +56,14 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         script: schedule::script(&config, &system, &nodes)?,
     };
     let stepping = choose_stepping(&mut config, inputs)?;
+    let (unstepped, stepping) = (stepping.as_ref().err().copied(), stepping.ok());
+    // The summary of a decree says the same.
+    let surprise = unstepped.filter(|it| {
+        matches!(it, Unstepped::Optional(_))
+            && chosen.kind.model != Model::Decree
+            && config.system.ends_with(".toml")
+            && backend == Backend::Switch
+    });
     let inputs = schedule::Inputs {
         system: &system,
         layout: &layout,
@@ -87,13 +95,19 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         operations: Arc::new(chosen.operations),
         extra_args: planted_bug(&config)?,
         placement,
-        notes: Vec::from_iter(mode.note().map(str::to_owned)),
+        notes: Vec::from_iter(
+            mode.note()
+                .map(str::to_owned)
+                .into_iter()
+                .chain(surprise.map(Unstepped::note)),
+        ),
         fault_choice,
         nodes,
         layout,
         servers,
         mode,
         stepping,
+        unstepped,
         versions,
         system,
         config,
@@ -147,9 +161,12 @@ fn prepare_locks(config: &mut RunConfig, chosen: &Chosen, system: &System) -> Re
     Ok(lease)
 }
 
-fn choose_stepping(config: &mut RunConfig, inputs: stepping::Inputs<'_>) -> Result<Option<Stepping>> {
+fn choose_stepping(
+    config: &mut RunConfig,
+    inputs: stepping::Inputs<'_>,
+) -> Result<Result<Stepping, Unstepped>> {
     let stepping = Stepping::new(config, inputs)?;
-    if config.steps == StepsChoice::Auto && stepping.as_ref().is_some_and(|it| !it.is_requested) {
+    if config.steps == StepsChoice::Auto && stepping.as_ref().is_ok_and(|it| !it.is_requested) {
         // The stored command line names its faults, so `auto` would not repeat this run.
         config.steps = StepsChoice::On;
     }

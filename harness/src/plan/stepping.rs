@@ -23,8 +23,6 @@ const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
 /// The keys of stepped rounds follow this number in a run of rounds, which has fewer timed rounds.
 const KEY_BASE_OF_ROUNDS: u64 = 10_000;
 
-/// The kinds of fault for which stepped rounds have steps.
-const STEPPED_FAULTS: [&str; 5] = ["partition", "pause", "packet", "kill", "disk"];
 /// The numbers of the operations of an own workload that the search uses as its updates.
 const OWN_UPDATES: std::ops::Range<u64> = 105..305;
 
@@ -67,13 +65,13 @@ pub struct Inputs<'a> {
 }
 
 impl Stepping {
-    /// The stepped rounds that a configuration asks for.
+    /// The stepped rounds that a configuration asks for, or why it has none.
     ///
     /// # Errors
     /// If the user has asked for stepped rounds that do not fit the workload.
-    pub fn new(config: &RunConfig, inputs: Inputs<'_>) -> Result<Option<Stepping>> {
+    pub fn new(config: &RunConfig, inputs: Inputs<'_>) -> Result<Result<Stepping, Unstepped>> {
         let (update, obstacle) = (update_function(inputs.chosen), obstacle(&inputs));
-        let is_usual = is_usual(config, &inputs) && obstacle.is_none();
+        let exception = exception(config, &inputs);
         let is_store = inputs.chosen.kind.model != Model::Decree;
         let limit = config.time_limit;
         let main_phase_min = MAIN_PHASE_MIN.max(super::schedule::main_phase_min(config, inputs.system));
@@ -90,8 +88,16 @@ impl Stepping {
             }
             (None, StepsChoice::Only) => Task::Search(limit),
             (None, StepsChoice::On) => Task::Search(if has_time { usual_time } else { limit / 2 }),
-            (None, StepsChoice::Auto) if is_usual && has_time => Task::Search(usual_time),
-            (None, StepsChoice::Auto | StepsChoice::Off) => return Ok(None),
+            (None, StepsChoice::Off) => return Ok(Err(Unstepped::Unwanted("it has --steps off"))),
+            (None, StepsChoice::Auto) => match exception {
+                Some(reason) => return Ok(Err(reason)),
+                None if !has_time => {
+                    return Ok(Err(Unstepped::Optional(
+                        "the timed faults need the whole time limit",
+                    )));
+                }
+                None => Task::Search(usual_time),
+            },
         };
         if let Some(obstacle) = obstacle {
             bail!("stepped rounds need {obstacle} (`harness docs stepped-rounds`)");
@@ -99,7 +105,7 @@ impl Stepping {
         if let Task::Replay(script) = &task {
             script.check_calls(|operation| call_problem(inputs.chosen, operation))?;
         }
-        Ok(Some(Stepping {
+        Ok(Ok(Stepping {
             is_whole_run: matches!(task, Task::Replay(_)) || config.steps == StepsChoice::Only,
             is_requested: matches!(task, Task::Replay(_)) || config.steps != StepsChoice::Auto,
             first_key: match &task {
@@ -154,29 +160,61 @@ impl Stepping {
     }
 }
 
-/// Whether a run has stepped rounds without `--steps`, given the time and a suitable workload.
-fn is_usual(config: &RunConfig, inputs: &Inputs<'_>) -> bool {
-    let (nemesis, primary) = (&config.nemesis, inputs.system.node.primary.as_ref());
-    let has_usual_faults = config.nemesis_is_default || nemesis.is_all();
-    let is_suitable = if inputs.mode == Mode::Rounds {
-        !nemesis.packages.is_empty()
-    } else if inputs.chosen.kind.model == Model::Decree {
+/// Why a run has no stepped rounds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unstepped {
+    /// The workload lacks this.
+    Unfit(&'static str),
+    /// The descriptor or the options ask for another kind of run.
+    Unwanted(&'static str),
+    /// The user may expect stepped rounds, and `--steps on` adds them.
+    Optional(&'static str),
+}
+
+impl Unstepped {
+    pub fn note(self) -> String {
+        fallback(&match self {
+            Unstepped::Unfit(need) => format!("stepped rounds need {need}"),
+            Unstepped::Unwanted(reason) => reason.to_owned(),
+            Unstepped::Optional(reason) => format!("{reason}; --steps on adds them"),
+        })
+    }
+}
+
+/// The rule: a run with random partitions begins with stepped rounds, if its system can be stepped. Steps withhold
+/// messages, which a system need not survive if it is tested without partitions. A single decree always has to.
+fn exception(config: &RunConfig, inputs: &Inputs<'_>) -> Option<Unstepped> {
+    use Unstepped::{Optional, Unfit, Unwanted};
+    let has_keys = inputs.mode != Mode::Rounds;
+    let primary = inputs.system.node.primary.as_ref().filter(|_| has_keys);
+    let exceptions = [
+        (
+            inputs.system.steps == Some(false),
+            Unwanted("the descriptor has `steps = false`"),
+        ),
+        (
+            primary.is_some_and(|it| it.is_fixed),
+            Unwanted("the primary is fixed"),
+        ),
+        (
+            config.schedule.is_some() || config.nemesis.packages.is_empty(),
+            Unwanted("it has no random faults"),
+        ),
+        (config.op_limit.is_some(), Unwanted("it has --op-limit")),
         // The search for decrees does not change a leader, so failovers test such a system better.
-        has_usual_faults && primary.is_none()
-    } else {
-        let are_steps = nemesis
-            .packages
-            .iter()
-            .all(|it| STEPPED_FAULTS.contains(&it.kind()));
-        let has_stepped_faults = are_steps && has_fault(config, "partition");
-        (has_usual_faults || has_stepped_faults)
-            && !nemesis.packages.is_empty()
-            && primary.is_none_or(|primary| !primary.is_fixed)
-    };
-    is_suitable
-        && inputs.system.steps != Some(false)
-        && config.schedule.is_none()
-        && config.op_limit.is_none()
+        (
+            primary.is_some() && inputs.chosen.kind.model == Model::Decree,
+            Optional("the system has keys and a primary"),
+        ),
+        (
+            has_keys && !has_fault(config, "partition"),
+            Optional("its faults do not include `partition`"),
+        ),
+    ];
+    let first = exceptions
+        .into_iter()
+        .find_map(|(applies, reason)| applies.then_some(reason));
+    obstacle(inputs).map(Unfit).or(first)
 }
 
 /// The reason why a workload cannot perform an operation of a step file.

@@ -39,6 +39,8 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
         descriptor_dir: cluster.system().dir.clone(),
         workload: plan.section.clone(),
         keeps_exchanges: false,
+        fences_reads: plan.kind.model != Model::Decree
+            && plan.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag),
         backlog: Arc::default(),
         framing: Arc::default(),
         resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),

@@ -16,6 +16,9 @@ pub async fn collect(plan: &Plan, cluster: &Cluster, has_had_primary: bool) -> O
     Observations {
         unlisted_ports: unlisted_ports(plan, cluster).await,
         unused_storage: unused_storage(plan, cluster),
+        shared_file: cluster
+            .shared_file()
+            .map(|path| path.to_string_lossy().into_owned()),
         primary_probe: if has_had_primary {
             None
         } else {

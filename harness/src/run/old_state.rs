@@ -97,7 +97,9 @@ async fn find_value(
 
 fn wait_max(plan: &Plan) -> Duration {
     // A learner fails every read until there is a value.
-    if plan.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag) {
+    if plan.kind.model == checker::Model::Decree
+        && plan.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag)
+    {
         return Duration::ZERO;
     }
     let failover = plan.system.failover.map_or(Duration::ZERO, |failover| failover.0);

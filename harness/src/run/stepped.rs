@@ -5,7 +5,8 @@
 //!
 //! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients,
 //! `search` for the series of rounds, `setbacks` for nodes that get stuck, `content` for the text of a message,
-//! `receipts` and `handshakes` for messages that are no steps, `oracle` for violations and crashes.
+//! `receipts` and `handshakes` for messages that are no steps, `oracle` for violations and crashes, `spinning` for
+//! nodes that never become idle.
 
 mod calls;
 mod content;
@@ -15,6 +16,7 @@ mod oracle;
 mod receipts;
 mod search;
 mod setbacks;
+mod spinning;
 mod stepper;
 mod stored;
 
@@ -39,8 +41,8 @@ use search::Hunt;
 use std::time::{Duration, Instant};
 use stepper::ClusterStepper;
 use steps::{
-    Finding, MISFIT_NOTE, Options, Script, Search, SearchReport, Shortfall, StallNote, Stepper, Trace,
-    conclude,
+    Finding, LogReport, MISFIT_NOTE, Options, Script, Search, SearchReport, Shortfall, StallNote, Stepper,
+    Trace, conclude,
 };
 use tokio::sync::watch;
 
@@ -50,8 +52,6 @@ const SHRINK_TIME: Duration = Duration::from_secs(25);
 const SIMPLIFICATION_SHARE: f64 = 0.4;
 /// The share that is kept for testing the late messages of the result.
 const EXPERIMENT_SHARE: f64 = 0.25;
-/// The time in which the search of a store has to change the leader, unless the run has nothing else to do.
-const LEADER_CHANGE_TIME: Duration = Duration::from_secs(7);
 /// After a stall or a crash, the search looks for a wrong answer for this long, or with `--fail-fast` for this long.
 const FURTHER_TIME: Duration = Duration::from_secs(30);
 const FURTHER_TIME_TO_FAIL_FAST: Duration = Duration::from_secs(3);
@@ -70,25 +70,32 @@ pub struct SteppedRounds<'a> {
     pub stop: watch::Receiver<bool>,
 }
 
+/// What the rest of the run needs to know.
+#[derive(Default)]
+pub struct SteppedResult {
+    /// Whether a finding ends the run.
+    pub ends_run: bool,
+    /// The measurements of the search of a replicated log.
+    pub log: Option<LogReport>,
+}
+
 impl SteppedRounds<'_> {
-    /// Runs the rounds, and returns whether a finding ends the run. Blocks the thread, and leaves the nodes down.
+    /// Runs the rounds. Blocks the thread, and leaves the nodes down.
     ///
     /// # Errors
     /// If a file cannot be written, or the nodes cannot be stepped and the run has nothing else to do.
-    pub fn run(&self, clients: &mut Vec<Client>) -> Result<bool> {
+    pub fn run(&self, clients: &mut Vec<Client>) -> Result<SteppedResult> {
         let prepared = stepping::search_options(self.plan, self.stepping)
             .and_then(|options| Ok((options, Nodes::new(self.cluster, &self.spec.framing)?)));
-        let (finding, obstacle) = match prepared {
+        let (result, obstacle) = match prepared {
             Ok((options, nodes)) => self.play(options, nodes, clients)?,
-            Err(obstacle) => (None, Some(obstacle)),
+            Err(obstacle) => (SteppedResult::default(), Some(obstacle)),
         };
         if let Some(decrees) = self.decrees() {
             decrees.check_reset()?;
             decrees.next_round();
         }
-        let ends_run = finding == Some(Finding::Violation)
-            || finding.is_some() && (self.plan.config.fail_fast || self.stepping.is_whole_run);
-        match obstacle.filter(|_| !ends_run) {
+        match obstacle.filter(|_| !result.ends_run) {
             Some(obstacle) if self.stepping.is_whole_run => {
                 return Err(obstacle.context("cannot step the nodes"));
             }
@@ -100,7 +107,7 @@ impl SteppedRounds<'_> {
             }
             None => {}
         }
-        Ok(ends_run)
+        Ok(result)
     }
 
     /// Returns what the rounds have found, and the reason why the nodes could not be stepped any further.
@@ -109,7 +116,7 @@ impl SteppedRounds<'_> {
         options: Options,
         nodes: Nodes<'_>,
         clients: &mut Vec<Client>,
-    ) -> Result<(Option<Finding>, Option<anyhow::Error>)> {
+    ) -> Result<(SteppedResult, Option<anyhow::Error>)> {
         let calls = Calls::new(self.plan, self.stepping.update, self.cluster, self.spec, clients)?;
         let mut stepper = ClusterStepper::new(
             self.plan,
@@ -151,11 +158,19 @@ impl SteppedRounds<'_> {
                 report.restarts_without_data = stored::restarts_without_data(&trace, &has_data);
             }
         }
-        if let Some(report) = report.filter(|report| report.rounds > 0) {
-            recorder.note_extension(SearchReport::NOTE, &report);
+        if let Some(report) = report.as_ref().filter(|report| report.rounds > 0) {
+            recorder.note_extension(SearchReport::NOTE, report);
         }
         *clients = stepper.into_clients()?;
-        Ok((finding, obstacle))
+        let ends_run = finding == Some(Finding::Violation)
+            || finding.is_some() && (self.plan.config.fail_fast || self.stepping.is_whole_run);
+        Ok((
+            SteppedResult {
+                ends_run,
+                log: report.and_then(|report| report.log),
+            },
+            obstacle,
+        ))
     }
 
     /// The values of the rounds, if each round has new nodes.
@@ -184,21 +199,8 @@ impl SteppedRounds<'_> {
             Hunt::new(Search::new(options, self.plan.seed), further_time),
         );
         self.progress.round(1);
-        let is_store = self.stepping.is_store;
-        if is_store && !self.stepping.is_whole_run {
-            let shortfall =
-                self.try_leader_change(&mut hunt, stepper, start + duration.min(LEADER_CHANGE_TIME));
-            if hunt.finding() == Some(Finding::Violation) || stepper.has_stopped() {
-                return hunt;
-            } else if let Some(shortfall) = shortfall {
-                if hunt.found.is_none() || !stepper.has_served() {
-                    note_fallback(&hunt.search.report(), shortfall);
-                }
-                return hunt;
-            }
-        }
         // An unfinished round of a store has tested something too.
-        let overtime = if is_store {
+        let overtime = if self.stepping.is_store {
             Duration::ZERO
         } else {
             search::LAST_ROUND_TIME
@@ -208,32 +210,29 @@ impl SteppedRounds<'_> {
             self.progress.round(rounds + 1);
             !self.needs_second_round() && (start.elapsed() >= duration || self.gives_up(&search.report()))
         });
+        let report = hunt.search.report();
+        let goes_on = !self.stepping.is_whole_run
+            && !stepper.has_stopped()
+            && (hunt.found.is_none() || !stepper.has_served());
+        let shortfall = if self.stepping.is_store {
+            report.shortfall()
+        } else {
+            report.lasting_shortfall()
+        };
+        if let Some(shortfall) = shortfall.filter(|_| goes_on && hunt.finding() != Some(Finding::Violation)) {
+            log::println(&format!(
+                "note: the run continues with timed faults, because {}",
+                report.explain(shortfall)
+            ));
+        }
         hunt
     }
 
-    /// Plays rounds of a store until a write has been read after a change of leader. Otherwise returns what is missing.
-    fn try_leader_change(
-        &self,
-        hunt: &mut Hunt,
-        stepper: &mut ClusterStepper<'_>,
-        deadline: Instant,
-    ) -> Option<Shortfall> {
-        stepper.set_deadline(deadline);
-        hunt.play_rounds(stepper, |search, rounds| {
-            self.progress.round(rounds + 1);
-            let report = search.report();
-            report.shortfall().is_none() || report.lasting_shortfall().is_some()
-        });
-        hunt.search.report().shortfall()
-    }
-
-    /// Whether timed faults are a better use of the remaining time. If so, prints the reason.
+    /// Whether further rounds would test nothing, or less than timed faults.
     fn gives_up(&self, report: &SearchReport) -> bool {
-        let Some(shortfall) = report.lasting_shortfall().filter(|_| !self.stepping.is_whole_run) else {
-            return report.lasting_shortfall() == Some(Shortfall::NoMessages);
-        };
-        note_fallback(report, shortfall);
-        true
+        report
+            .lasting_shortfall()
+            .is_some_and(|it| it == Shortfall::NoMessages || !self.stepping.is_whole_run)
     }
 
     /// Plays the round of a step file, and says where it differed.
@@ -283,7 +282,9 @@ impl SteppedRounds<'_> {
                 stepper.set_deadline(start + duration.mul_f64(1.0 - EXPERIMENT_SHARE));
                 trace = steps::shrink_and_report(&trace, stepper, report);
                 stepper.set_deadline(Instant::now() + duration.max(SHRINK_TIME));
+                let is_partly_shrunk = trace.is_partly_shrunk;
                 trace = steps::confirm_stall(&trace, stepper).unwrap_or_else(|| found.clone());
+                trace.is_partly_shrunk = is_partly_shrunk;
             }
             stepper.set_deadline(
                 start
@@ -305,11 +306,4 @@ impl SteppedRounds<'_> {
         std::fs::write(&path, Script::from_trace(trace).to_json())
             .with_context(|| format!("cannot write {}", path.display()))
     }
-}
-
-fn note_fallback(report: &SearchReport, shortfall: Shortfall) {
-    let reason = report.explain(shortfall);
-    log::println(&format!(
-        "note: the run continues with timed faults, because {reason}"
-    ));
 }

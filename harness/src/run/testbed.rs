@@ -201,7 +201,7 @@ impl Testbed {
     /// ends without it.
     pub async fn run_stepped_rounds(&mut self, plan: &Plan, directory: &RunDir) -> Result<Option<TimedPart>> {
         let Some(stepping) = &plan.stepping else {
-            return plan.timed_part(Duration::ZERO).map(Some);
+            return plan.timed_part(Duration::ZERO, None).map(Some);
         };
         let start = Instant::now();
         let rounds = SteppedRounds {
@@ -213,8 +213,8 @@ impl Testbed {
             progress: &self.progress,
             stop: self.controls.stop.subscribe(),
         };
-        let has_violation = tokio::task::block_in_place(|| rounds.run(&mut self.clients))?;
-        let is_over = has_violation || !plan.has_main_phase() || *self.controls.stop.borrow();
+        let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients))?;
+        let is_over = result.ends_run || !plan.has_main_phase() || *self.controls.stop.borrow();
         if is_over {
             if plan.config.leave_db_running {
                 self.cluster.end_recording();
@@ -222,14 +222,47 @@ impl Testbed {
             }
             return Ok(None);
         }
-        let timed = plan.timed_part(start.elapsed())?;
+        let (stepped_time, restart) = (start.elapsed(), Instant::now());
         self.cluster.reset().await?;
         self.cluster.end_recording();
         self.start_and_monitor(plan).await.context(
             "the nodes started at first, but not after the reset that follows the stepped rounds; if a hook or a node \
              can be set up only once, pass --steps off, or write `steps = false` in the descriptor",
         )?;
-        Ok(Some(timed))
+        let paced = match result.log {
+            Some(measured) => self.adopt_pace(plan, &measured, restart).await?,
+            None => None,
+        };
+        plan.timed_part(stepped_time, paced).map(Some)
+    }
+
+    /// Lets a slow program elect its first leader, and returns the plan at its pace. The nodes have started at `start`.
+    async fn adopt_pace(
+        &mut self,
+        plan: &Plan,
+        measured: &steps::LogReport,
+        start: Instant,
+    ) -> Result<Option<Plan>> {
+        let Some(patient) = plan.at_pace(measured, None) else {
+            return Ok(None);
+        };
+        self.client_spec.timeout = patient.config.client_timeout;
+        let clients = self
+            .clients
+            .drain(..)
+            .map(|client| client.reconnected(&self.cluster, &self.client_spec));
+        let clients = clients.collect::<Result<_>>()?;
+        self.clients =
+            clients::wait_for_recovery(clients, &patient, 0, &BTreeSet::new(), &self.recorder).await;
+        let paced = plan.at_pace(measured, Some(start.elapsed()));
+        if let Some(note) = paced.as_ref().and_then(|paced| plan.pace_note(paced)) {
+            log::println(&format!("note: {note}"));
+        }
+        if let Some(failover) = paced.as_ref().and_then(|paced| paced.system.failover) {
+            self.recorder
+                .note_extension(evidence::FAILOVER_NOTE, &(failover.0.as_nanos() as u64));
+        }
+        Ok(paced)
     }
 
     /// Runs the main phase: clients work while faults are injected and healed. Returns the executed schedule,

@@ -48,7 +48,8 @@ pub(crate) enum Service {
     Late,
     /// The trace has a stall, or another finding.
     Finding,
-    /// The check proves nothing: it took too many steps, or the clients depend on the silent nodes.
+    /// The check proves nothing: it took too many steps, the clients depend on the silent nodes, or a node that spins
+    /// may have got too little processor time.
     Undecided,
 }
 
@@ -192,7 +193,11 @@ impl FairRun<'_> {
             _ if trace.has_finding() => Err(Ok(Service::Finding)),
             Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),
             Some(node) => Err(Ok(Service::Prompt(node))),
-            None if trace.steps.len() >= STEPS_MAX => Err(Ok(Service::Undecided)),
+            None if trace.steps.len() >= STEPS_MAX
+                || self.check.nodes.iter().any(|node| trace.spinning.contains(node)) =>
+            {
+                Err(Ok(Service::Undecided))
+            }
             None => Ok(()),
         }
     }

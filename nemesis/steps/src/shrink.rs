@@ -42,7 +42,10 @@ pub fn shrink_and_report(trace: &Trace, stepper: &mut impl Stepper, report: impl
         }
         let script = apply(&cuts, &best);
         let Ok(replayed) = replay_changed(&script, &changed_nodes(&cuts, &best), stepper) else {
-            return best;
+            return Trace {
+                is_partly_shrunk: true,
+                ..best
+            };
         };
         if stepper.trace().repeats(trace) && size(stepper.trace()) < size(&best) {
             larger.push(std::mem::replace(&mut best, stepper.trace().clone()));

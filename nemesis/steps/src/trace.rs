@@ -49,6 +49,12 @@ pub struct Trace {
     /// The messages of a violation that arrive late or twice. Empty if the run had no experiments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub anomalies: Vec<Anomaly>,
+    /// The nodes that never became idle in some step, and were paused instead. A replay of such a round may differ.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spinning: Vec<usize>,
+    /// Whether the time ran out while the round was being shrunk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partly_shrunk: bool,
 }
 
 /// A message that arrives late, or that is a copy.
@@ -233,6 +239,8 @@ pub struct Operation {
 
 /// The longest wait in which a node is to find its input.
 pub(crate) const POLL_MS: u64 = 25;
+/// The same for a node that has not reacted to its input at all.
+pub(crate) const SLOW_POLL_MS: u64 = 600;
 
 /// The number of keys that a round of a store may use.
 pub const KEYS_PER_ROUND: u64 = 100;
@@ -348,13 +356,15 @@ impl Trace {
     pub fn input_step(&self, step: usize) -> usize {
         let Action::Wait {
             node,
-            limit_ms: ..=POLL_MS,
+            limit_ms: limit_ms @ ..=SLOW_POLL_MS,
         } = self.steps[step].action
         else {
             return step;
         };
         let is_input = |&previous: &usize| {
-            self.actor(previous) == Some(node) && !matches!(self.steps[previous].action, Action::Wait { .. })
+            self.actor(previous) == Some(node)
+                && !matches!(self.steps[previous].action, Action::Wait { .. })
+                && (limit_ms <= POLL_MS || self.sent_in(previous).next().is_none())
         };
         step.checked_sub(1).filter(is_input).unwrap_or(step)
     }

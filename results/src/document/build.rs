@@ -150,6 +150,7 @@ impl Results {
             system: info.map(SystemRow::new),
             duration_s: main_s,
             stepped_rounds: stepped_rounds(history, info),
+            reads_may_lag: history.setup.reads_may_lag,
             has_stepped_stall: evidence::stepped_stall(history).is_some(),
             search: evidence::search_report(history),
             phases: phase_rows(history),

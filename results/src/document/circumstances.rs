@@ -43,6 +43,8 @@ impl Results {
             self.losses_sentence(),
             self.stepped_sentence(),
             self.lost_memory_sentence(),
+            self.shared_file_sentence(),
+            self.descriptor_sentence(),
             self.cut_short(),
         ]
         .into_iter()

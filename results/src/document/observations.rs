@@ -23,6 +23,18 @@ pub struct Observations {
     /// Result of the last probe for the primary, if no node ever claimed the role. Absent otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary_probe: Option<ProbeFailure>,
+    /// A file that several nodes wrote and read in stepped rounds. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_file: Option<String>,
+}
+
+/// The advice for [`Observations::shared_file`].
+pub fn shared_file_advice(path: &str) -> String {
+    format!(
+        "Several nodes write and read {}, so a node may restart with the state of another. Give each node its own \
+         files, as with working_dir = \"{{data}}\" in [node].",
+        visible(path, 200)
+    )
 }
 
 /// The storage that disk faults affect.

@@ -35,6 +35,7 @@ impl Results {
                 self.remarks.extend(trace.comparison.clone());
                 self.steps = Some(trace);
                 self.describe_exit();
+                self.shorten_key();
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
             }
             Err(problem) => {
@@ -47,6 +48,19 @@ impl Results {
         }
         if directory.join(STEPS_FILE).is_file() {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
+        }
+    }
+
+    /// Gives the key in the headline the name that it has in the story.
+    fn shorten_key(&mut self) {
+        if let Some(trace) = self.steps.as_ref().filter(|trace| trace.is_violation) {
+            let spans = self.reason.spans.iter_mut().map(|span| &mut span.text);
+            for text in spans
+                .chain([&mut self.reason.sentence])
+                .chain(&mut self.reason.detail)
+            {
+                *text = story::keys::shorten(trace, text, |_| trace.violated_key);
+            }
         }
     }
 
@@ -154,7 +168,7 @@ impl Results {
             Some(Finding::Violation) | None => {}
         }
         let noun = AnyModel::from_name(&self.model).map_or("key", AnyModel::noun);
-        let key = story.trace.key.saturating_add(story.trace.violated_key);
+        let key = story::keys::name(story.trace, story.trace.violated_key);
         format!("{} {key}, step by step", capitalized(noun))
     }
 }

@@ -114,7 +114,14 @@ pub fn decide(
     // Stepped rounds have faults that the coverage does not count.
     let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
     let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(coverage)));
-    let sentence = valid_sentence(history, analysis, coverage);
+    let mut sentence = valid_sentence(history, analysis, coverage);
+    if history.setup.reads_may_lag && !analysis.model.has(Capability::DecidedOnce) {
+        sentence += " Each read first waited for its node to catch up.";
+    }
+    let search = evidence::search_report(history).filter(|report| report.lasting_shortfall().is_none());
+    if let Some(caveat) = search.and_then(|report| report.few_plans()) {
+        sentence += &format!(" But {caveat}.");
+    }
     (Outcome::Valid, reason("none", "", sentence, detail))
 }
 

@@ -75,9 +75,9 @@ impl Story<'_> {
     pub(super) fn find_folds(&self) -> Vec<bool> {
         let trace = self.trace;
         // Without readable values, any message may be the one that matters.
-        // The values say nothing about a stall or a crash.
+        // A bug can act in any step, even in a heartbeat, so the story of a finding is whole.
         let can_tell = trace.has_keys()
-            && (trace.is_violation || !trace.has_finding())
+            && !trace.has_finding()
             && (0..trace.messages.len()).any(|message| self.has_value(message));
         let votes = self.reigns.iter().flat_map(|reign| trace.lineage(reign.step));
         let votes = BTreeSet::from_iter(votes);

@@ -142,7 +142,7 @@ fn text_of(value: &Value, substitutes: &BTreeMap<i64, String>) -> String {
 }
 
 /// Whether the text between `before` and `after` is a whole word.
-fn is_whole(before: &str, after: &str) -> bool {
+pub fn is_whole(before: &str, after: &str) -> bool {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
     let continues = |first: Option<char>, second: Option<char>| match first {
         Some('.') => second.is_some_and(is_word),

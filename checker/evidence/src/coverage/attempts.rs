@@ -81,9 +81,11 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
 
 /// For each function, whether a failure counts as a valid response.
 pub fn are_conditional(history: &History) -> Vec<bool> {
+    // A learner without a value fails its reads. A register has no such failure.
+    let may_lag = history.setup.reads_may_lag && !history.functions.iter().any(|name| name == "write");
     let functions = history.functions.iter();
     functions
-        .map(|name| CONDITIONAL.contains(&name.as_str()) || history.setup.reads_may_lag && name == "read")
+        .map(|name| CONDITIONAL.contains(&name.as_str()) || may_lag && name == "read")
         .collect()
 }
 

@@ -73,7 +73,7 @@ pub struct Progress {
     pub nodes: usize,
 }
 
-/// Declared duration of a failover.
+/// Declared or measured duration of a failover.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failover {
     /// Name of the system.
@@ -85,7 +85,18 @@ pub struct Failover {
 impl Failover {
     fn from_header(history: &History) -> Option<Failover> {
         let header = history.header.as_ref()?;
-        let may_take_ns = header.failover_ns.filter(|failover_ns| *failover_ns > 0)?;
+        let measured = || {
+            history
+                .extension_notes()
+                .iter()
+                .rfind(|note| note.kind == crate::FAILOVER_NOTE)?
+                .value()
+                .ok()
+        };
+        let may_take_ns = header
+            .failover_ns
+            .or_else(measured)
+            .filter(|failover_ns| *failover_ns > 0)?;
         Some(Failover {
             system: header.system.clone(),
             may_take_ns,

@@ -35,6 +35,8 @@ pub struct Readiness {
     pub timeout: Duration,
     /// Interval between probes. Default: 5 ms, 50 ms for SQL, 100 ms for a program.
     pub interval: Duration,
+    /// The interval while the node's clock is stopped: at most the default.
+    pub stepped_interval: Duration,
     /// Timeout of one probe. Default: 100 ms, 1 s for SQL, 5 s for a program or the default port check.
     pub try_timeout: Duration,
     /// How long a node may refuse the login during its first start. Default: 1 s.
@@ -204,6 +206,7 @@ impl TryFrom<RawReadiness> for Readiness {
             ProbeTemplate::Program(_) | ProbeTemplate::Exec(_) => PROGRAM_MS,
             _ => REQUEST_MS,
         };
+        let stepped_interval = Duration::from_millis(raw.interval_ms.unwrap_or(interval_ms).min(interval_ms));
         let interval_ms = raw.interval_ms.unwrap_or(interval_ms);
         let try_timeout_ms = raw.try_timeout_ms.unwrap_or(try_timeout_ms);
         Ok(Readiness {
@@ -211,6 +214,7 @@ impl TryFrom<RawReadiness> for Readiness {
             restart_port: raw.restart_port,
             timeout: milliseconds("timeout_ms", raw.timeout_ms, MS_MAX)?,
             interval: milliseconds("interval_ms", interval_ms, MS_MAX)?,
+            stepped_interval,
             try_timeout: milliseconds("try_timeout_ms", try_timeout_ms, MS_MAX)?,
             login_grace: milliseconds("login_grace_ms", raw.login_grace_ms, MS_MAX)?,
         })
@@ -371,6 +375,7 @@ impl Readiness {
             restart_port: None,
             timeout: Duration::from_millis(timeout_ms()),
             interval: Duration::from_millis(interval_ms),
+            stepped_interval: Duration::from_millis(interval_ms),
             try_timeout: Duration::from_millis(try_timeout_ms),
             login_grace: Duration::from_millis(login_grace_ms()),
         }

@@ -17,7 +17,7 @@ impl Observer {
         let (no_page, socket) = (File::open("/dev/null")?, tracer::abstract_socket()?);
         let calls = calls::with_file_calls(Vec::new());
         let mut tracer = Tracer::start("hooks", &no_page, &socket, &Redirection::new()?, &calls, None)?;
-        tracer.report_to(&undo_log.connect(IfUnsaved::Proceed)?)?;
+        tracer.report_to(&undo_log.connect(IfUnsaved::Proceed, None)?)?;
         Ok(Observer(tracer))
     }
 

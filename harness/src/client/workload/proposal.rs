@@ -115,7 +115,7 @@ impl Client {
 }
 
 /// Waits for the next step that names this proposer, or for any step.
-async fn wait_for_turn(steps: &StepSignal, proposer: Option<&String>) {
+pub(super) async fn wait_for_turn(steps: &StepSignal, proposer: Option<&String>) {
     let mut receiver = steps.subscribe();
     while receiver.changed().await.is_ok() {
         if proposer.is_none_or(|proposer| receiver.borrow().contains(proposer)) {

@@ -162,11 +162,9 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         bail!("{system_name}: {}", problems.join("; "));
     }
     let recipe = &system.workloads[&section];
-    let is_for_decrees = recipe.values != Values::default() || recipe.reads_may_lag || recipe.own_values;
+    let is_for_decrees = recipe.values != Values::default() || recipe.own_values;
     if is_for_decrees && kind.model != Model::Decree {
-        bail!(
-            "{system_name}: [workload.{section}]: `values`, `own_values` and `reads_may_lag` are only for decrees"
-        );
+        bail!("{system_name}: [workload.{section}]: `values` and `own_values` are only for decrees");
     }
     let chosen = Chosen {
         values: recipe.values.clone(),
@@ -176,6 +174,13 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         kind,
         operations,
     };
+    let is_register = ["register", "cas-register"].contains(&kind.name) && !chosen.is_keyless();
+    if chosen.reads_may_lag && kind.model != Model::Decree && !is_register {
+        bail!(
+            "{system_name}: [workload.{}]: `reads_may_lag` is only for decrees, and for registers with {{key}}",
+            chosen.section
+        );
+    }
     interfaces::check(&chosen, system)
         .with_context(|| format!("{system_name}: [workload.{}]", chosen.section))?;
     if let Some(reason) = chosen.need_for_keys(system).filter(|_| chosen.is_keyless()) {

@@ -242,13 +242,14 @@ impl<'a> Calls<'a> {
             Action::Wait { .. } => is_silent,
             _ => false,
         };
-        let proposers = if trace.progress_check.is_some() || !trace.calls.iter().any(has_value) {
-            self.plan.nodes.clone()
-        } else if is_due {
-            vec![self.plan.nodes[trace.origin(action)].clone()]
-        } else {
-            Vec::new()
-        };
+        let proposers =
+            if trace.progress_check.is_some() || trace.has_keys() || !trace.calls.iter().any(has_value) {
+                self.plan.nodes.clone()
+            } else if is_due {
+                vec![self.plan.nodes[trace.origin(action)].clone()]
+            } else {
+                Vec::new()
+            };
         self.steps.send(proposers).is_ok()
     }
 

@@ -1,6 +1,7 @@
 //! The nodes during stepped rounds: their processes, held messages, stopped clocks and output.
 
 use super::content::Contents;
+use super::spinning::Spinners;
 use crate::client::Framing;
 use anyhow::{Result, bail};
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
@@ -15,8 +16,10 @@ use steps::{Crash, LogLine};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::UnboundedReceiver;
 
-/// A node that stays busy for this long is stuck.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+/// A node that spins may be watching its clock, so it gets a turn at least this often in a wait.
+const SPINNING_TICK: Duration = Duration::from_millis(5);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
 /// The range of the pause between two checks for idle nodes.
@@ -77,6 +80,7 @@ pub struct Nodes<'a> {
     /// Whether the round has had no warm-up.
     is_cold: bool,
     contents: RefCell<Contents>,
+    spinners: RefCell<Spinners>,
 }
 
 impl<'a> Nodes<'a> {
@@ -96,6 +100,7 @@ impl<'a> Nodes<'a> {
             is_cold: false,
             errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
+            spinners: RefCell::new(Spinners::new(cluster.nodes())),
             logs: cluster.nodes().iter().map(follow).collect(),
         })
     }
@@ -111,8 +116,11 @@ impl<'a> Nodes<'a> {
     }
 
     pub fn are_up(&self) -> bool {
-        let is_up = |node: &String| self.cluster.state(node) == NodeState::Up;
-        self.cluster.nodes().iter().all(is_up)
+        (0..self.logs.len()).all(|node| self.is_up(node))
+    }
+
+    fn is_up(&self, node: usize) -> bool {
+        self.cluster.state(&self.cluster.nodes()[node]) == NodeState::Up
     }
 
     /// Kills all nodes, and deletes their data and messages. The seed determines the random bytes of later starts.
@@ -121,6 +129,7 @@ impl<'a> Nodes<'a> {
         self.cluster.check_recording()?;
         self.network.clear();
         self.contents.take();
+        (0..self.logs.len()).for_each(|node| self.spinners.get_mut().forget(node));
         self.clocks.begin_round(seed);
         Ok(())
     }
@@ -174,7 +183,7 @@ impl<'a> Nodes<'a> {
             is_busy |= self.advance(period);
             // One node after another, so that a replay elects the same leader.
             for node in 0..self.logs.len() {
-                if self.clocks.wake(node..node + 1) || is_busy && node == 0 {
+                if self.resume(node) | self.clocks.wake(node..node + 1) || is_busy && node == 0 {
                     is_busy = self.deliver_all()?;
                 }
             }
@@ -196,7 +205,19 @@ impl<'a> Nodes<'a> {
     /// Lets a message arrive in the next exchange.
     pub fn deliver(&self, id: MessageId) {
         self.clocks.advance(Duration::ZERO);
+        for node in 0..self.logs.len() {
+            self.resume(node);
+        }
         self.network.deliver(id);
+    }
+
+    /// Lets a node that spins run until the nodes have settled. Returns whether it was paused.
+    pub fn resume(&self, node: usize) -> bool {
+        self.spinners.borrow_mut().resume(node, &self.clocks)
+    }
+
+    pub fn has_spun(&self, node: usize) -> bool {
+        self.spinners.borrow().has_spun(node)
     }
 
     fn deliver_new(&self) -> bool {
@@ -218,7 +239,7 @@ impl<'a> Nodes<'a> {
     /// between two readiness probes. The amount does not depend on the speed of the machine, so a replay repeats it.
     fn start<T>(&mut self, start: impl Future<Output = T>, node: Option<usize>) -> Result<T> {
         let starting = node.map_or(0..self.logs.len(), |node| node..node + 1);
-        let period = self.cluster.system().node.ready.interval + START_MARGIN;
+        let period = self.cluster.system().node.ready.stepped_interval + START_MARGIN;
         let (mut idle, mut passed) = (Duration::ZERO, Duration::ZERO);
         let (mut last_check, mut idle_periods) = (Instant::now(), 0);
         let mut start = std::pin::pin!(start);
@@ -244,7 +265,9 @@ impl<'a> Nodes<'a> {
                     }
                 }
                 if last_check.elapsed() > period {
-                    let are_idle = starting.clone().all(|node| self.cluster.is_idle(node));
+                    let are_idle = starting
+                        .clone()
+                        .all(|node| self.cluster.is_idle(node) || self.is_up(node));
                     self.check_sources()?;
                     (last_check, idle_periods) =
                         (Instant::now(), if are_idle { idle_periods + 1 } else { 0 });
@@ -270,7 +293,13 @@ impl<'a> Nodes<'a> {
     /// # Errors
     /// If a node stays busy.
     pub fn settle(&self) -> Result<()> {
+        self.settle_with(|| Ok(()))
+    }
+
+    /// Like [`Nodes::settle`], and calls `help` whenever the nodes are found busy.
+    fn settle_with(&self, help: impl Fn() -> Result<()>) -> Result<()> {
         let start = Instant::now();
+        self.spinners.borrow_mut().begin_wait();
         self.network.exchange();
         loop {
             // The nodes are rarely idle at once, and they need the processor.
@@ -283,6 +312,10 @@ impl<'a> Nodes<'a> {
                 self.clocks.advance(Duration::ZERO);
                 self.network.exchange();
             }
+            help()?;
+            self.spinners
+                .borrow_mut()
+                .pause_busy_nodes(start.elapsed(), &self.clocks);
             if start.elapsed() > IDLE_TIMEOUT {
                 self.check_sources()?;
                 let mut names = self.cluster.nodes().iter().enumerate();
@@ -337,12 +370,7 @@ impl<'a> Nodes<'a> {
         has_responded: impl Fn() -> bool,
     ) -> Result<usize> {
         let (mut passed, mut woken, mut is_settled) = (Duration::ZERO, nodes[0], false);
-        let running = |it: &Self| {
-            nodes
-                .iter()
-                .filter(|&&node| it.cluster.state(&it.cluster.nodes()[node]) == NodeState::Up)
-                .count()
-        };
+        let running = |it: &Self| nodes.iter().filter(|&&node| it.is_up(node)).count();
         let running_before = running(self);
         let sender = |it: &Self| nodes.iter().copied().find(|&node| it.network.has_sent(node));
         let is_over = |it: &Self| sender(it).is_some() || has_responded() || running(it) < running_before;
@@ -361,16 +389,33 @@ impl<'a> Nodes<'a> {
             // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
             // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
             let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
+            let spins = nodes.iter().any(|&node| self.has_spun(node));
             let pause = timers[0]
                 .0
+                .min(if spins {
+                    SPINNING_TICK.max(passed / 6)
+                } else {
+                    limit
+                })
                 .max(pause_min)
                 .max(Duration::from_micros(100))
                 .min(limit - passed);
             let mut is_busy = self.advance(pause);
             for (position, (_, node)) in timers.into_iter().enumerate() {
-                if (position == 0 || !is_over(self)) && self.clocks.next_timer(node) == Some(Duration::ZERO) {
-                    self.clocks.fire_timers(node)?;
-                    (is_busy, woken) = (true, node);
+                if position == 0 || !is_over(self) {
+                    if self.resume(node) {
+                        self.settle_with(|| {
+                            // A paused node has left its waits, and enters them again only while it runs.
+                            if self.clocks.next_timer(node) == Some(Duration::ZERO) {
+                                self.clocks.fire_timers(node)?;
+                            }
+                            Ok(())
+                        })?;
+                        (is_settled, woken) = (true, node);
+                    } else if self.clocks.next_timer(node) == Some(Duration::ZERO) {
+                        self.clocks.fire_timers(node)?;
+                        (is_busy, woken) = (true, node);
+                    }
                 }
                 if std::mem::take(&mut is_busy) {
                     self.settle()?;
@@ -405,6 +450,7 @@ impl<'a> Nodes<'a> {
                 }
             })?;
         }
+        self.spinners.get_mut().forget(node);
         self.network.exchange();
         self.network.disconnect(node);
         self.settle()

@@ -1,6 +1,6 @@
 //! Decides whether the search goes on after a round in which a node got stuck.
 //!
-//! Many small programs spin once a connection has ended. They can still be stepped without crashes and resets.
+//! Some programs cannot restart while their messages are held. They can still be stepped without crashes and resets.
 
 use super::stepper::ClusterStepper;
 use crate::ui::log;

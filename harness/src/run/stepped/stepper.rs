@@ -11,7 +11,7 @@ use super::stored::Storage;
 use crate::client::Client;
 use crate::plan::Plan;
 use crate::plan::stepping::{self, Stepping, Task};
-use anyhow::Result;
+use anyhow::{Result, bail};
 use cluster::network::{HoldEvents, MessageId, SentMessage};
 use history::Note;
 use nemesis::Journal;
@@ -28,6 +28,7 @@ const CHECK_OVERTIME: Duration = Duration::from_secs(30);
 const REAL_TIME_PER_SPAN: Duration = Duration::from_millis(300);
 /// The most handshakes that are delivered in one step. Further handshakes become messages of the trace.
 const HANDSHAKES_MAX: usize = 200;
+const MESSAGES_PER_STEP_MAX: usize = 5000;
 
 pub struct ClusterStepper<'a> {
     plan: &'a Plan,
@@ -217,12 +218,16 @@ impl<'a> ClusterStepper<'a> {
                 let is_possible = self.prepare_proposal(node)?;
                 let proposal = self.calls.operation(Some(value));
                 self.calls.start(&mut self.trace, node, &proposal, is_possible);
+                self.resume_after_input(node)?;
             }
             Action::Read { node } => return self.start_call(node, &self.calls.operation(None), action),
             Action::Call { .. } => unreachable!("a call has its operation"),
             Action::Deliver { message } => return self.deliver(message).and_then(|()| self.record(action)),
             Action::Duplicate { message } => self.duplicate(message),
-            Action::Drop { message } => self.nodes.network.lose(self.ids[message]),
+            Action::Drop { message } => {
+                self.nodes.network.lose(self.ids[message]);
+                self.nodes.resume(self.trace.messages[message].from);
+            }
             Action::Wait { node, limit_ms } => {
                 let has_responded = || self.calls.has_response();
                 self.nodes
@@ -241,8 +246,18 @@ impl<'a> ClusterStepper<'a> {
 
     fn start_call(&mut self, node: usize, operation: &Operation, action: Action) -> Result<()> {
         self.calls.start(&mut self.trace, node, operation, true);
+        self.resume_after_input(node)?;
         self.nodes.settle()?;
         self.record(action)
+    }
+
+    /// The turn of a node that spins begins only when its input has arrived.
+    fn resume_after_input(&self, node: usize) -> Result<()> {
+        if self.nodes.has_spun(node) {
+            self.nodes.settle()?;
+            self.nodes.resume(node);
+        }
+        Ok(())
     }
 
     /// Makes room for a proposal that starts its node, and returns whether the node can propose. A running process
@@ -282,6 +297,7 @@ impl<'a> ClusterStepper<'a> {
     /// Delivers a message and its receipt, and waits until the nodes are idle.
     fn deliver(&mut self, message: usize) -> Result<()> {
         self.nodes.network.deliver_alone(self.ids[message]);
+        self.resume_after_input(self.trace.messages[message].to)?;
         self.trace.messages[message].fate = Fate::Delivered(self.trace.steps.len());
         self.nodes.settle()?;
         self.events = self.nodes.take_events();
@@ -379,6 +395,15 @@ impl<'a> ClusterStepper<'a> {
             self.events = events;
             events = self.take_events()?;
         }
+        if events.sent.len() > MESSAGES_PER_STEP_MAX {
+            bail!(Stuck(format!(
+                "{} sends messages without a pause",
+                self.plan.nodes[events.sent[MESSAGES_PER_STEP_MAX].from]
+            )));
+        }
+        self.trace.spinning = (0..self.plan.nodes.len())
+            .filter(|&node| self.nodes.has_spun(node) || self.trace.spinning.contains(&node))
+            .collect();
         for sent in events.sent {
             let (text, hex) = self.nodes.content(&sent);
             self.ids.push(sent.id);

@@ -8,15 +8,18 @@
 //! - `duties` are the work of one leader, and the `ledger` chooses the keys to write and to read.
 //! - The `player` carries out the `moves`, with the help of `delivery` and `election`. It draws nothing, so `simplify`
 //!   can play a round again with fewer moves.
-//! - The `profile` learns how this system elects a leader, and `polling` whether its nodes notice input at once.
+//! - The `profile` learns how this system elects a leader, and `pace` how long it takes. `polling` and `blocking` cope
+//!   with nodes that notice input late, or that wait for one peer.
 
 mod agenda;
+mod blocking;
 mod delivery;
 mod disorder;
 mod duties;
 mod election;
 mod ledger;
 mod moves;
+mod pace;
 mod player;
 mod polling;
 mod profile;
@@ -35,8 +38,8 @@ use crate::trace::Trace;
 use agenda::Agenda;
 use ledger::Ledger;
 use moves::{Election, Method, Move, Sign, Talk, Until};
+use pace::Pace;
 use player::Player;
-use polling::Polling;
 use profile::Profile;
 use round::Round;
 
@@ -46,6 +49,7 @@ const CONCLUSION_ATTEMPTS: usize = 12;
 #[derive(Debug, Default)]
 pub(super) struct LogSearch {
     profile: Profile,
+    pace: Pace,
     report: LogReport,
     agenda: Agenda,
     /// The moves of the last round with a finding.
@@ -60,12 +64,11 @@ impl LogSearch {
         majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
-        let plan = self
-            .profile
-            .is_known()
+        self.pace.is_known = self.profile.is_known();
+        let plan = (self.profile.is_known() && self.profile.untried_sign().is_none())
             .then(|| self.agenda.next(options, &self.profile));
         let mut round = Round::new(
-            Player::new(stepper, self.profile.polling),
+            Player::new(stepper, self.pace.clone()),
             options,
             &mut self.profile,
             majorities,
@@ -75,8 +78,7 @@ impl LogSearch {
         if let Some(plan) = plan.filter(|_| round.is_reached || !matches!(played, Err(End::Stopped))) {
             self.agenda.record(plan, round.is_reached);
         }
-        round.profile.timeouts_ms.append(&mut round.player.timeouts_ms);
-        round.profile.polling = round.player.polling;
+        self.pace = round.player.pace.clone();
         round.ledger.count(round.player.trace(), &mut self.report);
         if round.player.trace().has_finding() {
             self.moves = round.player.into_moves();
@@ -90,11 +92,15 @@ impl LogSearch {
         stepper: &mut impl Stepper,
         report: impl Fn(&Trace),
     ) -> Trace {
-        simplify::simplify(self.moves.clone(), trace, self.profile.polling, stepper, report)
+        simplify::simplify(self.moves.clone(), trace, &self.pace, stepper, report)
     }
 
     pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
-        report.log = Some(self.report);
+        report.log = Some(LogReport {
+            election_timeout_ms: self.pace.longest_timeout_ms().unwrap_or(0),
+            response_time_ms: self.pace.response_ms(),
+            ..self.report
+        });
         self.agenda.fill(report, options, &self.profile);
     }
 }
@@ -102,7 +108,7 @@ impl LogSearch {
 /// Connects all nodes, finds the leader with a write to a new key, and reads every key there.
 pub(super) fn conclude(stepper: &mut impl Stepper, options: &Options, store: &Store) -> Result<(), Stopped> {
     let ledger = Ledger::new(store);
-    let mut player = Player::new(stepper, Polling::default());
+    let mut player = Player::new(stepper, Pace::default());
     let group: Vec<usize> = (0..player.trace().nodes.len()).collect();
     let mut play = || -> Played {
         let election = Election {

@@ -59,6 +59,10 @@ pub struct LogReport {
     pub acknowledged_writes: usize,
     /// The acknowledged writes whose key was read after a later change of leader.
     pub writes_read_again: usize,
+    /// The longest election timeout, in milliseconds on the nodes' clocks. 0 if no node has timed out.
+    pub election_timeout_ms: u64,
+    /// How long the timers of a leader had to run until a call succeeded, in milliseconds.
+    pub response_time_ms: u64,
 }
 
 /// How often a majority had to complete an update while the other nodes were silent.
@@ -126,6 +130,23 @@ impl SearchReport {
             Shortfall::NoMessages => self.rounds >= ROUNDS_WITHOUT_MESSAGES,
             Shortfall::FewDecisions => self.rounds >= ROUNDS_WITHOUT_DECISIONS,
             Shortfall::NoLeaderChange => self.rounds >= ROUNDS_WITHOUT_LEADER_CHANGE,
+        })
+    }
+
+    /// Says that the search of a log has reached fewer than half of the plans that it could play, with the remedy.
+    pub fn few_plans(&self) -> Option<String> {
+        let (reached, missed) = (self.plans_reached.len(), self.plans_missed.len());
+        let possible = reached + missed + self.plans_not_played.len();
+        let remedy = if 2 * missed > possible {
+            "`harness docs stepped-rounds` says what keeps the search from steering a program"
+        } else {
+            "raise --time-limit"
+        };
+        (self.log.is_some() && 2 * reached < possible).then(|| {
+            format!(
+                "the stepped rounds reached only {reached} of {}; {remedy}",
+                counted(possible, "possible plan")
+            )
         })
     }
 

@@ -9,8 +9,8 @@ use steps::{
     Trace,
 };
 
-use crate::registers::{Command, is_linearizable};
-use crate::{Setup, Timers, Transport};
+use super::registers::{Command, is_linearizable};
+use super::styles::{Habit, Setup, Timers, Transport};
 
 /// What a replica sees of its machine during one event.
 pub struct Machine<P> {
@@ -19,7 +19,8 @@ pub struct Machine<P> {
     pub now_ms: u64,
     rng: ChaCha8Rng,
     packets: Vec<(usize, P)>,
-    responses: Vec<(usize, Outcome)>,
+    /// Each response, with the time from which a timer sends it. 0 sends it at once.
+    responses: Vec<(usize, Outcome, u64)>,
 }
 
 impl<P> Machine<P> {
@@ -45,7 +46,9 @@ impl<P> Machine<P> {
     }
 
     pub fn respond(&mut self, call: usize, outcome: Outcome) {
-        self.responses.push((call, outcome));
+        let sleeps = self.setup.habit == Habit::Sleeps && matches!(outcome, Outcome::Ok(_));
+        self.responses
+            .push((call, outcome, if sleeps { self.now_ms + 500 } else { 0 }));
     }
 }
 
@@ -91,7 +94,7 @@ impl<R: Replica> Cluster<R> {
     pub fn new(setup: Setup, seed: u64, budget: i64) -> Self {
         Cluster {
             setup,
-            options: crate::options(setup),
+            options: super::run::options(setup),
             seed: seed << 32,
             is_repeating: false,
             budget,
@@ -118,7 +121,7 @@ impl<R: Replica> Cluster<R> {
         let mut machine = Machine {
             id,
             setup: self.setup,
-            now_ms: self.now_ms,
+            now_ms: self.now_ms / self.setup.slowness(),
             rng: ChaCha8Rng::seed_from_u64(self.seed << 4 | id as u64),
             packets: Vec::new(),
             responses: Vec::new(),
@@ -128,7 +131,7 @@ impl<R: Replica> Cluster<R> {
 
     fn handle(&mut self, node: usize, event: impl FnOnce(&mut R, &mut Machine<R::Packet>)) {
         let (step, (replica, machine)) = (self.trace.steps.len(), &mut self.replicas[node]);
-        machine.now_ms = self.now_ms;
+        machine.now_ms = self.now_ms / self.setup.slowness();
         event(replica, machine);
         for (to, packet) in machine.packets.drain(..) {
             let connection = match self.setup.transport {
@@ -149,7 +152,7 @@ impl<R: Replica> Cluster<R> {
             });
             self.packets.push(packet);
         }
-        for (call, outcome) in machine.responses.drain(..) {
+        for (call, outcome, _) in machine.responses.extract_if(.., |it| it.2 <= self.now_ms) {
             let call = &mut self.trace.calls[call];
             if call.ended.is_none() {
                 (call.ended, call.outcome) = (Some(step), outcome);
@@ -157,8 +160,12 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
+    fn next_timer_ms(&self, node: usize) -> u64 {
+        self.replicas[node].0.next_timer_ms() * self.setup.slowness()
+    }
+
     fn fire_overdue_timers(&mut self, node: usize) {
-        if self.replicas[node].0.next_timer_ms() <= self.now_ms {
+        if self.next_timer_ms(node) <= self.now_ms {
             self.handle(node, R::fire_timers);
         }
     }
@@ -208,9 +215,9 @@ impl<R: Replica> Cluster<R> {
         while !has_output(&self.trace) {
             node = *nodes
                 .iter()
-                .min_by_key(|&&node| self.replicas[node].0.next_timer_ms().max(self.now_ms))
+                .min_by_key(|&&node| self.next_timer_ms(node).max(self.now_ms))
                 .unwrap();
-            self.now_ms = self.replicas[node].0.next_timer_ms().clamp(self.now_ms, end);
+            self.now_ms = self.next_timer_ms(node).clamp(self.now_ms, end);
             self.fire_overdue_timers(node);
             self.budget -= 1;
             if self.now_ms == end {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use steps::Outcome;
 
-use crate::cluster::Replica;
-use crate::registers::{Command, Registers};
+use super::cluster::Replica;
+use super::registers::{Command, Registers};
 
 const HEARTBEAT_MS: u64 = 50;
 const RETRY_MS: u64 = 100;
@@ -13,7 +13,7 @@ const ELECTION_MS: u64 = 300;
 const LEASE_MS: u64 = 250;
 const CLIENT_TIMEOUT_MS: u64 = 2000;
 
-type Machine = crate::cluster::Machine<Packet>;
+type Machine = super::cluster::Machine<Packet>;
 /// A ballot, and the request that got a vote in it.
 type Vote = (u64, Request);
 

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use steps::Outcome;
 
-use crate::cluster::Replica;
-use crate::registers::{Command, Registers};
+use super::cluster::Replica;
+use super::registers::{Command, Registers};
+use super::styles::Habit;
 
 const TICK_MS: u64 = 20;
 const ELECTION_TICKS: u64 = 10;
@@ -13,7 +14,7 @@ const LEASE_MS: u64 = 180;
 const SNAPSHOT_GAP: usize = 8;
 const ENTRIES_MAX: usize = 4;
 
-type Machine = crate::cluster::Machine<Packet>;
+type Machine = super::cluster::Machine<Packet>;
 type Entry = (u64, Command);
 
 #[derive(Debug, Clone)]
@@ -272,7 +273,7 @@ impl Raft {
 
     fn count_vote(&mut self, from: usize, m: &mut Machine) {
         self.votes.insert(from);
-        if !m.is_majority(self.votes.len()) {
+        if !m.is_majority(self.votes.len()) || m.setup.habit == Habit::CountsAtTimeout && from != m.id {
             return;
         } else if self.role == Role::PreCandidate {
             return self.campaign(false, m);
@@ -287,10 +288,10 @@ impl Raft {
                 echo: (0, 0),
             };
         }
-        if m.has("figure-8") || m.setup.logs_reads {
-            self.broadcast(ENTRIES_MAX, m);
-        } else {
+        if !m.has("figure-8") && !m.setup.logs_reads {
             self.propose(Command::Nothing, m);
+        } else if m.setup.habit != Habit::Lazy {
+            self.broadcast(ENTRIES_MAX, m);
         }
         self.term_start = self.state.log.end();
     }
@@ -647,6 +648,8 @@ impl Replica for Raft {
         if self.ticks_left() == 0 && self.role == Role::Leader {
             self.ticks = 0;
             self.broadcast(ENTRIES_MAX, m);
+        } else if self.ticks_left() == 0 && self.role == Role::Candidate && m.is_majority(self.votes.len()) {
+            self.count_vote(m.id, m);
         } else if self.ticks_left() == 0 && !self.has_embargo(m) {
             self.campaign(m.setup.has_pre_vote, m);
         }

@@ -4,8 +4,8 @@ use steps::{Outcome, Script, Search, Shortfall, Stepper};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
+use crate::run::{SEARCH_BUDGET, options, run};
 use crate::styles::{STYLES, Setup};
-use crate::{SEARCH_BUDGET, options, run};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {

@@ -20,6 +20,20 @@ pub enum Timers {
     Polling,
 }
 
+/// What makes a Raft slower to react.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Habit {
+    None,
+    /// All times are 100 times as long.
+    Slow,
+    /// A new leader waits for its heartbeat timer.
+    Lazy,
+    /// A candidate counts its votes when its election timer fires.
+    CountsAtTimeout,
+    /// A request sleeps for half a second before it looks for its success.
+    Sleeps,
+}
+
 #[derive(Debug, Clone, Copy)]
 pub struct Setup {
     pub name: &'static str,
@@ -31,6 +45,7 @@ pub struct Setup {
     pub has_pre_vote: bool,
     /// Whether a Raft is as in the paper's summary: reads in the log, no empty entry and no snapshots.
     pub logs_reads: bool,
+    pub habit: Habit,
     pub bug: &'static str,
 }
 
@@ -43,6 +58,7 @@ const TICKS: Setup = Setup {
     counts_ticks: true,
     has_pre_vote: true,
     logs_reads: false,
+    habit: Habit::None,
     bug: "none",
 };
 const TEXTBOOK: Setup = Setup {
@@ -72,6 +88,21 @@ const FORWARDING: Setup = Setup {
     ..LOOP
 };
 pub const STYLES: [Setup; 5] = [TICKS, TEXTBOOK, LOOP, POLLING, FORWARDING];
+pub const HABITS: [Setup; 4] = [
+    with_habit("slow", Habit::Slow),
+    with_habit("lazy", Habit::Lazy),
+    with_habit("counts-at-timeout", Habit::CountsAtTimeout),
+    with_habit("sleeps", Habit::Sleeps),
+];
+
+const fn with_habit(name: &'static str, habit: Habit) -> Setup {
+    Setup {
+        name,
+        habit,
+        timers: Timers::AfterInput,
+        ..TEXTBOOK
+    }
+}
 
 const RAFT_BUGS: &str = "no-log-check last-term-only longest-log vote-twice stale-vote append-clears-vote \
     no-previous-term keep-conflicts always-truncate accept-old-leader figure-8 minority-commit commit-past-append \
@@ -89,6 +120,10 @@ const NEED_FIVE_NODES: &str =
     "stale-match stale-append-response count-duplicates accept-keeps-promise stale-accepted";
 
 impl Setup {
+    pub fn slowness(&self) -> u64 {
+        if self.habit == Habit::Slow { 100 } else { 1 }
+    }
+
     pub fn has_leases(&self) -> bool {
         self.bug.contains("lease")
     }

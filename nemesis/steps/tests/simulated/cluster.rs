@@ -8,9 +8,9 @@ use steps::{
     Action, Call, Fate, Message, Options, Outcome, ProgressCheck, Quorums, Step, Stepper, Stopped, Trace,
 };
 
-use crate::node::{Node, Output, Timer};
-use crate::style::{Bug, Habit, Learning, Style, Transport};
-use crate::wire::{Kind, Packet};
+use super::node::{Node, Output, Timer};
+use super::style::{Bug, Habit, Learning, Style, Transport};
+use super::wire::{Kind, Packet};
 
 struct Connection {
     dialer: usize,
@@ -57,7 +57,7 @@ impl Cluster {
     pub fn search_options(&self, may_cut_power: bool) -> Options {
         let proposers: Vec<usize> = self.style.proposer_nodes().collect();
         let acceptors = Vec::from_iter(0..self.style.acceptors);
-        let is_unanimous = self.style.gathering == crate::style::Gathering::Unanimous;
+        let is_unanimous = self.style.gathering == super::style::Gathering::Unanimous;
         let mut roles = vec![(
             acceptors,
             if is_unanimous {

@@ -5,7 +5,6 @@
 mod cluster;
 mod node;
 mod proposer;
-mod rates;
 mod scripts;
 mod search;
 mod shrinking;

@@ -1,8 +1,8 @@
 //! A simulated node: its storage, timers, acceptor and learner. `proposer` has the rest.
 
-use crate::proposer::Proposer;
-use crate::style::{Bug, Gathering, Habit, Learning, Refusals, Style};
-use crate::wire::{Kind, Packet};
+use super::proposer::Proposer;
+use super::style::{Bug, Gathering, Habit, Learning, Refusals, Style};
+use super::wire::{Kind, Packet};
 
 pub const LEASE_MS: u64 = 300;
 

@@ -1,8 +1,8 @@
 //! The proposer of a simulated node. It serves one call at a time.
 
-use crate::node::{LEASE_MS, Node, Output, Timer};
-use crate::style::{Bug, Gathering, Habit, Learning, Refusals, Transport};
-use crate::wire::{Kind, Packet};
+use super::node::{LEASE_MS, Node, Output, Timer};
+use super::style::{Bug, Gathering, Habit, Learning, Refusals, Transport};
+use super::wire::{Kind, Packet};
 
 #[derive(Default)]
 pub struct Proposer {

@@ -4,6 +4,9 @@
 //! that the style cannot have the bug. `?` means that the bug was not found; many of these bugs are harmless in
 //! their style. `rates` measures with more seeds.
 
+use steps::{Search, Stepper};
+
+use crate::cluster::Cluster;
 use crate::find;
 use crate::style::{BUGS, STYLES, Style};
 
@@ -33,4 +36,25 @@ fn each_bug_is_found_in_the_recorded_round() {
     }
     lines.push(format!("{found} of {admitted} found within {ROUNDS} rounds"));
     insta::assert_snapshot!(lines.join("\n"));
+}
+
+#[test]
+fn each_style_is_recognised_as_recorded() {
+    let mut table = String::new();
+    for style in STYLES {
+        let mut cluster = Cluster::new(style, None, 10);
+        let mut search = Search::new(cluster.search_options(true), 10);
+        for _ in 0..50 {
+            search.run_round(&mut cluster).unwrap();
+            assert!(!cluster.trace().is_violation, "{}", style.name);
+        }
+        let report = search.report();
+        table += &format!(
+            "{:16} {} {:?}\n",
+            style.name,
+            report.summary(),
+            report.plans_missed
+        );
+    }
+    insta::assert_snapshot!(table);
 }

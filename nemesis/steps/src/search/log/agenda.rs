@@ -66,8 +66,10 @@ impl Plan {
     fn obstacle(&self, options: &Options, profile: &Profile) -> Option<&'static str> {
         self.needs.iter().find_map(|need| match need {
             Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
-            Need::VisibleVictory => (profile.is_known() && profile.broadcasts().is_none())
-                .then_some("only a write shows that a node has won an election"),
+            Need::VisibleVictory => {
+                (profile.is_known() && profile.broadcasts().is_none() && profile.untried_sign().is_none())
+                    .then_some("only a write shows that a node has won an election")
+            }
         })
     }
 }

@@ -1,16 +1,15 @@
 //! The moves that deliver messages.
 
 use super::moves::{Talk, Until};
-use super::player::{HEARTBEAT_MS, Player, Standing};
+use super::player::{Player, Standing};
 use crate::search::Played;
 use crate::trace::{Action, Call, Fate, Message};
 
 /// The most deliveries of a move, for each peer.
 const DELIVERIES_MAX: usize = 60;
-/// The most times that a leader's timers fire for the sake of its calls.
-const WAITS_MAX: usize = 2;
-/// The time that a peer gets to send what it has queued.
-const FLUSH_MS: u64 = 30;
+/// A leader's timers fire this often for the sake of its calls, and then until its patience ends.
+const WAITS_MIN: usize = 2;
+const WAITS_MAX: usize = 60;
 /// The most messages that arrive late in one move.
 const LATE_MAX: usize = 4;
 
@@ -56,7 +55,7 @@ impl Player<'_> {
     }
 
     /// The oldest message to a leader that a fresh message or a call has caused at a peer.
-    fn response(&self, leader: usize, peer: usize) -> Option<usize> {
+    pub(super) fn response(&self, leader: usize, peer: usize) -> Option<usize> {
         let (trace, began) = (self.trace(), self.began[leader]);
         let is_fresh = |index: usize| {
             let sent = trace.input_step(trace.first_sent(index));
@@ -91,10 +90,11 @@ impl Player<'_> {
     /// Delivers all messages among these nodes, old or fresh.
     pub(super) fn deliver_within(&mut self, group: &[usize]) -> Played {
         for _ in 0..DELIVERIES_MAX * group.len() {
-            let Some(message) = self.next_within(group) else {
-                break;
-            };
-            self.deliver(message)?;
+            match self.next_within(group) {
+                Some(message) => self.deliver(message)?,
+                None if self.unblock(group)? => {}
+                None => break,
+            }
         }
         Ok(())
     }
@@ -102,9 +102,10 @@ impl Player<'_> {
     pub(super) fn talk(&mut self, talk: &Talk) -> Played {
         let (leader, start) = (talk.leader, self.now());
         let group = [&[leader], &talk.peers[..]].concat();
-        let (mut waits, mut cuts_power) = (0, talk.cuts_power);
-        for _ in 0..DELIVERIES_MAX * talk.peers.len() {
-            if self.is_done(talk, &group, start) {
+        let (mut waits, mut waited_ms, mut cuts_power) = (0, 0, talk.cuts_power);
+        let (turns, mut is_beating) = (if talk.is_open { 2 * group.len() } else { 1 }, true);
+        for step in 0.. {
+            if self.is_done(talk, &group, start) || step >= (DELIVERIES_MAX + 3 * waits) * talk.peers.len() {
                 break;
             }
             let next = self.next_fresh(leader, &talk.peers, talk.is_reversed);
@@ -119,18 +120,37 @@ impl Player<'_> {
                 } else {
                     self.deliver(message)?;
                 }
-            } else if talk.until != Until::Responses {
-                break;
-            } else if talk.is_open && waits < 2 * WAITS_MAX * group.len() {
-                let node = group[waits % group.len()];
-                self.wait(node, if node == leader { HEARTBEAT_MS } else { FLUSH_MS })?;
-                waits += 1;
-            } else if waits < WAITS_MAX {
-                self.wait(leader, HEARTBEAT_MS)?;
-                waits += 1;
-            } else {
-                break;
+            } else if !self.unblock(&group)? {
+                let is_patient = is_beating && waited_ms < self.pace.patience_ms() && waits < WAITS_MAX;
+                let has_turn = waits < WAITS_MIN * turns;
+                if talk.until != Until::Responses || !(has_turn || is_patient) {
+                    break;
+                }
+                let node = group[if talk.is_open && has_turn {
+                    waits % group.len()
+                } else {
+                    0
+                }];
+                self.wait(
+                    node,
+                    if node == leader {
+                        self.pace.heartbeat_limit_ms()
+                    } else {
+                        self.pace.flush_ms()
+                    },
+                )?;
+                // A node that waits for a whole election timeout is no leader.
+                is_beating &= self.last_elapsed_ms() <= self.pace.pulse_ms();
+                (waits, waited_ms) = (waits + 1, waited_ms + self.last_elapsed_ms());
             }
+        }
+        if self
+            .trace()
+            .calls
+            .iter()
+            .any(|call| call.is_ok() && call.ended >= Some(start))
+        {
+            self.pace.record_response(waited_ms);
         }
         Ok(())
     }
@@ -151,6 +171,9 @@ impl Player<'_> {
     }
 
     pub(super) fn withhold(&mut self, leader: usize, peer: usize) -> Played {
+        if self.requests(leader, peer).is_empty() {
+            self.unblock(&[leader, peer])?;
+        }
         for message in self.requests(leader, peer) {
             if self.standings[leader] == Standing::Leading {
                 self.standings[peer] = Standing::Following;

@@ -1,7 +1,7 @@
 //! Makes a chosen node the leader, with the votes of a chosen group.
 
 use super::moves::{Election, Method, Sign, Talk, Until};
-use super::player::{ELECTION_MS, Player, Standing};
+use super::player::{Player, Standing};
 use crate::search::Played;
 use crate::trace::Operation;
 
@@ -10,6 +10,8 @@ const DELIVERIES_MAX: usize = 20;
 
 /// The most waits of a voter before an attempt.
 const LOYALTY_WAITS_MAX: usize = 4;
+/// The most waits for a timeout. A wait has a limited number of ticks, which a program may count.
+const TIMEOUT_WAITS_MAX: usize = 3;
 
 /// The result of an election.
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +19,7 @@ pub(super) struct Victory {
     pub(super) leader: usize,
     /// The index of the attempt that succeeded.
     pub(super) attempt: usize,
-    /// How often responses had made the leader broadcast when it accepted a write.
+    /// How often responses had made the leader broadcast when it accepted a write. 0 if its victory caused no broadcast.
     pub(super) broadcasts: usize,
 }
 
@@ -51,12 +53,20 @@ impl Player<'_> {
 
     /// Fires the election timer of a node. A node that believes that it leads sends a heartbeat instead.
     pub(super) fn time_out(&mut self, node: usize) -> Played {
+        self.unblock(&[node])?;
         self.began[node] = self.now();
-        self.wait(node, ELECTION_MS)?;
+        for _ in 0..TIMEOUT_WAITS_MAX {
+            self.wait(node, self.pace.timeout_limit_ms())?;
+            if self.has_output() {
+                break;
+            }
+        }
         let standing = std::mem::replace(&mut self.standings[node], Standing::WithoutLeader);
-        if standing == Standing::Following || self.began[node] == 0 {
-            self.timeouts_ms
-                .push(self.trace().steps[self.began[node]].elapsed_ms);
+        let elapsed_ms = self.trace().steps[self.began[node]].elapsed_ms;
+        if self.has_output() && standing == Standing::Following {
+            self.pace.record_timeout(elapsed_ms);
+        } else if self.has_output() && self.began[node] == 0 {
+            self.pace.record_first_timeout(elapsed_ms);
         }
         Ok(())
     }
@@ -86,16 +96,16 @@ impl Player<'_> {
         self.time_out(candidate)
     }
 
-    /// Runs the timers of a voter for a time, or with the longest limit until it sends something.
-    fn outlast_loyalty(&mut self, voter: usize, limit_ms: u64) -> Played {
-        let mut left_ms = limit_ms;
+    /// Runs the timers of a voter for a time, or else until it sends something.
+    fn outlast_loyalty(&mut self, voter: usize, limit_ms: Option<u64>) -> Played {
+        let mut left_ms = limit_ms.unwrap_or(self.pace.timeout_limit_ms());
         for _ in 0..LOYALTY_WAITS_MAX {
             let (known, step) = (self.trace().messages.len(), self.now());
             self.wait(voter, left_ms)?;
             let elapsed_ms = self.trace().steps[step].elapsed_ms;
             left_ms = left_ms.saturating_sub(elapsed_ms);
             // An early message is no campaign, but perhaps a check of a connection.
-            let is_campaign = limit_ms == ELECTION_MS || 4 * elapsed_ms >= 3 * limit_ms;
+            let is_campaign = limit_ms.is_none_or(|limit_ms| 4 * elapsed_ms >= 3 * limit_ms);
             if self.trace().messages.len() > known && is_campaign {
                 self.standings[voter] = Standing::WithoutLeader;
             }
@@ -120,8 +130,13 @@ impl Player<'_> {
         let (candidate, voters) = (election.group[0], &election.group[1..]);
         let (mut probed, mut has_disturbed) = (0, false);
         for _ in 0..DELIVERIES_MAX * election.group.len() {
-            let broadcasts = self.broadcasts(candidate);
-            let next = self.next_fresh(candidate, voters, false);
+            if self.next_fresh(candidate, voters, false).is_none() {
+                self.unblock(&election.group)?;
+            }
+            let (broadcasts, next) = (
+                self.broadcasts(candidate),
+                self.next_fresh(candidate, voters, false),
+            );
             match &election.sign {
                 Sign::Broadcasts(needed) if broadcasts >= *needed => {
                     return Ok(Some((candidate, broadcasts)));
@@ -131,12 +146,23 @@ impl Player<'_> {
                     self.disturb_votes(election)?;
                     continue;
                 }
+                Sign::Heartbeat { .. } if !has_disturbed => {
+                    has_disturbed = true;
+                    self.disturb_votes(election)?;
+                    continue;
+                }
+                Sign::Heartbeat { timeouts }
+                    if next.is_none() || self.has_asked_in_turn(candidate, voters) =>
+                {
+                    let has_won = next.is_some() || self.has_pulse(candidate, *timeouts)?;
+                    return Ok(has_won.then_some((candidate, broadcasts + 1)));
+                }
                 Sign::Completes(write) if broadcasts > probed || next.is_none() => {
-                    probed = broadcasts;
+                    let is_announced = std::mem::replace(&mut probed, broadcasts) < broadcasts;
                     self.call(candidate, write)?;
                     if !self.is_refused() {
                         let has_won = self.complete(candidate, &election.group)?;
-                        return Ok(has_won.then_some((candidate, broadcasts)));
+                        return Ok(has_won.then_some((candidate, if is_announced { broadcasts } else { 0 })));
                     }
                 }
                 _ => {}
@@ -145,6 +171,28 @@ impl Player<'_> {
             self.deliver(message)?;
         }
         Ok(None)
+    }
+
+    /// Whether a candidate that calls one peer after another has got the responses of its voters.
+    fn has_asked_in_turn(&self, candidate: usize, voters: &[usize]) -> bool {
+        let trace = self.trace();
+        let has_responded = |&voter: &usize| {
+            let mut arrived = (self.began[candidate]..self.now()).filter_map(|step| trace.delivered(step));
+            self.response(candidate, voter).is_none()
+                && arrived
+                    .any(|index| (trace.messages[index].from, trace.messages[index].to) == (voter, candidate))
+        };
+        self.pace.blocks() == Some(true) && voters.iter().all(has_responded)
+    }
+
+    /// Lets a node time out this often, and returns whether it then sends as soon as a leader would.
+    fn has_pulse(&mut self, node: usize, timeouts: usize) -> Played<bool> {
+        for _ in 0..timeouts {
+            self.time_out(node)?;
+        }
+        self.unblock(&[node])?;
+        self.wait(node, self.pace.pulse_ms())?;
+        Ok(self.has_output())
     }
 
     fn disturb_votes(&mut self, election: &Election) -> Played {
@@ -163,7 +211,8 @@ impl Player<'_> {
     /// How often a message has made a node address a third node, since its campaign began.
     fn broadcasts(&self, node: usize) -> usize {
         let trace = self.trace();
-        let steps = self.began[node]..self.now();
+        // A node that calls its peers in turn addresses a third node after every response.
+        let steps = (self.began[node]..self.now()).filter(|_| self.pace.blocks() != Some(true));
         steps
             .filter(|&step| trace.actor(step) == Some(node) && trace.is_relay(step))
             .count()

@@ -66,8 +66,8 @@ pub(super) enum Method {
     Timeout,
     /// The candidate times out twice, to get ahead of voters that have timed out too.
     TwoTimeouts,
-    /// The voters first wait for at most this many milliseconds, so that they give up their leader.
-    VotersFirst(u64),
+    /// The voters first wait for this many milliseconds, or else until they time out, so that they give up their leader.
+    VotersFirst(Option<u64>),
     /// All members time out in turn, and all their messages arrive. Any member may win.
     Open,
 }
@@ -78,6 +78,9 @@ pub(super) enum Sign {
     /// Responses have made the candidate broadcast this often: once, or twice with pre-vote. The new leader has then
     /// replicated nothing.
     Broadcasts(usize),
+    /// After the votes, the candidate sends again sooner than it could time out. Its timer first fires `timeouts`
+    /// times, because some programs count their votes only then.
+    Heartbeat { timeouts: usize },
     /// The candidate completes this write.
     Completes(Operation),
 }

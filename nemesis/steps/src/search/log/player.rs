@@ -2,18 +2,15 @@
 
 use super::election::Victory;
 use super::moves::Move;
-use super::polling::Polling;
+use super::pace::Pace;
 use super::simplify::PlayedMove;
 use crate::progress::{self, Rigour, Service};
 use crate::search::{End, Played};
 use crate::stepper::Stepper;
-use crate::trace::{Action, Operation, Trace};
+use crate::trace::{Action, Operation, POLL_MS, Trace};
 
 /// The most steps that a player performs.
 const STEPS_MAX: usize = 900;
-/// The limits of a wait for an election timeout, and for a heartbeat or a retransmission.
-pub(super) const ELECTION_MS: u64 = 10_000;
-pub(super) const HEARTBEAT_MS: u64 = 1000;
 
 pub(super) struct Player<'a> {
     stepper: &'a mut dyn Stepper,
@@ -21,9 +18,7 @@ pub(super) struct Player<'a> {
     pub(super) began: Vec<usize>,
     pub(super) standings: Vec<Standing>,
     pub(super) duplicates: bool,
-    pub(super) polling: Polling,
-    /// How long nodes took to time out after they had heard a leader, in milliseconds.
-    pub(super) timeouts_ms: Vec<u64>,
+    pub(super) pace: Pace,
     /// The number of steps after which the round is over.
     pub(super) steps_max: usize,
     pub(super) rigour: Rigour,
@@ -40,14 +35,13 @@ pub(super) enum Standing {
 }
 
 impl<'a> Player<'a> {
-    pub(super) fn new(stepper: &'a mut dyn Stepper, polling: Polling) -> Player<'a> {
+    pub(super) fn new(stepper: &'a mut dyn Stepper, pace: Pace) -> Player<'a> {
         let trace = stepper.trace();
         Player {
             began: vec![0; trace.nodes.len()],
             standings: vec![Standing::WithoutLeader; trace.nodes.len()],
             duplicates: false,
-            polling,
-            timeouts_ms: Vec::new(),
+            pace,
             steps_max: trace.steps.len() + STEPS_MAX,
             rigour: Rigour::Confirmed,
             moves: Vec::new(),
@@ -74,7 +68,10 @@ impl<'a> Player<'a> {
         match next {
             Move::Elect(election) => return self.elect(&election),
             Move::Campaign(node) => self.time_out(node)?,
-            Move::Heartbeat(node) => self.wait(node, HEARTBEAT_MS)?,
+            Move::Heartbeat(node) => {
+                self.unblock(&[node])?;
+                self.wait(node, self.pace.heartbeat_limit_ms())?;
+            }
             Move::Wait(node, limit_ms) => self.wait(node, limit_ms)?,
             Move::Call(node, operation) => self.call(node, &operation)?,
             Move::Talk(talk) => self.talk(&talk)?,
@@ -120,7 +117,7 @@ impl<'a> Player<'a> {
         self.stepper.perform(action)?;
         self.check()?;
         match action {
-            Action::Deliver { .. } if self.has_output() => self.polling.is_ruled_out = true,
+            Action::Deliver { .. } if self.has_output() => self.pace.polling.is_ruled_out = true,
             Action::Deliver { message } => self.let_poll(self.trace().messages[message].to)?,
             _ => {}
         }
@@ -135,17 +132,31 @@ impl<'a> Player<'a> {
     }
 
     fn let_poll(&mut self, node: usize) -> Played {
-        if let Some(limit_ms) = self.polling.limit_ms().filter(|_| !self.has_output()) {
+        if self.has_output() {
+            return Ok(());
+        }
+        if let Some(limit_ms) = self.pace.polling.limit_ms() {
             self.wait(node, limit_ms)?;
             if self.has_output() {
-                self.polling.record(self.trace().steps[self.now() - 1].elapsed_ms);
+                self.pace.polling.record(self.last_elapsed_ms());
+            } else {
+                self.pace.polling.record_miss();
             }
+        } else if self.trace().spinning.contains(&node)
+            || (0..self.now() - 1).all(|step| self.trace().actor(step) != Some(node))
+        {
+            // The node may have been paused too early, or may still sleep after its start.
+            self.wait(node, POLL_MS)?;
         }
         Ok(())
     }
 
+    pub(super) fn last_elapsed_ms(&self) -> u64 {
+        self.trace().steps.last().map_or(0, |step| step.elapsed_ms)
+    }
+
     /// Whether a message was sent or a call ended in the last step.
-    fn has_output(&self) -> bool {
+    pub(super) fn has_output(&self) -> bool {
         let (trace, step) = (self.trace(), self.now() - 1);
         let actor = trace.actor(step);
         let mut sent = trace

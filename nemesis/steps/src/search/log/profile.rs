@@ -8,21 +8,22 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::election::Victory;
-use super::moves::Method;
-use super::player::ELECTION_MS;
-use super::polling::Polling;
+use super::moves::{Method, Sign};
+use super::pace::Pace;
 use crate::trace::{Action, Trace};
 
 /// The number of observations from which the search draws a conclusion.
 const SAMPLES_MIN: usize = 3;
+/// The most rounds that look for a sign of victory.
+const SIGN_TRIALS_MAX: usize = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Profile {
     /// The elections of surveys in which the voters had a leader.
     victories: Vec<Victory>,
-    /// How long nodes took to time out after they had heard a leader.
-    pub(super) timeouts_ms: Vec<u64>,
-    pub(super) polling: Polling,
+    /// For a system whose victories cause no broadcast: the sign that has worked, and the number of trials.
+    heartbeat: Option<Sign>,
+    sign_trials: usize,
     /// For each plan and choice, how much less often the choice was drawn than its probability says.
     pub(super) owed: HashMap<(&'static str, &'static Location<'static>), f64>,
     /// How many calls at a follower were not refused, and how many were.
@@ -33,13 +34,13 @@ pub(super) struct Profile {
 
 impl Profile {
     /// The attempts of a survey, from the cheapest method to the most general.
-    pub(super) fn all_methods(&self) -> Vec<Method> {
+    pub(super) fn all_methods(loyalty_ms: u64) -> Vec<Method> {
         let simple = [Method::Timeout, Method::Timeout, Method::TwoTimeouts];
-        let loyal = [Method::VotersFirst(self.loyalty_ms()); 2];
+        let loyal = [Method::VotersFirst(Some(loyalty_ms)); 2];
         [
             &simple[..],
             &loyal,
-            &[Method::VotersFirst(ELECTION_MS); 2],
+            &[Method::VotersFirst(None); 2],
             &[Method::Open; 6],
         ]
         .concat()
@@ -62,7 +63,7 @@ impl Profile {
     /// The method that usually wins, and the number of attempts with it.
     fn usual_method(&self) -> Option<(Method, usize)> {
         let attempt = self.median(|victory| victory.attempt)?;
-        let methods = self.all_methods();
+        let methods = Profile::all_methods(0);
         let method = methods[attempt];
         let attempts = methods[..=attempt]
             .iter()
@@ -74,6 +75,27 @@ impl Profile {
     pub(super) fn broadcasts(&self) -> Option<usize> {
         self.median(|victory| victory.broadcasts)
             .filter(|&count| count > 0 && !self.is_open())
+            .or(self.heartbeat.as_ref().map(|_| 1))
+    }
+
+    /// The sign that a candidate has broadcast this often.
+    pub(super) fn sign(&self, broadcasts: usize) -> Sign {
+        self.heartbeat
+            .clone()
+            .filter(|_| broadcasts > 0)
+            .unwrap_or(Sign::Broadcasts(broadcasts))
+    }
+
+    /// The next sign to try, if so far only a write shows a victory.
+    pub(super) fn untried_sign(&self) -> Option<Sign> {
+        let is_due = self.is_known() && !self.is_open() && self.broadcasts().is_none();
+        (is_due && self.sign_trials < SIGN_TRIALS_MAX).then_some(Sign::Heartbeat {
+            timeouts: self.sign_trials % 2,
+        })
+    }
+
+    pub(super) fn record_sign_trial(&mut self, working: Option<Sign>) {
+        (self.heartbeat, self.sign_trials) = (working, self.sign_trials + 1);
     }
 
     /// Whether an election needs the timers and messages of all members.
@@ -105,39 +127,16 @@ impl Profile {
     }
 
     /// The methods of the attempts of an election. A candidate with an old term needs one attempt to learn that.
-    pub(super) fn methods(&self, rng: &mut ChaCha8Rng) -> Vec<Method> {
+    pub(super) fn methods(&self, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Method> {
         match self.usual_method().unwrap_or((Method::Timeout, 1)) {
             (Method::Open, attempts) => vec![Method::Open; attempts + 2],
-            (Method::VotersFirst(_), 2..) => vec![Method::VotersFirst(self.loyalty_ms()); 3],
+            (Method::VotersFirst(_), 2..) => vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3],
             (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
-                vec![Method::VotersFirst(self.loyalty_ms()), Method::Timeout]
+                vec![Method::VotersFirst(Some(pace.loyalty_ms())), Method::Timeout]
             }
             (Method::Timeout, 1) => vec![Method::Timeout, Method::TwoTimeouts],
             _ => vec![Method::Timeout, Method::Timeout, Method::TwoTimeouts],
         }
-    }
-
-    /// A time after which a voter has given up its leader, but has seldom begun a campaign.
-    pub(super) fn loyalty_ms(&self) -> u64 {
-        let mut timeouts = self.timeouts_ms.clone();
-        timeouts.retain(|&ms| ms < ELECTION_MS);
-        // Election timeouts usually vary by a factor of two. Shorter waits have ended with other messages.
-        let longest = timeouts.iter().copied().max().unwrap_or(0);
-        timeouts.retain(|&ms| 5 * ms >= 2 * longest);
-        timeouts.sort_unstable();
-        timeouts
-            .get(timeouts.len() / 5)
-            .map_or(ELECTION_MS, |&ms| ms.max(1))
-    }
-
-    /// A long election timeout of this system.
-    pub(super) fn election_ms(&self) -> u64 {
-        let mut timeouts = Vec::from_iter(self.timeouts_ms.iter().copied().filter(|&ms| ms < ELECTION_MS));
-        timeouts.sort_unstable();
-        timeouts
-            .get(timeouts.len() * 3 / 4)
-            .copied()
-            .unwrap_or(ELECTION_MS)
     }
 
     /// Learns from an election of a survey. Only the first election of a round is easier than others.

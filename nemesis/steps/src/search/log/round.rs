@@ -11,10 +11,10 @@ use super::ledger::Ledger;
 use super::moves::{Election, Method, Move, Sign, Talk, Until};
 use super::player::{Player, Standing};
 use super::profile::Profile;
-use crate::search::Played;
 use crate::search::majorities::Majorities;
+use crate::search::{End, Played};
 use crate::stepper::Options;
-use crate::trace::Crash;
+use crate::trace::{Call, Crash};
 
 /// The number of elections in a round that only watches them.
 const SURVEY_ELECTIONS: usize = 4;
@@ -75,11 +75,16 @@ impl<'a> Round<'a> {
 
     /// Plays a plan, or without a plan a survey. Then checks the progress.
     pub(super) fn play(&mut self, plan: Option<&Plan>) -> Played {
-        match plan {
-            Some(plan) => self.play_plan(plan)?,
-            None => self.survey()?,
+        let played = match (plan, self.profile.untried_sign()) {
+            (Some(plan), _) => self.play_plan(plan),
+            (None, Some(sign)) => return self.try_sign(sign),
+            (None, None) => self.survey(),
+        };
+        match played {
+            // Nodes that are stuck may use up the steps of the round.
+            Err(End::Over) if !self.player.trace().has_finding() => self.player.steps_max *= 2,
+            played => played?,
         }
-        self.profile.timeouts_ms.append(&mut self.player.timeouts_ms);
         self.check_majorities()
     }
 
@@ -104,7 +109,10 @@ impl<'a> Round<'a> {
             nodes.sort_by_key(|&node| Some(node) == self.ledger.leader());
             let group = &nodes[..self.majority()];
             let had_leader = self.ledger.leader().is_some();
-            let (methods, start) = (self.profile.all_methods(), self.player.now());
+            let (methods, start) = (
+                Profile::all_methods(self.player.pace.loyalty_ms()),
+                self.player.now(),
+            );
             let Some(victory) = self
                 .player
                 .play(Move::Elect(self.election(group, methods, None)))?
@@ -112,12 +120,26 @@ impl<'a> Round<'a> {
                 break;
             };
             self.profile.record(victory, had_leader);
-            self.profile.timeouts_ms.append(&mut self.player.timeouts_ms);
+
             self.ledger.reigns.push((start, victory.leader));
             let peers = others(&nodes, victory.leader);
             self.audit(victory.leader, &others(group, victory.leader), 3)?;
             self.update_all(victory.leader, &peers)?;
         }
+        Ok(())
+    }
+
+    /// Finds out whether a sign shows the victory in the first election, which nothing disturbs.
+    fn try_sign(&mut self, sign: Sign) -> Played {
+        let mut group = self.shuffled_nodes();
+        group.truncate(self.majority());
+        let leader = self.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?;
+        if let Some(leader) = leader {
+            self.write(leader)?;
+            self.talk(leader, &group[1..], Until::Responses)?;
+        }
+        let has_served = self.player.trace().calls.iter().any(Call::is_ok);
+        self.profile.record_sign_trial(has_served.then_some(sign));
         Ok(())
     }
 
@@ -193,7 +215,7 @@ impl<'a> Round<'a> {
             ..Election::new(
                 group.to_vec(),
                 methods,
-                broadcasts.map_or_else(probe, Sign::Broadcasts),
+                broadcasts.map_or_else(probe, |count| self.profile.sign(count)),
             )
         }
     }
@@ -209,7 +231,10 @@ impl<'a> Round<'a> {
             let duplicates = self.chance(0.6);
             self.make(Move::Duplicates(duplicates))?;
         }
-        let (methods, is_late) = (self.profile.methods(self.rng), self.faults.late_messages);
+        let (methods, is_late) = (
+            self.profile.methods(&self.player.pace, self.rng),
+            self.faults.late_messages,
+        );
         let election = Election {
             has_old_votes: is_late && self.chance(0.5),
             bystander: outsiders

@@ -25,7 +25,8 @@ impl Round<'_> {
         else {
             return Ok(());
         };
-        let span_ms = quorums.span_ms(TIMEOUTS_PER_SPAN * self.profile.election_ms());
+        let span_ms = quorums
+            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.patience_ms()));
         let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
         nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
         if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {

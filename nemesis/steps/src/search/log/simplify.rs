@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use super::moves::{Move, Until};
+use super::pace::Pace;
 use super::player::Player;
-use super::polling::Polling;
 use crate::progress::Rigour;
 use crate::search::End;
 use crate::shrink::{Cut, Kind, Odds};
@@ -18,7 +18,7 @@ pub(super) type PlayedMove = (usize, Move);
 pub(super) fn simplify(
     mut moves: Vec<PlayedMove>,
     mut trace: Trace,
-    polling: Polling,
+    pace: &Pace,
     stepper: &mut impl Stepper,
     report: impl Fn(&Trace),
 ) -> Trace {
@@ -39,7 +39,7 @@ pub(super) fn simplify(
         if cuts.is_empty() || stepper.begin_round().is_err() {
             return trace;
         }
-        let mut player = Player::new(stepper, polling);
+        let mut player = Player::new(stepper, pace.clone());
         (player.steps_max, player.rigour) = (trace.lead_up(), Rigour::Quick);
         if let Err(End::Stopped) = kept
             .iter()

@@ -416,7 +416,7 @@ pub(super) fn forgotten_lease(round: &mut Round<'_>) -> Played {
     // The restart may lose an earlier request, so `b` may also be just about to time out.
     let asks_later = round.chance(0.5);
     round.make(if asks_later {
-        Move::Wait(b.leader, round.profile.loyalty_ms())
+        Move::Wait(b.leader, round.player.pace.loyalty_ms())
     } else {
         Move::Campaign(b.leader)
     })?;

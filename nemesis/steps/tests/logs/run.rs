@@ -1,0 +1,89 @@
+//! One search on a simulated system.
+
+use super::cluster::{Cluster, Replica};
+use super::styles::Setup;
+use super::{multi_paxos, raft};
+use steps::{Options, Quorums, Script, Search, SearchReport, Stepper, Store, Trace};
+
+/// The work of the stepped half of a default minute, and of shrinking. See [`Cluster::budget`].
+pub const SEARCH_BUDGET: i64 = 12_000;
+const SHRINK_BUDGET: i64 = 7000;
+
+/// The result of a search.
+pub struct Run {
+    pub report: SearchReport,
+    /// The round that ended in a stall.
+    pub stall: Option<Trace>,
+    /// The work until a violation. `None` without one.
+    pub cost: Option<i64>,
+    /// The last round, or the shrunk round.
+    pub trace: Trace,
+    /// Whether the script of the trace has the finding.
+    pub replays: bool,
+}
+
+pub fn options(setup: Setup) -> Options {
+    let nodes = Vec::from_iter(0..setup.nodes);
+    Options {
+        store: Some(Store::Registers { has_cas: true }),
+        proposers: nodes.clone(),
+        readers: nodes.clone(),
+        learners: Vec::new(),
+        quorums: Some(Quorums {
+            roles: vec![(nodes.clone(), setup.nodes / 2 + 1)],
+            must_reconnect: true,
+            ..Quorums::default()
+        }),
+        crashable: nodes,
+        proposals_start_nodes: false,
+        may_reset: true,
+        may_duplicate: true,
+        may_kill: true,
+        may_cut_power: setup.bug.contains("sync"),
+    }
+}
+
+pub fn run(setup: Setup, seed: u64, shrinks: bool) -> Run {
+    if setup.is_raft {
+        run_on::<raft::Raft>(setup, seed, shrinks)
+    } else {
+        run_on::<multi_paxos::MultiPaxos>(setup, seed, shrinks)
+    }
+}
+
+fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
+    let mut cluster = Cluster::<R>::new(setup, seed, SEARCH_BUDGET);
+    let mut search = Search::new(options(setup), seed);
+    let mut stall = None;
+    while search.run_round(&mut cluster).is_ok() && !cluster.trace().is_violation {
+        if cluster.trace().has_finding() {
+            // As in a real run, a stall must not hide a wrong answer.
+            stall = Some(cluster.trace().clone());
+            search.end_progress_checks();
+        }
+    }
+    let mut run = Run {
+        report: search.report(),
+        stall,
+        cost: cluster
+            .trace()
+            .is_violation
+            .then_some(SEARCH_BUDGET - cluster.budget),
+        trace: cluster.trace().clone(),
+        replays: false,
+    };
+    if shrinks && run.cost.is_some() {
+        (cluster.is_repeating, cluster.budget) = (true, SHRINK_BUDGET / 2);
+        run.trace = search.simplify(run.trace, &mut cluster, |_| {});
+        cluster.budget = cluster.budget.max(0) + SHRINK_BUDGET / 2;
+        run.trace = steps::shrink(&run.trace, &mut cluster);
+        cluster.budget = SHRINK_BUDGET;
+        let script = Script::from_json(&Script::from_trace(&run.trace).to_json()).unwrap();
+        run.replays = steps::replay(&script, &mut cluster)
+            .unwrap()
+            .first_difference()
+            .is_none()
+            && cluster.trace().has_finding();
+    }
+    run
+}

@@ -1,0 +1,55 @@
+//! Short names for the keys of a stepped round. The true keys are large, so that they differ from those of timed faults.
+
+use super::values::is_whole;
+use regex::{Captures, Regex};
+use std::sync::LazyLock;
+use steps::{KEYS_PER_ROUND, Trace};
+
+/// A smaller key is readable, and could be confused with another number in a message.
+const LARGE_KEY: u64 = 100_000;
+
+/// Descriptors often put a `k` before the key.
+static NUMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new("k?([0-9]+)").expect("the pattern is valid"));
+
+fn are_shortened(trace: &Trace) -> bool {
+    trace.key >= LARGE_KEY && trace.has_keys()
+}
+
+/// `k3` for the key with the offset 3.
+pub fn name(trace: &Trace, offset: u64) -> String {
+    if are_shortened(trace) {
+        format!("k{offset}")
+    } else {
+        trace.key.saturating_add(offset).to_string()
+    }
+}
+
+/// Replaces each key of the round by the name of the offset that `offset_of` gives for its own offset.
+pub fn shorten(trace: &Trace, text: &str, offset_of: impl Fn(u64) -> u64) -> String {
+    let replace = |found: &Captures<'_>| {
+        let whole = found.get_match();
+        let offset = found[1]
+            .parse::<u64>()
+            .ok()
+            .and_then(|key| key.checked_sub(trace.key));
+        let is_key = |offset: &u64| {
+            *offset < KEYS_PER_ROUND
+                && are_shortened(trace)
+                && is_whole(&text[..whole.start()], &text[whole.end()..])
+        };
+        offset
+            .filter(is_key)
+            .map_or(whole.as_str().to_owned(), |offset| name(trace, offset_of(offset)))
+    };
+    NUMBER.replace_all(text, replace).into_owned()
+}
+
+/// Says which key a name stands for.
+pub fn note(trace: &Trace) -> Option<String> {
+    are_shortened(trace).then(|| {
+        format!(
+            "k1 stands for the key {}, k2 for the next, and so on.",
+            trace.key.saturating_add(1)
+        )
+    })
+}
