@@ -11,7 +11,6 @@
 //!
 //! Read next: `models` for the registers, `generate` for the histories.
 
-#[path = "../../../benches/register/generate.rs"]
 mod generate;
 mod models;
 
