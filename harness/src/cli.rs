@@ -63,7 +63,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Test whether a distributed system keeps its promises under faults
+/// Find bugs in your Paxos, Raft or database: run it unchanged under faults, and check what clients saw
 #[derive(Debug, Parser)]
 #[command(name = "harness", version, max_term_width = 100, after_help = AFTER_HELP, args_override_self = true)]
 pub struct Cli {
@@ -80,9 +80,7 @@ Exit codes: 0 valid, 1 violation found, 2 unknown, 254 invalid arguments,
 255 error without a verdict, 130 and 143 stopped.
 
 Every flag can also be set in the environment (--time-limit: HARNESS_TIME_LIMIT) or in harness.toml
-(time-limit = \"5m\", at the top or in a table [test]). --print-config shows the values in effect.
-
-Example:  harness test --nemesis partition";
+(time-limit = \"5m\", at the top or in a table [test]). --print-config shows the values in effect.";
 
 /// The commands.
 #[derive(Debug, Subcommand)]

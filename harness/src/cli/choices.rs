@@ -48,7 +48,7 @@ choices!(LatencyDistribution {
 });
 
 choices!(StepsChoice {
-    Auto = "auto": "For the decree workload, with the default faults or with --nemesis all",
+    Auto = "auto": "For a decree or a key-value store, if the faults and the time limit allow it",
     On = "on": "For a part of the time limit",
     Only = "only": "For the whole time limit",
     Off = "off": "Never",

@@ -6,6 +6,14 @@ use super::Cli;
 use clap::{Arg, Command, CommandFactory};
 use std::fmt::Write;
 
+/// The first commands of a new user, at the top of `harness --help`.
+const FIRST_COMMANDS: &str = "
+  harness test --bug accept-below-promise   see a bug in the built-in Paxos
+  harness docs your-raft                    test your own Raft (or: your-paxos)
+  harness doctor ./system.toml              check your descriptor
+  harness test ./system.toml                search orders of messages, then inject faults
+  harness check history.edn                 check a recorded history";
+
 /// The visible commands by heading, in the order of `harness --help`.
 const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
     (
@@ -34,7 +42,7 @@ const SHORT_HELPS: [(&str, &[(&str, &str)]); 3] = [
 const SYNONYMS: [&str; 2] = ["node", "nodes_file"];
 
 /// The arguments that `harness test -h` shows, by id, each with a text that fits on one line.
-const COMMON_TEST_OPTIONS: [(&str, &str); 16] = [
+const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
     ("system", "Built-in system or descriptor file"),
     ("node_count", "Number of nodes [default: the descriptor's, or 5]"),
     ("image", "Container image to run the nodes in, without Docker"),
@@ -46,6 +54,10 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 16] = [
     ("time_limit", "Duration of the test: 60, 90s, 5m"),
     ("client_timeout", "Timeout of each operation"),
     ("nemesis", "Faults to inject"),
+    (
+        "steps",
+        "Search orders of messages for wrong answers, stalls and crashes",
+    ),
     ("schedule", "Take the faults from a file or scenario"),
     ("fail_fast", "Stop at the first violation"),
     ("seed", "Seed of the operations and faults"),
@@ -79,8 +91,8 @@ const COMMON_EXPORT_OPTIONS: [(&str, &str); 4] = [
 pub fn command() -> Command {
     let command = Cli::command();
     let template = format!(
-        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{}{}\n{{options}}{{after-help}}",
-        grouped_commands(&command),
+        "{{about}}\n{FIRST_COMMANDS}\n\n{{usage-heading}} {{usage}}\n\n{}{{after-help}}\n\n{}\n{{options}}",
+        grouped_commands(&command).trim_end(),
         heading(&command, "Options")
     );
     let shorten = |command: Command, (name, common)| {
@@ -139,6 +151,17 @@ mod tests {
         grouped.sort_unstable();
         assert_eq!(grouped, visible);
         assert!(help(&["harness", "-h"]).contains("Everyday commands:\n  test         Run a system"));
+    }
+
+    #[test]
+    fn the_help_begins_with_valid_commands_and_ends_with_the_options() {
+        let text = help(&["harness", "--help"]);
+        let parts = [FIRST_COMMANDS, "Everyday commands:", "Exit codes:", "Options:"];
+        assert!(parts.map(|part| text.find(part).unwrap()).is_sorted(), "{text}");
+        for line in FIRST_COMMANDS.trim().lines() {
+            let (example, _) = line.trim().split_once("  ").unwrap();
+            command().try_get_matches_from(example.split(' ')).unwrap();
+        }
     }
 
     #[test]

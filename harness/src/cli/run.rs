@@ -235,7 +235,8 @@ pub struct RunArgs {
     #[arg(long, value_name = "DUR", default_value = "500ms", value_parser = parse_interval, help_heading = "Faults")]
     pub nemesis_interval: nemesis::Interval,
 
-    /// Begin with stepped rounds, in which the harness delivers the messages between the nodes one at a time
+    /// Begin with stepped rounds, in which the harness delivers the messages between the nodes one at a time,
+    /// and searches for an order that causes a wrong answer, a stall or a crash (see `harness docs stepped-rounds`)
     #[arg(
         long,
         value_name = "WHEN",
