@@ -17,8 +17,26 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+      # With these files, `cargo install --git` does not compile the same revision again.
+      - name: Restore the harness
+        id: cache
+        uses: actions/cache/restore@v5
+        with:
+          key: harness-${{ runner.arch }}-${{ hashFiles('.github/workflows/*') }}
+          path: |
+            ~/.cargo/bin/harness
+            ~/.cargo/.crates*
       - name: Install the harness
         run: {install}
+      # Comes before the test, so that a job that finds a bug fills the cache too.
+      - name: Save the harness
+        if: steps.cache.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v5
+        with:
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+          path: |
+            ~/.cargo/bin/harness
+            ~/.cargo/.crates*
       # Nodes run in their own namespaces and network.
       - name: Allow namespaces and TUN
         run: |
@@ -33,6 +51,12 @@ jobs:
       - name: Nightly campaign
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: {nightly}
+      # A single file with a name such as 10.0.0.1:7000.json would fail the whole upload.
+      - name: Pack files with special names
+        if: always()
+        run: |
+          cd "$HARNESS_STORE" || exit 0
+          find . -name $'*[":<>|*?\r\n]*' -prune -exec tar -rf special-names.tar --no-unquote --remove-files {} +
       # Failed runs are the most interesting ones. Begin with report.html.
       - name: Upload the reports
         if: always()

@@ -6,7 +6,14 @@
   variables:
     # The directory that the harness writes, and that becomes an artifact.
     HARNESS_STORE: {store}
+    CARGO_INSTALL_ROOT: $CI_PROJECT_DIR/.harness-install
+  # With this directory, `cargo install --git` does not compile the same revision again.
+  cache:
+    key: {prefix: harness, files: [.gitlab-ci.yml]}
+    paths: [.harness-install/]
+    when: always
   before_script:
+    - export PATH="$CARGO_INSTALL_ROOT/bin:$PATH"
     - {install}
     # Shows which faults the runner supports. Without namespaces, proxies connect the nodes.
     - harness doctor || true

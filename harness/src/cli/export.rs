@@ -110,8 +110,8 @@ pub struct InitOptions {
     )]
     pub run: String,
 
-    /// Command that installs the harness in the job [default: a build of the harness's Git repository, whose
-    /// address `init` asks for; in a clone of the harness, a build of that clone]
+    /// Command that installs the harness in the job [default: a cached build of this commit, from a Git
+    /// repository whose address `init` asks for; in a clone of the harness, a build of that clone]
     #[arg(long, value_name = "COMMAND")]
     pub install: Option<String>,
 

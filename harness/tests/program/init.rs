@@ -33,7 +33,8 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
         step.unwrap_or_else(|| panic!("no step has {name}: {value}"))
     };
     says("run", &format!("harness {odd}"));
-    let upload = says("if", "always()");
+    let upload = says("name", "Upload the reports");
+    assert_eq!(field(upload, &["if"]).as_str(), Some("always()"));
     assert!(
         field(upload, &["uses"])
             .as_str()
@@ -46,7 +47,20 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     );
     assert!(!field(&documents[0], &["on", "schedule"]).is_null());
     // This directory is not a clone of the harness, so the user has to name its repository.
-    says("run", "cargo install --locked --git REPOSITORY_URL harness");
+    let install = field(says("name", "Install the harness"), &["run"])
+        .as_str()
+        .unwrap();
+    assert!(
+        install.starts_with("cargo install --locked --git REPOSITORY_URL --rev "),
+        "{install}"
+    );
+    assert_eq!(
+        install.contains("REVISION"),
+        out(&output).contains("REVISION in the job")
+    );
+    // GitHub finds a cache only under the same paths.
+    let cached = |step| field(says("name", step), &["with", "path"]).as_str().unwrap();
+    assert_eq!(cached("Restore the harness"), cached("Save the harness"));
     assert!(
         out(&output).contains("Replace REPOSITORY_URL"),
         "{}",
@@ -67,6 +81,41 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
 }
 
 #[test]
+#[ignore = "needs Bash, find, tar"]
+fn the_job_for_github_packs_the_files_whose_names_an_upload_refuses() {
+    let place = Place::new();
+    let text = out(&place.run(&["init", "--ci", "github", "--print"]));
+    let documents = Yaml::load_from_str(&text).unwrap();
+    let steps = field(&documents[0], &["jobs", "harness", "steps"])
+        .as_sequence()
+        .unwrap();
+    let pack = &steps[steps.len() - 2];
+    assert_eq!(field(pack, &["if"]).as_str(), Some("always()"));
+    let script = place.write("pack.sh", field(pack, &["run"]).as_str().unwrap());
+    let store = place.directory.path().join("my runs");
+    let run = |command: &str| {
+        let output = place
+            .shell(command)
+            .env("HARNESS_STORE", &store)
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", err(&output));
+    };
+    // A job may fail before it has a store.
+    run(&format!("bash -e {script}"));
+    let refused = ["10.0.0.1:7000.json", "n1:7000/log", "two\nlines", "a\\n?"].map(|name| store.join(name));
+    let report = store.join("report.html");
+    fs::create_dir_all(store.join("n1:7000")).unwrap();
+    for file in refused.iter().chain([&report]) {
+        fs::write(file, "data").unwrap();
+    }
+    run(&format!("bash -e {script}"));
+    assert!(report.exists() && !refused.iter().any(|file| file.exists()));
+    run(r#"cd "$HARNESS_STORE" && tar -xf special-names.tar"#);
+    assert!(refused.iter().all(|file| file.exists()));
+}
+
+#[test]
 fn the_job_for_gitlab_always_keeps_the_run_and_reports_junit() {
     let place = Place::new();
     let output = place.run(&["init", "--ci", "gitlab", "--print", ROOT]);
@@ -75,7 +124,7 @@ fn the_job_for_gitlab_always_keeps_the_run_and_reports_junit() {
     let documents = Yaml::load_from_str(&text).unwrap();
     let install = field(&documents[0], &[".harness", "before_script"]);
     assert_eq!(
-        install.as_sequence().unwrap()[0].as_str(),
+        install.as_sequence().unwrap()[1].as_str(),
         Some("cargo install --locked --path harness")
     );
     let artifacts = field(&documents[0], &[".harness", "artifacts"]);

@@ -17,6 +17,8 @@ const INSTALL_FROM_CLONE: &str = "cargo install --locked --path harness";
 /// Stands for the address of the harness's repository until the user replaces it. A variable in the settings of the CI
 /// server would not do, because jobs for pull requests from forks do not get those variables.
 const ADDRESS: &str = "REPOSITORY_URL";
+/// Stands for a commit of the harness, if this build does not know its own.
+const REVISION: &str = "REVISION";
 
 /// The option that writes JUnit results, which GitLab shows.
 const JUNIT: &str = "--junit harness-junit.xml";
@@ -79,9 +81,20 @@ fn install(options: &InitOptions) -> String {
     }
 }
 
-/// The command that installs the harness from a Git repository. `address` is quoted for a shell.
+/// The command that installs this build's commit from a Git repository. `address` is quoted for a shell.
+///
+/// Cargo compiles nothing if the job's cache has restored the program of the same commit.
 pub fn install_from(address: &str) -> String {
-    format!("cargo install --locked --git {address} harness")
+    let revision = revision(option_env!("HARNESS_COMMIT"));
+    format!("cargo install --locked --git {address} --rev {revision} harness")
+}
+
+/// The commit in a value of `HARNESS_COMMIT`, which a packager may have set to any text.
+fn revision(build: Option<&str>) -> &str {
+    build
+        .map(|text| text.trim_end_matches("-dirty"))
+        .filter(|commit| commit.len() >= 7 && commit.bytes().all(|byte| byte.is_ascii_hexdigit()))
+        .unwrap_or(REVISION)
 }
 
 /// Whether the job has to fetch the harness from a repository that the options do not name.
@@ -101,11 +114,17 @@ pub fn placeholder_hint(server: CiServer, options: &InitOptions) -> Option<Strin
     if server == CiServer::Kubernetes {
         return kubernetes::missing_image(options).map(str::to_owned);
     }
-    needs_address(options).then(|| {
-        format!(
-            "Replace {ADDRESS} in the job by the address of the harness's Git repository,\nor use --install."
-        )
-    })
+    let command = install(options);
+    let placeholders = [
+        (ADDRESS, "the address of the harness's Git repository"),
+        (REVISION, "a commit of the harness"),
+    ];
+    let hints: Vec<String> = placeholders
+        .iter()
+        .filter(|(name, _)| command.split(' ').any(|word| word == *name))
+        .map(|(name, meaning)| format!("{name} in the job by {meaning}"))
+        .collect();
+    (!hints.is_empty()).then(|| format!("Replace {},\nor use --install.", hints.join(",\nand ")))
 }
 
 /// A warning if the nightly job is no campaign.
@@ -165,6 +184,16 @@ pub fn write(server: CiServer, options: &InitOptions) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_commit_becomes_the_revision_of_a_job() {
+        for build in ["0123456789ab", "0123456789ab-dirty"] {
+            assert_eq!(revision(Some(build)), "0123456789ab");
+        }
+        for build in [None, Some(""), Some("nightly build")] {
+            assert_eq!(revision(build), REVISION);
+        }
+    }
 
     #[test]
     fn the_file_for_junit_precedes_arguments_of_other_programs() {
