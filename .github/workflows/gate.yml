@@ -35,9 +35,14 @@ jobs:
       - name: Run the gate
         run: cargo gate
       # The runner's image has Go, Java, Node and Python.
+      - name: Install the other requirements of the live tests
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y strace
+      # The test of hashicorp/raft is written for the library of Debian 12, so only .ci/run has it.
       - name: Run the live tests of stepped rounds
         run: |
-          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: logs:: resets:: search:: stalls:: stories::
+          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: logs:: resets:: search:: stalls:: stories:: --skip hashicorp
       - name: Compare the libraries' APIs with their release
         run: .ci/api/check.py --workspace
       - name: Use each library outside the workspace
