@@ -1,7 +1,7 @@
 # From source:
 #   podman build -t harness .
-# With a program that was built already, from the directory that holds it:
-#   podman build -t harness --target packaged -f Dockerfile target/release
+# From an unpacked release archive:
+#   podman build -t harness --target packaged -f Dockerfile harness-VERSION-TRIPLE
 
 FROM docker.io/library/rust:1.95-slim AS build
 WORKDIR /src
@@ -9,9 +9,12 @@ COPY . .
 RUN cargo build --release --locked -p harness
 
 FROM docker.io/library/debian:stable-slim AS base
+# The examples of the tutorials need Python.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libfaketime \
+    && apt-get install -y --no-install-recommends libfaketime python3 \
     && rm -rf /var/lib/apt/lists/*
+COPY docs/examples /usr/local/share/harness/docs/examples
+COPY *LICENSE* /usr/local/share/harness/
 # The user's directory is mounted here, so that ./store is on the host.
 WORKDIR /work
 ENTRYPOINT ["harness"]

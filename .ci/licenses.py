@@ -6,6 +6,7 @@ Fails if a crate has no licence text. Needs Debian or Ubuntu, for the copyright 
 
 import argparse
 import json
+import platform
 import re
 import subprocess
 import sys
@@ -24,6 +25,19 @@ The program `harness` contains the third-party code below. Each licence text fol
 The source code of a crate is published in Rust's package registry: `cargo info NAME@VERSION` downloads it.
 RUST-STD-LICENSES.html has the licences of Rust's standard library.
 """
+GLIBC_NOTICE = """\
+The program is statically linked with the GNU C Library (glibc), version {version} of {distribution}.
+The library and its use are covered by the GNU Lesser General Public License, version 2.1 or later, which is below.
+Its source code, with the distribution's patches, is in glibc-{version}-source.tar beside this archive.
+
+You may modify the library, link the program with your version, and reverse engineer the program to debug such changes.
+Take the source code of the harness from the same release, and build it on a machine that has your glibc installed:
+
+    RUSTFLAGS="-C target-feature=+crt-static" cargo build --release --locked -p harness --target {target}
+
+Without RUSTFLAGS, the program uses the machine's shared glibc instead.
+"""
+DEBIAN_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 @dataclass
@@ -65,12 +79,33 @@ def license_files(crate: Crate) -> list[Path]:
     sys.exit(f"error: the crate {crate.name} {crate.version} ({crate.license}) has no licence file in {crate.directory}")
 
 
+def glibc_version(target: str) -> str:
+    """The version of the source package from which this machine's static C library for the target was built."""
+    processor = target.split("-")[0]
+    architecture = DEBIAN_ARCHITECTURES[processor]
+    package = f"libc6-dev:{architecture}" if processor == platform.machine() else f"libc6-dev-{architecture}-cross"
+    command = ["dpkg-query", "--show", "--showformat=${Version}", package]
+    version = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False).stdout
+    if not version:
+        sys.exit(f"error: the version of glibc for {target} is unknown; run: apt-get install {package}")
+    # Packages for cross compilers and rebuilt packages append a suffix to the version of their source.
+    return re.sub(r"(cross|\+b)\d.*", "", version)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("target", help="target triple, such as x86_64-unknown-linux-gnu")
-    crates = linked_crates(parser.parse_args().target)
+    parser.add_argument("--glibc-version", action="store_true", help="print only the version of glibc's source package")
+    options = parser.parse_args()
+    version = glibc_version(options.target)
+    if options.glibc_version:
+        print(version)
+        return
+    distribution = platform.freedesktop_os_release()["PRETTY_NAME"]
+    notice = GLIBC_NOTICE.format(version=version, distribution=distribution, target=options.target)
+    crates = linked_crates(options.target)
     components = {f"{crate.name} {crate.version} ({crate.license})": license_files(crate) for crate in crates}
-    components["GNU C Library (LGPL-2.1-or-later)"] = GLIBC_FILES
+    components[f"GNU C Library {version} (LGPL-2.1-or-later)"] = GLIBC_FILES
 
     # Many crates have the same text, which is printed only once.
     components_by_text: dict[str, set[str]] = {}
@@ -79,7 +114,7 @@ def main() -> None:
             text = file.read_text(encoding="utf-8", errors="replace").strip("\n")
             components_by_text.setdefault(text, set()).add(component)
     sections = [[RULE, *sorted(names), RULE, "", text, ""] for text, names in components_by_text.items()]
-    sys.stdout.buffer.write("\n".join([HEADER, *map("\n".join, sections)]).encode())
+    sys.stdout.buffer.write("\n".join([HEADER, notice, *map("\n".join, sections)]).encode())
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ jobs:
     needs: gate
     permissions:
       contents: write
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
@@ -19,8 +19,10 @@ jobs:
         run: |
           rustup toolchain install 1.95 --profile minimal --target aarch64-unknown-linux-gnu
           rustup default 1.95
+          # The release includes the source of glibc. APT has that only for current packages, so libc6-dev is upgraded.
+          sudo sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/ubuntu.sources
           sudo apt-get update
-          sudo apt-get install -y gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+          sudo apt-get install -y gcc-aarch64-linux-gnu libc6-dev libc6-dev-arm64-cross
       - name: Build the archives
         run: .ci/release
       - name: Test the container
