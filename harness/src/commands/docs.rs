@@ -14,8 +14,8 @@ macro_rules! pages {
 pages! {
     "tutorials/first-run" "tutorials/your-paxos" "tutorials/your-raft" "tutorials/plugging-in-a-system"
 
-    "how-to/installing" "how-to/client-programs" "how-to/images" "how-to/compose"
-    "how-to/registries" "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
+    "how-to/installing" "how-to/client-programs" "how-to/images"
+    "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
     "how-to/stepped-rounds" "how-to/reproducing" "how-to/hunting" "how-to/ci" "how-to/kubernetes" "how-to/cargo-test" "how-to/own-history"
     "how-to/own-model"
 
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 9] = [
+const ALIASES: [(&str, &str); 11] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "valkey"),
@@ -43,6 +43,8 @@ const ALIASES: [(&str, &str); 9] = [
     ("nats-losses", "nats"),
     ("paxos-speed", "paxos"),
     ("scenarios", "schedules"),
+    ("registries", "images"),
+    ("compose", "images"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
