@@ -16,7 +16,7 @@ pages! {
 
     "how-to/installing" "how-to/client-programs" "how-to/images"
     "how-to/maelstrom" "how-to/hosts" "how-to/tls" "how-to/upgrades" "how-to/unknown"
-    "how-to/stepped-rounds" "how-to/reproducing" "how-to/ci" "how-to/cargo-test" "how-to/own-history"
+    "how-to/stepped-rounds" "how-to/reproducing" "how-to/ci" "how-to/own-history"
     "how-to/own-model"
 
     "reference/command-line" "reference/descriptor" "reference/roles" "reference/rounds" "reference/faults"
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 13] = [
+const ALIASES: [(&str, &str); 14] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "valkey"),
@@ -47,6 +47,7 @@ const ALIASES: [(&str, &str); 13] = [
     ("compose", "images"),
     ("kubernetes", "hosts"),
     ("hunting", "ci"),
+    ("cargo-test", "own-history"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
