@@ -19,7 +19,7 @@ pages! {
     "how-to/stepped-rounds" "how-to/reproducing" "how-to/ci" "how-to/own-history"
     "how-to/own-model"
 
-    "reference/command-line" "reference/descriptor" "reference/roles" "reference/rounds" "reference/faults"
+    "reference/command-line" "reference/descriptor" "reference/rounds" "reference/faults"
     "reference/crash-points" "reference/power-failures" "reference/stopped-clocks"
     "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"
     "reference/queues-and-locks" "reference/watches" "reference/history-format" "reference/glossary"
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 14] = [
+const ALIASES: [(&str, &str); 15] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "valkey"),
@@ -48,6 +48,7 @@ const ALIASES: [(&str, &str); 14] = [
     ("kubernetes", "hosts"),
     ("hunting", "ci"),
     ("cargo-test", "own-history"),
+    ("roles", "descriptor"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
