@@ -20,7 +20,7 @@ pages! {
     "how-to/own-model"
 
     "reference/command-line" "reference/descriptor" "reference/rounds" "reference/faults"
-    "reference/crash-points" "reference/power-failures"
+    "reference/power-failures"
     "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"
     "reference/queues-and-locks" "reference/watches" "reference/history-format" "reference/glossary"
 
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 16] = [
+const ALIASES: [(&str, &str); 17] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "valkey"),
@@ -50,6 +50,7 @@ const ALIASES: [(&str, &str); 16] = [
     ("cargo-test", "own-history"),
     ("roles", "descriptor"),
     ("stopped-clocks", "rounds"),
+    ("crash-points", "power-failures"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.

@@ -1,6 +1,20 @@
 //! A power failure leaves only states that a Linux file system can leave, and it does leave the states that
 //! `docs/reference/power-failures.md` lists.
 //!
+//! A model that shares no code with the disk decides whether a state follows the rules. The first command
+//! compares the disk with this model after random writes, truncations, punched holes, syncs and failed syncs. The
+//! second cuts the power at the crash points of LMDB, and of SQLite in the journal modes
+//! `DELETE`, `TRUNCATE`, `PERSIST` and `WAL`:
+//!
+//! ```text
+//! DISK_SEEDS=50000 cargo test -p disk states
+//! POWER_FAILURES=200 cargo test --workspace --test world -- --ignored databases
+//! ```
+//!
+//! All states must be allowed, and each database must keep its integrity and every reported commit, with `"journaled"`
+//! and with `"posix"`. SQLite runs with `synchronous=FULL`, and with `EXTRA` in `DELETE` mode, where `FULL` can
+//! roll the last commit back.
+//!
 //! Read next: `model` for the allowed states.
 
 mod model;
