@@ -22,7 +22,7 @@ pages! {
     "reference/command-line" "reference/descriptor" "reference/rounds" "reference/faults"
     "reference/power-failures"
     "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"
-    "reference/queues-and-locks" "reference/watches" "reference/history-format" "reference/glossary"
+    "reference/watches" "reference/history-format" "reference/glossary"
 
     "findings"
     "systems/etcd" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/omnipaxos" "systems/openraft"
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 17] = [
+const ALIASES: [(&str, &str); 18] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "valkey"),
@@ -51,6 +51,7 @@ const ALIASES: [(&str, &str); 17] = [
     ("roles", "descriptor"),
     ("stopped-clocks", "rounds"),
     ("crash-points", "power-failures"),
+    ("queues-and-locks", "checking"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
