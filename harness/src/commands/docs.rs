@@ -25,18 +25,18 @@ pages! {
     "reference/watches" "reference/history-format" "reference/glossary"
 
     "findings"
-    "systems/etcd" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/omnipaxos" "systems/openraft"
-    "systems/patroni" "systems/postgres" "systems/rabbitmq" "systems/redis" "systems/seaweedfs" "systems/tarantool"
-    "systems/valkey" "systems/zookeeper"
+    "systems/etcd" "systems/mariadb" "systems/nats" "systems/openraft-omnipaxos"
+    "systems/postgres" "systems/rabbitmq-mosquitto" "systems/redis" "systems/seaweedfs" "systems/tarantool"
+    "systems/zookeeper"
 
     "internals/architecture" "internals/contributing" "internals/paxos" "internals/stepping" "internals/scorecard" "internals/checker-speed"
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 18] = [
+const ALIASES: [(&str, &str); 24] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
-    ("valkey-cluster", "valkey"),
+    ("valkey-cluster", "redis"),
     ("acceptance", "contributing"),
     ("etcd-losses", "etcd"),
     ("nats-2.9", "nats"),
@@ -52,6 +52,12 @@ const ALIASES: [(&str, &str); 18] = [
     ("stopped-clocks", "rounds"),
     ("crash-points", "power-failures"),
     ("queues-and-locks", "checking"),
+    ("valkey", "redis"),
+    ("patroni", "postgres"),
+    ("openraft", "openraft-omnipaxos"),
+    ("omnipaxos", "openraft-omnipaxos"),
+    ("rabbitmq", "rabbitmq-mosquitto"),
+    ("mosquitto", "rabbitmq-mosquitto"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
