@@ -29,11 +29,11 @@ pages! {
     "systems/postgres" "systems/rabbitmq-mosquitto" "systems/redis" "systems/seaweedfs" "systems/tarantool"
     "systems/zookeeper"
 
-    "internals/architecture" "internals/contributing" "internals/paxos" "internals/stepping" "internals/scorecard" "internals/checker-speed"
+    "internals/architecture" "internals/contributing" "internals/paxos" "internals/stepping" "internals/measurements"
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 24] = [
+const ALIASES: [(&str, &str); 26] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "redis"),
@@ -58,6 +58,8 @@ const ALIASES: [(&str, &str); 24] = [
     ("omnipaxos", "openraft-omnipaxos"),
     ("rabbitmq", "rabbitmq-mosquitto"),
     ("mosquitto", "rabbitmq-mosquitto"),
+    ("scorecard", "measurements"),
+    ("checker-speed", "measurements"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
