@@ -2,7 +2,22 @@
 //!
 //! Examples: `partition,kill`, `partition:halves+bridge`, `kill:one`, `packet:delay+hold`, `all`, `none`.
 //!
-//! `docs/internals/contributing.md` lists the places to change for a new kind or form.
+//! # Adding a form of fault
+//!
+//! - Add a field for it to `PlannedFault` in `nemesis/src/schedule.rs`, like `monotonic`. Validate the field in
+//!   `schedule/file/check.rs`, and return the fault's kind and words from `PlannedFault::extension`.
+//! - As its `fault`, use the built-in fault that stops or degrades the same nodes and links. That fault decides
+//!   quorums, expected progress and the shape in the timeline. Evidence rules and reports take the kind and the
+//!   words from the `FaultName` that the executor records; live displays show the built-in fault.
+//! - Implement the effect in `cluster/src/`. For disks, see `fault.rs` and `filesystem/requests.rs` in
+//!   `cluster/disk/src/`.
+//! - Add its row in `nemesis/src/package/`. Use `.by_name()`, unless the schedules of existing seeds may change.
+//! - Collect its evidence in `nemesis/src/executor/`.
+//! - Add a test in `cluster/tests/world/`, and list it in the `tests!` of its file.
+//! - Document it in `docs/reference/faults.md`.
+//!
+//! A new kind of fault also needs a last row in `KINDS` of `nemesis/src/package.rs`, a call in
+//! `nemesis/src/executor.rs`, and its requirements on machines in `nemesis/src/availability.rs`.
 
 pub mod client;
 pub mod clock;

@@ -3,6 +3,22 @@
 //!
 //! Each protocol is one module that implements [`Protocol`], and is registered in this file. The modules
 //! `deadline`, `usage`, `uptime` and `stream` are shared by several protocols.
+//!
+//! # Adding a protocol
+//!
+//! Try a client program first: it needs no change to the harness. For a built-in protocol, follow RESP:
+//!
+//! - Put the wire format into `cluster/protocols/src/`, like `resp.rs`.
+//! - Give descriptors a way to name it, in `cluster/descriptor/src/`: an operation like
+//!   `workload/resp_operation.rs`, its keys in `workload.rs`, its rules in `workload/answer.rs`, and a variant of
+//!   `Operations` in `operations.rs`. The compiler lists the matches that lack the new variants.
+//! - Add a module in `harness/src/client/protocol/` that implements `Protocol`, and register it in `protocol.rs`.
+//!   Use `deadline`, so that a request that was never sent is *fail* and a lost response is *info*. If requests
+//!   share a connection, use `usage` to detect extra responses.
+//! - If the protocol can stream events, add a `subscription.rs` to its directory, and call it from
+//!   `harness/src/client/subscription.rs`.
+//! - Add a workload to the descriptor of `harness/tests/faults/false_alarms.rs`, which runs it under faults.
+//! - Document its keys in `docs/reference/descriptor.md`.
 
 pub mod http;
 mod maelstrom;
