@@ -1,5 +1,5 @@
 """A durable store of registers, with a journal and checkpoints. The setting `bug` plants one of five
-crash-consistency bugs; docs/reference/power-failures.md describes them.
+crash-consistency bugs; docs/reference/crash-points.md describes them.
 
 Each write is appended to `journal` and synced. Every 25 writes, `checkpoint` receives all registers and the
 journal is emptied. After a disk error the server exits, because it no longer knows what is durable.
@@ -21,9 +21,11 @@ registers: dict[str, str] = {}
 sequence = 0
 lock = allocate_lock()
 
+
 def record(*fields: object) -> bytes:
     text = " ".join(map(str, fields)).ljust(RECORD_BYTES - 8).encode()
     return b"%08x%s" % (zlib.crc32(text), text)
+
 
 def parse(data: bytes) -> list[list[str]]:
     """Returns the fields of all records before the first damaged one."""
@@ -35,12 +37,14 @@ def parse(data: bytes) -> list[list[str]]:
         records.append(text.decode().split())
     return records
 
+
 def read(name: str) -> bytes:
     try:
         with open(name, "rb") as file:
             return file.read()
     except FileNotFoundError:
         return b""
+
 
 def write(name: str, offset: int, data: bytes, flags: int = 0) -> None:
     """Writes to a file and syncs it."""
@@ -50,22 +54,27 @@ def write(name: str, offset: int, data: bytes, flags: int = 0) -> None:
     os.fsync(fd)
     os.close(fd)
 
+
 def sync_directory() -> None:
     fd = os.open(".", os.O_RDONLY)
     os.fsync(fd)
     os.close(fd)
 
+
 def empty_journal() -> None:
     write("journal", 0, b"", os.O_TRUNC)
+
 
 def snapshot(offset: int) -> tuple[bytes, bytes]:
     """Returns the header and the body of a checkpoint whose body starts at `offset`."""
     body = b"".join(record(key, value) for key, value in registers.items())
     return record(sequence, offset, len(body), zlib.crc32(body)), body
 
+
 def replace_checkpoint() -> None:
     write("checkpoint.new", 0, b"".join(snapshot(RECORD_BYTES)), os.O_TRUNC)
     os.rename("checkpoint.new", "checkpoint")
+
 
 def take_checkpoint() -> None:
     if BUG == "truncate-first":
@@ -84,6 +93,7 @@ def take_checkpoint() -> None:
             sync_directory()
     if BUG != "truncate-first":
         empty_journal()
+
 
 def recover() -> None:
     global sequence
@@ -109,6 +119,7 @@ def recover() -> None:
     empty_journal()
     sync_directory()
 
+
 def execute(words: list[str]) -> str:
     global sequence
     if words[0] == "READ":
@@ -119,6 +130,7 @@ def execute(words: list[str]) -> str:
     if os.path.getsize("journal") >= CHECKPOINT_EVERY * RECORD_BYTES:
         take_checkpoint()
     return "OK"
+
 
 def serve(connection: socket.socket) -> None:
     with connection:
@@ -133,6 +145,7 @@ def serve(connection: socket.socket) -> None:
                 connection.sendall(response.encode() + b"\n")
         except ConnectionError:
             pass
+
 
 if BUG not in ["none", *BUGS] or STYLE not in ["rename", "append"]:
     sys.exit(f"`bug` must be none or one of {', '.join(BUGS)}; `checkpoint` must be rename or append")
