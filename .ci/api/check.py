@@ -1,5 +1,11 @@
 #!/usr/bin/env python3
-"""Fails if the API of a public library breaks a promise in released.txt, or has a new type that cannot grow."""
+"""Fails if the API of a public library breaks a promise in released.txt, or has a new type that cannot grow.
+
+The check does not see behaviour, the values of constants, the auto traits of a returned `impl Trait` or
+future, or new major versions of dependencies. If a type gains a parameter with a default, the check assumes
+that the default meets the bounds of every `impl`. It refuses a few harmless changes, such as a renamed type
+parameter or a weaker bound; correct their lines in the list.
+"""
 
 import argparse
 import difflib
