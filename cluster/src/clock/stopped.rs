@@ -166,6 +166,17 @@ impl NodeTime {
         (node.assistance, node.is_paused) = (Assistance::default(), is_paused);
     }
 
+    /// Returns whether the node had a short wait.
+    pub fn end_short_waits(&self) -> io::Result<bool> {
+        let clock = &mut self.all().nodes[self.node].clock;
+        let status = clock.status();
+        let Some(due_ns) = status.usage.deadlines.short_ns else {
+            return Ok(false);
+        };
+        clock.advance(due_ns - status.now_ns)?;
+        clock.expire(Expiry::ShortWaits).map(|()| true)
+    }
+
     pub fn tracer(&self) -> Pid {
         self.all().nodes[self.node].clock.tracer()
     }

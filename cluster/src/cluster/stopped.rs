@@ -124,6 +124,13 @@ impl StoppedClocks {
         process.map(|process| process.thread_times()).unwrap_or_default()
     }
 
+    /// Ends the waits of microseconds with which the threads of a busy node yield to each other. Returns whether there
+    /// were any.
+    pub fn end_short_waits(&self, node: usize) -> bool {
+        // An error means that the tracer has died, which the exit of its node reports.
+        self.nodes[node].end_short_waits().unwrap_or(false)
+    }
+
     /// Pauses a node that never becomes idle, or lets it go on. A paused node counts as idle, and as up.
     pub fn set_paused(&self, node: usize, is_paused: bool) {
         let process = self.shared.nodes[node].lock().process.clone();

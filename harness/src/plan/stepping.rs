@@ -75,10 +75,12 @@ impl Stepping {
         let is_store = inputs.chosen.kind.model != Model::Decree;
         let limit = config.time_limit;
         let main_phase_min = MAIN_PHASE_MIN.max(super::schedule::main_phase_min(config, inputs.system));
-        let usual_time = match inputs.mode {
-            Mode::Rounds => (limit * 2 / 3).min(limit.saturating_sub(TIMED_ROUNDS_MIN)),
-            Mode::Keys | Mode::SingleObject => (limit / 2).min(limit.saturating_sub(main_phase_min)),
+        let timed_min = if inputs.mode == Mode::Rounds {
+            TIMED_ROUNDS_MIN
+        } else {
+            main_phase_min
         };
+        let usual_time = (limit * 2 / 3).min(limit.saturating_sub(timed_min));
         let usual_time = Duration::from_secs(usual_time.as_secs());
         let has_time = usual_time >= SEARCH_TIME_MIN;
         let task = match (inputs.script, config.steps) {

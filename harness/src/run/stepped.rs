@@ -205,11 +205,23 @@ impl SteppedRounds<'_> {
         } else {
             search::LAST_ROUND_TIME
         };
-        stepper.set_deadline(start + duration + overtime);
-        hunt.play_rounds(stepper, |search, rounds| {
+        let is_over = |search: &Search, rounds: u64| {
             self.progress.round(rounds + 1);
             !self.needs_second_round() && (start.elapsed() >= duration || self.gives_up(&search.report()))
-        });
+        };
+        // A short run may take longer for its first plans, so that a busy machine does not change its verdict.
+        let mut goes_on = true;
+        if self.stepping.is_store && self.stepping.is_whole_run {
+            stepper.set_deadline(start + duration + search::LAST_ROUND_TIME);
+            hunt.play_rounds(stepper, |search, rounds| {
+                goes_on = !is_over(search, rounds);
+                search.report().few_plans().is_none()
+            });
+        }
+        if goes_on && hunt.finding() != Some(Finding::Violation) {
+            stepper.set_deadline(start + duration + overtime);
+            hunt.play_rounds(stepper, is_over);
+        }
         let report = hunt.search.report();
         let goes_on = !self.stepping.is_whole_run
             && !stepper.has_stopped()

@@ -34,6 +34,11 @@ pub trait Stepper {
     /// Sets [`Trace::progress_check`].
     fn set_progress_check(&mut self, check: Option<ProgressCheck>);
 
+    /// Whether a node spins, and was paused at the end of its last step. It may not have finished its work.
+    fn is_paused(&self, _node: usize) -> bool {
+        false
+    }
+
     /// Whether a node is known to store its state. After a restart, any other node may rightly abstain.
     fn stores_state(&self, _node: usize) -> bool {
         true

@@ -55,9 +55,17 @@ impl Results {
     fn shorten_key(&mut self) {
         if let Some(trace) = self.steps.as_ref().filter(|trace| trace.is_violation) {
             let spans = self.reason.spans.iter_mut().map(|span| &mut span.text);
+            let first = self.violations.iter_mut().take(1).flat_map(|row| {
+                row.spans
+                    .iter_mut()
+                    .map(|span| &mut span.text)
+                    .chain([&mut row.sentence])
+                    .chain(&mut row.detail)
+            });
             for text in spans
                 .chain([&mut self.reason.sentence])
                 .chain(&mut self.reason.detail)
+                .chain(first)
             {
                 *text = story::keys::shorten(trace, text, |_| trace.violated_key);
             }

@@ -118,8 +118,7 @@ pub fn decide(
     if history.setup.reads_may_lag && !analysis.model.has(Capability::DecidedOnce) {
         sentence += " Each read first waited for its node to catch up.";
     }
-    let search = evidence::search_report(history).filter(|report| report.lasting_shortfall().is_none());
-    if let Some(caveat) = search.and_then(|report| report.few_plans()) {
+    if let Some(caveat) = evidence::search_report(history).and_then(|report| report.few_plans()) {
         sentence += &format!(" But {caveat}.");
     }
     (Outcome::Valid, reason("none", "", sentence, detail))

@@ -18,8 +18,8 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 /// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// A node that spins may be watching its clock, so it gets a turn at least this often in a wait.
-const SPINNING_TICK: Duration = Duration::from_millis(5);
+/// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
+const SPINNING_TICK: Duration = Duration::from_millis(6);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
 /// The range of the pause between two checks for idle nodes.
@@ -203,12 +203,10 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lets a message arrive in the next exchange.
-    pub fn deliver(&self, id: MessageId) {
+    pub fn deliver(&self, id: MessageId, receiver: usize) {
         self.clocks.advance(Duration::ZERO);
-        for node in 0..self.logs.len() {
-            self.resume(node);
-        }
         self.network.deliver(id);
+        self.resume(receiver);
     }
 
     /// Lets a node that spins run until the nodes have settled. Returns whether it was paused.
@@ -216,8 +214,8 @@ impl<'a> Nodes<'a> {
         self.spinners.borrow_mut().resume(node, &self.clocks)
     }
 
-    pub fn has_spun(&self, node: usize) -> bool {
-        self.spinners.borrow().has_spun(node)
+    pub fn is_paused(&self, node: usize) -> bool {
+        self.spinners.borrow().is_paused(node)
     }
 
     fn deliver_new(&self) -> bool {
@@ -227,7 +225,8 @@ impl<'a> Nodes<'a> {
             self.take_events().sent
         };
         sent.sort_by_key(|message| message.from);
-        sent.iter().for_each(|message| self.deliver(message.id));
+        sent.iter()
+            .for_each(|message| self.deliver(message.id, message.to));
         self.network.exchange();
         !sent.is_empty()
     }
@@ -299,7 +298,7 @@ impl<'a> Nodes<'a> {
     /// Like [`Nodes::settle`], and calls `help` whenever the nodes are found busy.
     fn settle_with(&self, help: impl Fn() -> Result<()>) -> Result<()> {
         let start = Instant::now();
-        self.spinners.borrow_mut().begin_wait();
+
         self.network.exchange();
         loop {
             // The nodes are rarely idle at once, and they need the processor.
@@ -307,6 +306,7 @@ impl<'a> Nodes<'a> {
             if self.cluster.is_harness_idle() && !self.framing.is_waiting() {
                 self.check_sources()?;
                 if !self.network.release_control() {
+                    self.spinners.borrow_mut().end_turn();
                     return Ok(());
                 }
                 self.clocks.advance(Duration::ZERO);
@@ -389,11 +389,13 @@ impl<'a> Nodes<'a> {
             // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
             // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
             let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
-            let spins = nodes.iter().any(|&node| self.has_spun(node));
+            let spins = nodes.iter().any(|&node| self.is_paused(node));
             let pause = timers[0]
                 .0
                 .min(if spins {
-                    SPINNING_TICK.max(passed / 6)
+                    SPINNING_TICK
+                        .max(passed / 3)
+                        .max((limit / 20).min(8 * SPINNING_TICK))
                 } else {
                     limit
                 })

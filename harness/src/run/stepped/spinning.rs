@@ -6,11 +6,13 @@ use cluster::StoppedClocks;
 use cluster::process::ThreadTimes;
 use std::time::Duration;
 
-/// The processor time after which a busy node is paused: for the first time in a run, for the first time since its
-/// start, and later.
+/// The processor time after which a busy node is paused: for the first time in a run, after it has been idle,
+/// and after a pause.
 const FIRST_ALLOWANCE: Duration = Duration::from_millis(1500);
-const NEW_NODE_ALLOWANCE: Duration = Duration::from_millis(30);
+const IDLE_NODE_ALLOWANCE: Duration = Duration::from_millis(30);
 const ALLOWANCE: Duration = Duration::from_millis(2);
+/// How often the short waits of a node end before it is paused. Some runtimes always have one.
+const SHORT_WAITS_MAX: usize = 6;
 /// A node that has never spun is not examined in shorter steps than this.
 const ORDINARY_STEP: Duration = Duration::from_millis(200);
 
@@ -22,7 +24,9 @@ pub struct Spinners {
 #[derive(Default)]
 struct Spinner {
     name: String,
-    has_spun: bool,
+    /// Whether the last turn of the node has ended with a pause.
+    spins: bool,
+    short_waits: usize,
     is_paused: bool,
     /// The times at the first look in this wait for idle nodes.
     baseline: Option<ThreadTimes>,
@@ -40,14 +44,14 @@ impl Spinners {
         }
     }
 
-    /// Whether the node has been paused since its start.
-    pub fn has_spun(&self, node: usize) -> bool {
-        self.nodes[node].has_spun
+    pub fn is_paused(&self, node: usize) -> bool {
+        self.nodes[node].is_paused
     }
 
     /// Forgets a process that has been killed.
     pub fn forget(&mut self, node: usize) {
-        (self.nodes[node].has_spun, self.nodes[node].is_paused) = (false, false);
+        let node = &mut self.nodes[node];
+        (node.spins, node.is_paused, node.baseline) = (false, false, None);
     }
 
     /// Returns whether the node was paused.
@@ -59,8 +63,11 @@ impl Spinners {
         was_paused
     }
 
-    pub fn begin_wait(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.baseline = None);
+    /// Call this when all nodes are idle or paused.
+    pub fn end_turn(&mut self) {
+        for node in &mut self.nodes {
+            (node.spins, node.baseline, node.short_waits) = (node.is_paused, None, 0);
+        }
     }
 
     /// Pauses the nodes that have used up their time. Some node or client has been busy for `busy_time`.
@@ -71,12 +78,20 @@ impl Spinners {
             .enumerate()
             .filter(|(_, node)| !node.is_paused)
         {
-            let allowance = match (self.has_any_spun, node.has_spun) {
+            let allowance = match (self.has_any_spun, node.spins) {
                 (_, true) => ALLOWANCE,
-                (true, false) if busy_time > NEW_NODE_ALLOWANCE / 2 => NEW_NODE_ALLOWANCE,
+                (true, false) if busy_time > IDLE_NODE_ALLOWANCE / 2 => IDLE_NODE_ALLOWANCE,
                 (false, false) if busy_time > ORDINARY_STEP => FIRST_ALLOWANCE,
                 _ => continue,
             };
+            if node.baseline.is_some()
+                && node.short_waits < SHORT_WAITS_MAX
+                && self.has_any_spun
+                && clocks.end_short_waits(index)
+            {
+                node.short_waits += 1;
+                continue;
+            }
             let times = clocks.thread_times(index);
             if !node
                 .baseline
@@ -87,14 +102,15 @@ impl Spinners {
                 continue;
             }
             clocks.set_paused(index, true);
-            (node.has_spun, node.is_paused) = (true, true);
+            (node.spins, node.is_paused) = (true, true);
             if !std::mem::replace(&mut self.has_any_spun, true) {
                 log::println(&format!(
-                    "note: {} spins without input, so it is paused between its steps. Such rounds are slower, show no \
-                     stalls, and may replay differently. A program may spin at the end of a connection, or of its \
-                     standard input, which `terminal = true` in [node] keeps open.",
+                    "note: {} spins, so it is paused between its steps; such rounds are slow and show no stalls",
                     node.name
                 ));
+                log::println(
+                    "note: a program may spin at the end of a connection, or of its stdin, which `terminal = true` keeps open",
+                );
             }
         }
     }

@@ -253,7 +253,7 @@ impl<'a> ClusterStepper<'a> {
 
     /// The turn of a node that spins begins only when its input has arrived.
     fn resume_after_input(&self, node: usize) -> Result<()> {
-        if self.nodes.has_spun(node) {
+        if self.nodes.is_paused(node) {
             self.nodes.settle()?;
             self.nodes.resume(node);
         }
@@ -305,7 +305,7 @@ impl<'a> ClusterStepper<'a> {
             .receipts
             .take(&self.trace.messages[message], &mut self.events.sent)
         {
-            self.nodes.deliver(receipt.id);
+            self.nodes.deliver(receipt.id, receipt.to);
             self.nodes.settle()?;
         }
         Ok(())
@@ -381,10 +381,36 @@ impl<'a> ClusterStepper<'a> {
             let Some(handshake) = handshakes::take(&mut events.sent, is_blocked) else {
                 break;
             };
-            self.nodes.deliver(handshake.id);
+            self.nodes.deliver(handshake.id, handshake.to);
             self.nodes.settle()?;
         }
         Ok(events)
+    }
+
+    /// For the log: the last step, the messages that it has caused, and the calls that it has ended.
+    fn describe_last_step(&self) -> String {
+        let (trace, step) = (&self.trace, self.trace.steps.len() - 1);
+        let sent = trace
+            .messages
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.sent == step);
+        let sent = sent.map(|(index, it)| {
+            format!(
+                "; #{index} {}>{} {}",
+                it.from,
+                it.to,
+                results::text::visible(it.text.as_deref().unwrap_or("binary"), 100)
+            )
+        });
+        let ended = trace.calls.iter().filter(|call| call.ended == Some(step));
+        let effects: String = sent
+            .chain(ended.map(|call| format!("; {} {:?}", call.function, call.outcome)))
+            .collect();
+        format!(
+            "step {step}: {:?}, {} ms{effects}",
+            trace.steps[step].action, trace.steps[step].elapsed_ms
+        )
     }
 
     /// Adds a step to the trace, with everything that has happened in it.
@@ -402,7 +428,7 @@ impl<'a> ClusterStepper<'a> {
             )));
         }
         self.trace.spinning = (0..self.plan.nodes.len())
-            .filter(|&node| self.nodes.has_spun(node) || self.trace.spinning.contains(&node))
+            .filter(|&node| self.nodes.is_paused(node) || self.trace.spinning.contains(&node))
             .collect();
         for sent in events.sent {
             let (text, hex) = self.nodes.content(&sent);
@@ -435,6 +461,7 @@ impl<'a> ClusterStepper<'a> {
             log: self.nodes.take_log(),
             waiting: Vec::new(),
         });
+        tracing::trace!("{}", self.describe_last_step());
         self.has_served = self.has_served
             || self
                 .trace
@@ -500,6 +527,10 @@ impl Stepper for ClusterStepper<'_> {
 
     fn stores_state(&self, node: usize) -> bool {
         self.storage.stores_state[node]
+    }
+
+    fn is_paused(&self, node: usize) -> bool {
+        self.nodes.is_paused(node)
     }
 
     fn options(&self) -> &Options {

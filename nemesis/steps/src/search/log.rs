@@ -64,6 +64,7 @@ impl LogSearch {
         majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
+        self.profile.nodes = stepper.trace().nodes.len();
         self.pace.is_known = self.profile.is_known();
         let plan = (self.profile.is_known() && self.profile.untried_sign().is_none())
             .then(|| self.agenda.next(options, &self.profile));

@@ -133,7 +133,7 @@ impl SearchReport {
         })
     }
 
-    /// Says that the search of a log has reached fewer than half of the plans that it could play, with the remedy.
+    /// Says that the search of a log has reached fewer than a third of the plans that it could play, with the remedy.
     pub fn few_plans(&self) -> Option<String> {
         let (reached, missed) = (self.plans_reached.len(), self.plans_missed.len());
         let possible = reached + missed + self.plans_not_played.len();
@@ -142,7 +142,7 @@ impl SearchReport {
         } else {
             "raise --time-limit"
         };
-        (self.log.is_some() && 2 * reached < possible).then(|| {
+        (self.log.is_some() && self.lasting_shortfall().is_none() && 3 * reached < possible).then(|| {
             format!(
                 "the stepped rounds reached only {reached} of {}; {remedy}",
                 counted(possible, "possible plan")

@@ -5,8 +5,8 @@ use super::styles::Setup;
 use super::{multi_paxos, raft};
 use steps::{Options, Quorums, Script, Search, SearchReport, Stepper, Store, Trace};
 
-/// The work of the stepped half of a default minute, and of shrinking. See [`Cluster::budget`].
-pub const SEARCH_BUDGET: i64 = 12_000;
+/// The work of the stepped part of a default minute, and of shrinking. See [`Cluster::budget`].
+pub const SEARCH_BUDGET: i64 = 14_000;
 const SHRINK_BUDGET: i64 = 7000;
 
 /// The result of a search.

@@ -56,6 +56,11 @@ enum Phase {
     Expired,
     /// The thread has left the call, and continues it with the same deadline unless a signal handler runs.
     Restarting,
+    /// A signal has interrupted a countdown with this much time left. If the thread goes on with that time, it keeps its
+    /// deadline, so that the timers of a paused node run too.
+    Interrupted {
+        left_ns: i128,
+    },
     /// The socket's timeout has passed in true time, and the thread is about to repeat the call. The node may
     /// have been idle a moment ago, so the harness can end the wait in this phase too.
     Repeating {
@@ -102,14 +107,21 @@ impl Waits {
     ) -> Option<()> {
         let kind = kind(call)?;
         let time = translate::wait_time(thread, &registers, call, page).filter(|time| time.length_ns > 0)?;
-        self.add(Wait::new(
+        let mut wait = Wait::new(
             thread,
             registers,
             call,
             kind,
             time.clock.elapsed_ns(),
             time.length_ns,
-        ))
+        );
+        let phase = Phase::Interrupted {
+            left_ns: time.length_ns,
+        };
+        if let Some(earlier) = take(&mut self.0, |it| it.thread == thread && it.phase == phase) {
+            wait.deadline_ns = earlier.deadline_ns;
+        }
+        self.add(wait)
     }
 
     /// Begins a wait on a socket that has this receive timeout.
@@ -235,7 +247,7 @@ impl Wait {
                 let _ = self.thread.interrupt();
             }
             Phase::Repeating { .. } => self.phase = Phase::Repeating { has_expired: true },
-            Phase::Expired | Phase::Restarting => {}
+            Phase::Expired | Phase::Restarting | Phase::Interrupted { .. } => {}
         }
     }
 
@@ -258,7 +270,9 @@ impl Wait {
         let mut registers = self.original;
         registers.result = match self.kind {
             Kind::Countdown => {
-                self.store_remainder(page);
+                if let Some(left_ns) = self.store_remainder(page).filter(|&ns| ns > 0 && may_restart) {
+                    self.phase = Phase::Interrupted { left_ns };
+                }
                 result
             }
             Kind::Plain(timeout) if has_expired => timeout,
@@ -282,13 +296,14 @@ impl Wait {
         registers
     }
 
-    /// Stores the time that is left, rounded up, if the program has asked for it.
-    fn store_remainder(&self, page: &PageReader) -> Option<()> {
+    /// Stores and returns the time that is left, rounded up, if the program has asked for it.
+    fn store_remainder(&self, page: &PageReader) -> Option<i128> {
         let Meaning::Timeout { remainder } = self.meaning else {
             return None;
         };
         let address = Some(self.original.arguments()[remainder?]).filter(|address| *address != 0)?;
         let left_ns = (self.deadline_ns - page.elapsed_ns()?).max(0) + translate::unit_ns(self.format) - 1;
-        translate::write_time(self.thread, address, self.format, left_ns)
+        translate::write_time(self.thread, address, self.format, left_ns)?;
+        Some(left_ns - left_ns % translate::unit_ns(self.format))
     }
 }

@@ -41,7 +41,7 @@ impl ClusterStepper<'_> {
             // Messages of the last round must not block their connections.
             let left = self.trace.messages.iter().zip(&self.ids);
             left.filter(|(message, _)| message.fate == Fate::Held)
-                .for_each(|(_, id)| self.nodes.deliver(*id));
+                .for_each(|(message, id)| self.nodes.deliver(*id, message.to));
             self.nodes.warm_up()?;
             self.oracle.begin_round()?;
         } else {

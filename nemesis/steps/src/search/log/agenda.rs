@@ -21,6 +21,8 @@ pub(super) struct Plan {
 
 #[derive(Debug, Clone, Copy)]
 enum Need {
+    /// The majority of a leader has a voter that the majority of its rival lacks.
+    FiveNodes,
     Crashes,
     /// An election has to end before the new leader has replicated anything.
     VisibleVictory,
@@ -41,23 +43,32 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 13] = {
-    use Need::{Crashes, VisibleVictory};
+static PLANS: [Plan; 17] = {
+    use Need::{Crashes, FiveNodes, VisibleVictory};
     use situations::*;
     [
-        plan("overwritten", 6, &[], overwritten),
+        plan("longer-log", 1, &[], longer_log),
         plan("deposed-leader", 2, &[], deposed_leader),
-        plan("forgotten-write", 4, &[Crashes], forgotten_write),
-        plan("tie", 4, &[VisibleVictory], tie),
+        plan("forgotten-write", 6, &[Crashes], forgotten_write),
+        plan("tie", 3, &[VisibleVictory], tie),
+        plan("overwritten", 6, &[], overwritten),
         plan("straggler", 6, &[], straggler),
         plan("figure-8", 2, &[VisibleVictory], figure_8),
-        plan("disorder", 2, &[], disorder::play),
+        plan(
+            "tie-with-restart",
+            2,
+            &[Crashes, VisibleVictory],
+            tie_with_restart,
+        ),
+        plan("disorder", 1, &[], disorder::play),
         plan("late-votes", 4, &[VisibleVictory], late_votes),
-        plan("forgotten-vote", 2, &[Crashes, VisibleVictory], forgotten_vote),
-        plan("comeback", 2, &[], comeback),
+        plan("forgotten-vote", 1, &[Crashes, VisibleVictory], forgotten_vote),
+        plan("comeback", 12, &[FiveNodes], comeback),
+        plan("bystander", 3, &[FiveNodes], bystander),
+        plan("hearsay", 2, &[], hearsay),
         plan("backlog", 1, &[], backlog),
         plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
-        plan("random-reigns", 2, &[], reigns::play),
+        plan("random-reigns", 1, &[], reigns::play),
     ]
 };
 
@@ -65,6 +76,7 @@ impl Plan {
     /// Why the plan cannot be played.
     fn obstacle(&self, options: &Options, profile: &Profile) -> Option<&'static str> {
         self.needs.iter().find_map(|need| match need {
+            Need::FiveNodes => (profile.nodes < 5).then_some("it needs five nodes"),
             Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
             Need::VisibleVictory => {
                 (profile.is_known() && profile.broadcasts().is_none() && profile.untried_sign().is_none())

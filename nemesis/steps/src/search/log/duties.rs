@@ -184,7 +184,7 @@ impl Round<'_> {
             }
         }
         if let Some(&key) = self.ledger.promised_since(self.player.trace(), 0).first()
-            && self.chance(0.4)
+            && self.chance(0.5)
         {
             self.read(leader, key)?;
         } else {

@@ -105,7 +105,7 @@ impl Player<'_> {
             let elapsed_ms = self.trace().steps[step].elapsed_ms;
             left_ms = left_ms.saturating_sub(elapsed_ms);
             // An early message is no campaign, but perhaps a check of a connection.
-            let is_campaign = limit_ms.is_none_or(|limit_ms| 4 * elapsed_ms >= 3 * limit_ms);
+            let is_campaign = limit_ms.is_none_or(|limit_ms| 4 * self.silence_ms(voter) >= 3 * limit_ms);
             if self.trace().messages.len() > known && is_campaign {
                 self.standings[voter] = Standing::WithoutLeader;
             }
@@ -114,6 +114,22 @@ impl Player<'_> {
             }
         }
         Ok(())
+    }
+
+    /// How long the timers of a node have run since it last got a message from a leader.
+    fn silence_ms(&self, node: usize) -> u64 {
+        let trace = self.trace();
+        let is_from_leader = |step: usize| {
+            trace
+                .delivered(step)
+                .is_some_and(|index| self.standings[trace.messages[index].from] == Standing::Leading)
+        };
+        let own = (0..self.now())
+            .rev()
+            .filter(|&step| trace.actor(step) == Some(node));
+        own.take_while(|&step| !is_from_leader(step))
+            .map(|step| trace.steps[step].elapsed_ms)
+            .sum()
     }
 
     /// Lets a former leader find out from its peers that its term is over.
@@ -125,10 +141,10 @@ impl Player<'_> {
         self.talk(&Talk::new(node, peers, Until::Silence))
     }
 
-    /// Returns the candidate and the number of its broadcasts, if it wins.
+    /// Returns the winner and the number of its broadcasts.
     fn collect_votes(&mut self, election: &Election) -> Played<Option<(usize, usize)>> {
         let (candidate, voters) = (election.group[0], &election.group[1..]);
-        let (mut probed, mut has_disturbed) = (0, false);
+        let (mut probed, mut has_disturbed, start) = (0, false, self.now());
         for _ in 0..DELIVERIES_MAX * election.group.len() {
             if self.next_fresh(candidate, voters, false).is_none() {
                 self.unblock(&election.group)?;
@@ -137,6 +153,12 @@ impl Player<'_> {
                 self.broadcasts(candidate),
                 self.next_fresh(candidate, voters, false),
             );
+            // The requests of a voter's own campaign may have been ahead of its response.
+            let has_won = |&&voter: &&usize| matches!(election.sign, Sign::Broadcasts(needed @ 2..) if self.broadcasts_since(voter, start) >= needed);
+            if let Some(&voter) = voters.iter().find(has_won) {
+                self.began[voter] = start;
+                return Ok(Some((voter, self.broadcasts(voter))));
+            }
             match &election.sign {
                 Sign::Broadcasts(needed) if broadcasts >= *needed => {
                     return Ok(Some((candidate, broadcasts)));
@@ -210,9 +232,13 @@ impl Player<'_> {
 
     /// How often a message has made a node address a third node, since its campaign began.
     fn broadcasts(&self, node: usize) -> usize {
+        self.broadcasts_since(node, self.began[node])
+    }
+
+    fn broadcasts_since(&self, node: usize, start: usize) -> usize {
         let trace = self.trace();
         // A node that calls its peers in turn addresses a third node after every response.
-        let steps = (self.began[node]..self.now()).filter(|_| self.pace.blocks() != Some(true));
+        let steps = (start..self.now()).filter(|_| self.pace.blocks() != Some(true));
         steps
             .filter(|&step| trace.actor(step) == Some(node) && trace.is_relay(step))
             .count()

@@ -7,10 +7,12 @@ use super::simplify::PlayedMove;
 use crate::progress::{self, Rigour, Service};
 use crate::search::{End, Played};
 use crate::stepper::Stepper;
-use crate::trace::{Action, Operation, POLL_MS, Trace};
+use crate::trace::{Action, Operation, Trace};
 
 /// The most steps that a player performs.
 const STEPS_MAX: usize = 900;
+/// A wait that gives a node one more turn. Python's threads take turns after 5 ms.
+const TURN_MS: u64 = 6;
 
 pub(super) struct Player<'a> {
     stepper: &'a mut dyn Stepper,
@@ -142,11 +144,11 @@ impl<'a> Player<'a> {
             } else {
                 self.pace.polling.record_miss();
             }
-        } else if self.trace().spinning.contains(&node)
+        } else if self.stepper.is_paused(node)
             || (0..self.now() - 1).all(|step| self.trace().actor(step) != Some(node))
         {
             // The node may have been paused too early, or may still sleep after its start.
-            self.wait(node, POLL_MS)?;
+            self.wait(node, TURN_MS)?;
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ const SIGN_TRIALS_MAX: usize = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Profile {
+    pub(super) nodes: usize,
     /// The elections of surveys in which the voters had a leader.
     victories: Vec<Victory>,
     /// For a system whose victories cause no broadcast: the sign that has worked, and the number of trials.
@@ -48,7 +49,9 @@ impl Profile {
 
     /// Whether enough elections have been watched to aim the next.
     pub(super) fn is_known(&self) -> bool {
-        self.victories.len() >= SAMPLES_MIN
+        let agree =
+            matches!(self.victories[..], [a, b] if (a.attempt, a.broadcasts) == (b.attempt, b.broadcasts));
+        agree || self.victories.len() >= SAMPLES_MIN
     }
 
     fn median(&self, number: fn(&Victory) -> usize) -> Option<usize> {

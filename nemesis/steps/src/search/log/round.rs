@@ -124,6 +124,9 @@ impl<'a> Round<'a> {
             self.ledger.reigns.push((start, victory.leader));
             let peers = others(&nodes, victory.leader);
             self.audit(victory.leader, &others(group, victory.leader), 3)?;
+            if self.profile.is_known() {
+                break;
+            }
             self.update_all(victory.leader, &peers)?;
         }
         Ok(())

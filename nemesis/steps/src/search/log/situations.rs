@@ -45,18 +45,10 @@ impl Round<'_> {
         )
     }
 
-    /// Elects any leader. With long logs, a majority or all nodes also get many writes.
+    /// Elects any leader, which becomes `a`.
     fn begin_with_leader(&mut self) -> Played<Option<(Side, Side, usize)>> {
         let nodes = self.shuffled_nodes();
-        let Some(leader) = self.elect(&nodes)? else {
-            return Ok(None);
-        };
-        let (a, b, pivot) = self.sides();
-        if self.faults.long_logs {
-            self.serve(leader, a.peers(), Duty::Burst)?;
-            self.inform(leader, a.peers())?;
-        }
-        Ok(Some((a, b, pivot)))
+        Ok(self.elect(&nodes)?.map(|_| self.sides()))
     }
 
     fn elects(&mut self, side: &Side) -> Played<bool> {
@@ -118,12 +110,32 @@ pub(super) fn deposed_leader(round: &mut Round<'_>) -> Played {
     Ok(())
 }
 
-/// Both rivals campaign for the same term. Between their requests, the pivot may restart or hear the winner.
+/// Both rivals campaign for the same term. Between their requests, the pivot may hear the winner.
 pub(super) fn tie(round: &mut Round<'_>) -> Played {
+    ask_pivot_twice(round, false)
+}
+
+/// As `tie`, but the pivot restarts between the requests.
+pub(super) fn tie_with_restart(round: &mut Round<'_>) -> Played {
+    ask_pivot_twice(round, true)
+}
+
+fn ask_pivot_twice(round: &mut Round<'_>, restarts: bool) -> Played {
     let ((a, b, pivot), broadcasts) = (round.sides(), round.profile.broadcasts().unwrap_or(1));
-    let restarts = round.options.may_crash() && round.chance(0.6);
+
     // A restart ends the connections that hold requests, so `b` may have to ask afterwards.
     let asks_later = restarts && round.chance(0.7);
+    // A pivot that lags refuses the first entries of the winner, and so stays free to vote for `b`.
+    let pivot_lags = !restarts && round.options.may_crash() && round.chance(0.5);
+    if pivot_lags {
+        let nodes = [others(&a.nodes, pivot), vec![pivot]].concat();
+        if round.elect(&nodes)? != Some(a.leader) {
+            return Ok(());
+        }
+        round.write(a.leader)?;
+        round.talk(a.leader, &others(a.peers(), pivot), Until::Responses)?;
+        round.crash(a.leader)?;
+    }
     let campaigns = if broadcasts > 1 {
         1
     } else {
@@ -147,8 +159,11 @@ pub(super) fn tie(round: &mut Round<'_>) -> Played {
     }
     if restarts {
         round.crash(pivot)?;
-    } else if round.chance(0.5) {
-        round.talk(a.leader, &[pivot], Until::Silence)?;
+    } else if pivot_lags || round.chance(0.7) {
+        round.make(Move::Withhold {
+            leader: a.leader,
+            peer: pivot,
+        })?;
     }
     for _ in (0..campaigns).filter(|_| broadcasts == 1 && asks_later) {
         round.make(Move::Campaign(b.leader))?;
@@ -161,7 +176,25 @@ pub(super) fn tie(round: &mut Round<'_>) -> Played {
     Ok(())
 }
 
-/// The writes of `a` reach no peer, and others take their places. `a` usually hears of that, and campaigns.
+/// The writes of `a` reach no peer, while `b` commits fewer writes. `a` campaigns with its longer log.
+pub(super) fn longer_log(round: &mut Round<'_>) -> Played {
+    let (a, b, _) = round.sides();
+    if !round.elects(&a)? {
+        return Ok(());
+    }
+    round.write_some(a.leader, &[4, 5])?;
+    let Some(leader) = round.elect(&b.nodes)? else {
+        return Ok(());
+    };
+    round.write(leader)?;
+    round.talk(leader, &others(b.group(), leader), Until::Responses)?;
+    round.is_reached = true;
+    let mut nodes = a.nodes.clone();
+    nodes.sort_by_key(|&node| node == leader);
+    round.audit_successor(nodes, 2)
+}
+
+/// The writes of `a` reach no peer, and others take their places. `a` hears of that, and campaigns.
 pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
     let (a, b, _) = round.sides();
     if !round.elects(&a)? {
@@ -170,9 +203,8 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
     if round.chance(0.5) {
         round.talk(a.leader, a.peers(), Until::Silence)?;
     }
-    let (mut nodes, hears) = (b.nodes.clone(), round.chance(0.75));
-    let reigns = if hears { round.rng.random_range(1..=2) } else { 1 };
-    round.write_some(a.leader, if hears && reigns == 1 { &[1, 2, 6] } else { &[4, 5] })?;
+    let (mut nodes, reigns) = (b.nodes.clone(), if round.chance(0.35) { 2 } else { 1 });
+    round.write_some(a.leader, if reigns == 1 { &[1, 2, 2, 6] } else { &[4, 5] })?;
     for _ in 0..reigns {
         let Some(leader) = round.elect(&nodes)? else {
             return Ok(());
@@ -184,9 +216,10 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
     }
     round.is_reached = true;
     let leader = round.ledger.leader().unwrap_or(b.leader);
-    if hears {
-        round.inform(leader, &[a.leader])?;
-    }
+    round.faults.resets |= round.options.may_reset && round.chance(round.profile.reset_share());
+    round.inform(leader, &[a.leader])?;
+    // A heartbeat for a read may carry no entries.
+    round.update_all(leader, &[a.leader])?;
     if round.options.may_crash() && round.chance(0.5) {
         round.crash(a.leader)?;
     }
@@ -202,7 +235,7 @@ pub(super) fn straggler(round: &mut Round<'_>) -> Played {
     };
     round.talk(a.leader, a.peers(), Until::Silence)?;
     round.is_reached = true;
-    if round.chance(0.35) {
+    if round.chance(0.25) {
         round.commit(&a)?;
         round.serve(a.leader, a.peers(), Duty::Majority)?;
         return round.audit_successor(b.nodes, 3);
@@ -212,11 +245,11 @@ pub(super) fn straggler(round: &mut Round<'_>) -> Played {
         round.make(Move::Heartbeat(a.leader))?;
         round.talk(a.leader, &a.voters, Until::Silence)?;
     }
-    if round.chance(0.75) {
+    if round.chance(0.65) {
         let stragglers = &b.nodes[..a.voters.len()];
         round.inform(a.leader, stragglers)?;
         round.serve(a.leader, &b.nodes, Duty::Majority)?;
-        if round.options.may_crash() && round.chance(0.5) {
+        if round.options.may_crash() && round.chance(0.6) {
             round.crash(b.leader)?;
         }
     }
@@ -340,7 +373,7 @@ pub(super) fn comeback(round: &mut Round<'_>) -> Played {
     };
     let without_peer = others(&a.nodes, peer);
     // In Multi-Paxos, the old writes stay in their slots until a leader adopts others.
-    let replaces = round.chance(0.7);
+    let replaces = round.chance(0.55);
     round.write(rival)?;
     if replaces {
         round.talk(rival, &others(&without_peer, rival), Until::Silence)?;
@@ -367,10 +400,19 @@ pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
         return Ok(());
     };
     round.talk(a.leader, &a.voters, Until::Silence)?;
-    round.write_some(a.leader, &[1, 1, 2])?;
-    let is_leader = round.chance(0.35);
-    let cuts_power =
-        !is_leader && round.options.may_cut_power && round.chance(0.5) && round.take_crash(pivot);
+    let is_leader = round.chance(0.25);
+    // The pivot may take a snapshot when it hears that many writes are committed.
+    let has_burst = !is_leader && round.chance(0.6);
+    if has_burst {
+        round.write_some(a.leader, &[7, 8, 9, 10])?;
+        round.talk(a.leader, &a.voters, Until::Responses)?;
+    }
+    round.write_some(a.leader, if has_burst { &[1] } else { &[1, 1, 2] })?;
+    let cuts_power = !is_leader
+        && !has_burst
+        && round.options.may_cut_power
+        && round.chance(0.7)
+        && round.take_crash(pivot);
     let voters = Vec::from_iter(a.voters.iter().rev().copied());
     round.make(Move::Talk(Talk {
         cuts_power,
@@ -433,4 +475,44 @@ pub(super) fn forgotten_lease(round: &mut Round<'_>) -> Played {
         round.read(a.leader, key)?;
     }
     Ok(())
+}
+
+/// `b` commits a write with a voter of `a`, which has not voted for `b`. `a` carries on, and that voter takes over.
+pub(super) fn bystander(round: &mut Round<'_>) -> Played {
+    let (a, b, pivot) = round.sides();
+    if !round.elects(&a)? || !round.elects(&b)? {
+        return Ok(());
+    }
+    let bystander = a.voters[0];
+    round.make(Move::Abandon(b.leader))?;
+    round.write(b.leader)?;
+    round.talk(
+        b.leader,
+        &[others(&b.voters, pivot), vec![bystander]].concat(),
+        Until::Responses,
+    )?;
+    round.is_reached = true;
+    round.write(a.leader)?;
+    round.talk(a.leader, &[bystander], Until::Silence)?;
+    let mut nodes = a.nodes.clone();
+    nodes.swap(0, 1);
+    round.audit_successor(nodes, 2)
+}
+
+/// `b` learns a write from `a` that the pivot has but does not know to be committed. `b` leads, and then the pivot.
+pub(super) fn hearsay(round: &mut Round<'_>) -> Played {
+    let (a, b, pivot) = round.sides();
+    if !round.elects(&a)? {
+        return Ok(());
+    }
+    round.serve(a.leader, a.peers(), Duty::Majority)?;
+    round.inform(a.leader, &[b.leader])?;
+    if !round.elects(&b)? {
+        return Ok(());
+    }
+    round.is_reached = true;
+    round.update_all(b.leader, &b.voters)?;
+    let mut nodes = b.nodes.clone();
+    nodes.sort_by_key(|&node| node != pivot);
+    round.audit_successor(nodes, 2)
 }
