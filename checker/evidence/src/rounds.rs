@@ -3,7 +3,7 @@
 
 use crate::Rule;
 use history::text::{count, counted, listed, visible};
-use history::{History, Operation, Outcome};
+use history::{Cause, History, Operation, Outcome};
 use steps::{MISFIT_NOTE, SearchReport, Shortfall, StallNote};
 
 /// What the search of stepped rounds has reported. `None` if the history has no such note.
@@ -42,12 +42,33 @@ pub fn steps_fit(history: &History) -> Option<Rule> {
 }
 
 /// The stall of a stepped round. If stepping never worked, the stall counts only if no update ever succeeded.
+/// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
     let mut notes = history.extension_notes().iter();
     let stall: StallNote = notes.rfind(|note| note.kind == StallNote::NOTE)?.value().ok()?;
     let is_success =
         |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
-    (!stall.is_doubtful || !history.operations.iter().any(is_success)).then_some(stall)
+    let is_refuted = stall.is_doubtful && history.operations.iter().any(is_success);
+    (!is_refuted && !has_stepped_cause(history, &[Cause::NotSent])).then_some(stall)
+}
+
+/// Whether a stall is the system's, and not perhaps the descriptor's. If no update has ever succeeded, the clients
+/// must at least have reached the nodes, and understood their responses.
+pub fn is_clear_stall(history: &History, stall: &StallNote) -> bool {
+    let has_messages = search_report(history).is_some_and(|report| report.rounds_with_messages > 0);
+    !stall.is_doubtful
+        || has_messages
+            && !has_stepped_cause(
+                history,
+                &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
+            )
+}
+
+fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {
+    (0..).zip(&history.operations).any(|(number, operation)| {
+        history.setup.is_stepped(history.keys[operation.key as usize])
+            && history.cause(number).is_some_and(|cause| causes.contains(&cause))
+    })
 }
 
 /// The failed rule of progress for a stall.

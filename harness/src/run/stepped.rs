@@ -276,7 +276,7 @@ impl SteppedRounds<'_> {
         let config = &self.plan.config;
         let shrinks = search.is_some() || config.shrink_time().is_some();
         let is_worthwhile = shrinks || (1..=REPLAY_EXPERIMENTS_MAX).contains(&steps::anomalies(&trace).len());
-        if matches!(config.shrink, ShrinkBudget::Nothing) || !is_worthwhile {
+        if matches!(config.shrink, ShrinkBudget::Nothing) || !is_worthwhile || trace.lead_up() == 0 {
             return trace;
         }
         let (start, duration) = (Instant::now(), config.shrink_time().unwrap_or(SHRINK_TIME));

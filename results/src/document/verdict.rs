@@ -93,7 +93,8 @@ pub fn decide(
         return (Outcome::Invalid, reason);
     }
     let failed = failed_rules(rules, strictness);
-    if let Some(stall) = evidence::stepped_stall(history).filter(|stall| !stall.is_doubtful)
+    if let Some(stall) =
+        evidence::stepped_stall(history).filter(|stall| evidence::is_clear_stall(history, stall))
         && let Some(rule) = failed.iter().find(|rule| rule.rule == evidence::PROGRESS)
     {
         let detail = vec![

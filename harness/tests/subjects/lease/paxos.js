@@ -13,9 +13,11 @@ const { setTimeout: sleep } = require("node:timers/promises");
 
 const LEASE_MS = 300;
 const LEASE_MARGIN_MS = 30;
+const RENEWALS = 8;
 const RPC_TIMEOUT_MS = 400;
 const REQUEST_TIMEOUT_MS = 2000;
-const BUGS = ["none", "late-lease-start", "forget-lease"];
+const BUGS = ["none", "late-lease-start", "forget-lease", "renewal", "renewal-from-response", "renewal-not-granted",
+  "renewal-of-old-ballot", "renewal-without-quorum"];
 
 const id = Number(process.argv[2]);
 const peers = process.argv[3].split(",");
@@ -70,6 +72,11 @@ const handlers = {
     Object.assign(state, { promised: ballot, voted: ballot, value });
     save();
     console.log(`accepted ${value} in ballot ${ballot}`);
+    return { ok: true };
+  },
+  renew({ ballot }) {
+    if (ballot !== state.promised && bug !== "renewal-of-old-ballot") return refuse(ballot, `promised ${state.promised}`);
+    if (bug !== "renewal-not-granted") granted = { ballot, until: performance.now() + LEASE_MS };
     return { ok: true };
   },
   release({ ballot }) {
@@ -143,7 +150,20 @@ async function runBallot(own) {
   const start = bug === "late-lease-start" ? performance.now() : sentAt;
   held = { ballot, until: start + LEASE_MS - LEASE_MARGIN_MS };
   console.log(`holding the lease of ballot ${ballot}`);
+  if (bug.startsWith("renewal")) renew(held);
   return true;
+}
+
+// Renews a lease a few times. Another node can then get its turn.
+async function renew(lease) {
+  for (let count = 0; count < RENEWALS; count++) {
+    await sleep(LEASE_MS / 3);
+    if (held !== lease || chosen !== null) return;
+    const sentAt = performance.now();
+    const renewed = broadcast({ type: "renew", ballot: lease.ballot });
+    if (bug !== "renewal-without-quorum" && !(await renewed)) return;
+    lease.until = (bug === "renewal-from-response" ? performance.now() : sentAt) + LEASE_MS - LEASE_MARGIN_MS;
+  }
 }
 
 // Returns the response for a client, or null after a timeout.

@@ -6,13 +6,14 @@
 //! - `recognise` finds the phases, the acceptors and the quorum by experiment.
 //! - `plans` are fixed situations that depend on one rule of Paxos, and a `contest` draws new such situations.
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
-//! - `unstructured` rounds need no recognition.
+//! - `unstructured` rounds need no recognition, and `leases` disturbs the renewal of a lease.
 //! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
 
 mod agenda;
 mod conclusion;
 mod contest;
 mod execute;
+mod leases;
 mod plans;
 mod recognise;
 mod round;
@@ -72,6 +73,8 @@ impl DecreeSearch {
             Theme::Experiment => self.recognition.experiment(&mut round),
             Theme::Plan(plan) => round.play_plan(plan),
             Theme::Contest => round.play_contest(),
+            Theme::Series => round.play_series(),
+            Theme::Leases(turn) => round.play_leases(turn),
             Theme::Unstructured => round.play_unstructured(),
         };
         let (ended, is_reached) = (played.and_then(|()| round.reveal()), round.is_reached);

@@ -35,7 +35,7 @@ use super::majorities::Majorities;
 use super::{End, LogReport, Played, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped, Store};
 use crate::trace::Trace;
-use agenda::Agenda;
+use agenda::{Agenda, Theme};
 use ledger::Ledger;
 use moves::{Election, Method, Move, Sign, Talk, Until};
 use pace::Pace;
@@ -66,8 +66,7 @@ impl LogSearch {
     ) -> Result<(), Stopped> {
         self.profile.nodes = stepper.trace().nodes.len();
         self.pace.is_known = self.profile.is_known();
-        let plan = (self.profile.is_known() && self.profile.untried_sign().is_none())
-            .then(|| self.agenda.next(options, &self.profile));
+        let theme = self.agenda.next(options, &self.profile);
         let mut round = Round::new(
             Player::new(stepper, self.pace.clone()),
             options,
@@ -75,8 +74,10 @@ impl LogSearch {
             majorities,
             rng,
         );
-        let played = round.play(plan);
-        if let Some(plan) = plan.filter(|_| round.is_reached || !matches!(played, Err(End::Stopped))) {
+        let played = round.play(theme.clone());
+        if let Theme::Plan(plan) = theme
+            && (round.is_reached || !matches!(played, Err(End::Stopped)))
+        {
             self.agenda.record(plan, round.is_reached);
         }
         self.pace = round.player.pace.clone();

@@ -14,6 +14,8 @@ pub struct State {
     value: u32,
     /// The ballot and the value of the first vote.
     first: (u32, u32),
+    /// The number of ballots in which the node has voted.
+    votes: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -261,10 +263,13 @@ impl Node {
         if self.state.voted == 0 {
             self.state.first = (ballot, value);
         }
+        self.state.votes += u32::from(ballot != self.state.voted);
         (self.state.voted, self.state.value) = match self.bug {
             Some(Bug::FirstVoteKept) => self.state.first,
             Some(Bug::VoteKeepsValue) => (ballot, self.state.first.1),
             Some(Bug::VoteKeepsBallot) => (self.state.first.0, value),
+            Some(Bug::SameValueKeepsBallot) if value == self.state.value => (self.state.voted, value),
+            Some(Bug::ThirdVoteIgnored) if self.state.votes > 2 => (self.state.voted, self.state.value),
             _ => (ballot, value),
         };
         Packet::new(Kind::Accepted, ballot, value)

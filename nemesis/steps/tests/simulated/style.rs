@@ -232,6 +232,8 @@ pub enum Bug {
     RefusedVoteKeepsValue,
     VoteKeepsValue,
     VoteKeepsBallot,
+    SameValueKeepsBallot,
+    ThirdVoteIgnored,
     AcceptComparesVote,
     RefusalLowersPromise,
     DecisionClearsState,
@@ -251,7 +253,7 @@ pub enum Bug {
 }
 
 #[rustfmt::skip]
-pub const BUGS: [Bug; 52] = {
+pub const BUGS: [Bug; 54] = {
     use Bug::*;
     [
         FirstPromise, LastPromise, HighestValue, LowestBallot, OwnValue, AcceptBelowPromise, PromiseBelowPromise,
@@ -260,6 +262,7 @@ pub const BUGS: [Bug; 52] = {
         VoteNotStored, PromiseBeforeSync, VoteBeforeSync, OneBallotVariable, PromisesNeverCleared, RefusalsCounted,
         VoteBallotNotStored, LeaseStartsLate, LeaseNotStored,
         PromiseFromVote, SecondVoteNotStored, VoteBallotFromPromise, RefusedVoteKeepsValue, VoteKeepsValue,
+        SameValueKeepsBallot, ThirdVoteIgnored,
         VoteKeepsBallot, AcceptComparesVote, RefusalLowersPromise, DecisionClearsState, PromiseExpires, ComparesRounds,
         LatePromiseChangesValue, BestBallotKept, IgnoresOwnVote, CountsOwnRefusal, NewCallChangesValue,
         RetrySkipsPrepare, PromiseCountsAsVote, TimeoutEndsVoting, TimeoutEndsPromises, VotesComparedByRound,

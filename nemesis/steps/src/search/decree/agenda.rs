@@ -9,19 +9,24 @@ use crate::search::report::SearchReport;
 use crate::stepper::Options;
 
 /// The themes of the rounds after the first pass over the plans, in turn.
-const CYCLE: [Kind; 8] = {
-    use Kind::{Contest, Plan, Unstructured};
+const CYCLE: [Kind; 10] = {
+    use Kind::{Contest, Plan, Series, Unstructured};
     [
         Contest,
         Contest,
+        Series,
         Contest,
         Plan,
         Contest,
         Contest,
+        Series,
         Contest,
         Unstructured,
     ]
 };
+/// In a system with leases, this many of those rounds are about leases at first, and then one in this many.
+const FIRST_LEASE_ROUNDS: usize = 4;
+const ROUNDS_PER_LEASE: usize = 3;
 /// Without a protocol that can be trusted, a survey follows this many other rounds. The number doubles each time.
 const SURVEY_GAP: usize = 2;
 /// The number of plans that are played before the guess is judged.
@@ -34,6 +39,9 @@ pub(crate) enum Theme {
     Experiment,
     Plan(&'static SearchPlan),
     Contest,
+    Series,
+    /// With the number of earlier such rounds.
+    Leases(usize),
     Unstructured,
 }
 
@@ -41,6 +49,8 @@ pub(crate) enum Theme {
 enum Kind {
     Plan,
     Contest,
+    Series,
+    Leases,
     Unstructured,
 }
 
@@ -51,6 +61,9 @@ pub(crate) struct Agenda {
     /// The name of each plan that was played since the last survey, and whether it was reached.
     played: Vec<(&'static str, bool)>,
     contests: usize,
+    /// Whether a node has answered a read under a lease. `None` before the first try.
+    has_leases: Option<bool>,
+    lease_rounds: usize,
     unstructured: usize,
 }
 
@@ -80,12 +93,22 @@ impl Agenda {
             .expect("some plans suit every system");
         let kind = if turns(&plan) == 0 {
             Kind::Plan
+        } else if self
+            .has_leases
+            .map_or(!options.readers.is_empty() && !profile.reads_locally, |has| {
+                has && (self.lease_rounds < FIRST_LEASE_ROUNDS
+                    || self.rounds_since_survey.is_multiple_of(ROUNDS_PER_LEASE))
+            })
+        {
+            Kind::Leases
         } else {
             CYCLE[self.rounds_since_survey % CYCLE.len()]
         };
         match kind {
             Kind::Plan => Theme::Plan(plan),
             Kind::Contest => Theme::Contest,
+            Kind::Series => Theme::Series,
+            Kind::Leases => Theme::Leases(self.lease_rounds),
             Kind::Unstructured => Theme::Unstructured,
         }
     }
@@ -101,7 +124,11 @@ impl Agenda {
             }
             Theme::Experiment => {}
             Theme::Plan(plan) => self.played.push((plan.name, is_reached)),
-            Theme::Contest => self.contests += usize::from(is_reached),
+            Theme::Contest | Theme::Series => self.contests += usize::from(is_reached),
+            Theme::Leases(turn) => {
+                self.lease_rounds = turn + 1;
+                *self.has_leases.get_or_insert(false) |= is_reached;
+            }
             Theme::Unstructured => self.unstructured += 1,
         }
     }
@@ -118,6 +145,11 @@ impl Agenda {
         (report.contests, report.unstructured_rounds) = (self.contests, self.unstructured);
         if report.protocol.is_none() {
             return;
+        }
+        for plan in PLANS.iter().filter(|plan| !(plan.suits)(options, profile)) {
+            report
+                .plans_skipped
+                .insert(plan.name.to_owned(), format!("it needs {}", plan.need));
         }
         for plan in suitable_plans(options, profile) {
             let list = if self.played.contains(&(plan.name, true)) {

@@ -6,9 +6,10 @@
 //! No value is chosen, and the next duel begins with acceptors that have a longer history. In the last duel a value is
 //! chosen, and further proposals meet as few of its votes as possible.
 //!
-//! The `ledger` predicts which quorums lead to different values.
+//! The `ledger` predicts which quorums lead to different values. A `series` makes one acceptor vote several times.
 
 mod ledger;
+mod series;
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};

@@ -21,6 +21,8 @@ pub(crate) struct SearchPlan {
     pub(crate) name: &'static str,
     /// Whether the options and the system allow the plan.
     pub(crate) suits: fn(&Options, &Profile) -> bool,
+    /// What `suits` asks for, in words.
+    pub(crate) need: &'static str,
     position: Position,
     /// Whether responses are duplicated. Duplicates lengthen a story, so most plans have none.
     duplicates: bool,

@@ -1,5 +1,6 @@
 //! The plans for a replicated log, which of them a round plays, and which have reached their situation.
 
+use super::moves::Sign;
 use super::profile::Profile;
 use super::round::Round;
 use super::{disorder, reigns, situations};
@@ -8,6 +9,24 @@ use crate::stepper::Options;
 
 /// A plan that has missed its situation gets this many turns before the weights apply.
 const TRIES: usize = 3;
+
+/// The first surveys are each followed by a round of progress checks, with this many writes for each majority.
+const SERVICE_WRITES: [usize; 2] = [1, 6];
+
+/// What a round does.
+#[derive(Debug, Clone)]
+pub(super) enum Theme {
+    /// Learns how the system elects.
+    Survey {
+        checks_progress: bool,
+    },
+    /// Only progress checks, on new nodes. Their stall has a short story, and they need no steering.
+    Service {
+        writes: usize,
+    },
+    SignTrial(Sign),
+    Plan(&'static Plan),
+}
 
 #[derive(Debug)]
 pub(super) struct Plan {
@@ -86,16 +105,37 @@ impl Plan {
     }
 }
 
-/// For each plan, how often it was played, and whether it was ever reached.
 #[derive(Debug, Default)]
-pub(super) struct Agenda([(usize, bool); PLANS.len()]);
+pub(super) struct Agenda {
+    /// For each plan, how often it was played, and whether it was ever reached.
+    results: [(usize, bool); PLANS.len()],
+    surveys: usize,
+    services: usize,
+}
 
 impl Agenda {
+    pub(super) fn next(&mut self, options: &Options, profile: &Profile) -> Theme {
+        let is_service_due = self.services < self.surveys && options.quorums.is_some();
+        if let Some(&writes) = SERVICE_WRITES.get(self.services).filter(|_| is_service_due) {
+            self.services += 1;
+            Theme::Service { writes }
+        } else if !profile.is_known() {
+            self.surveys += 1;
+            Theme::Survey {
+                checks_progress: self.surveys > SERVICE_WRITES.len(),
+            }
+        } else {
+            profile
+                .untried_sign()
+                .map_or_else(|| Theme::Plan(self.next_plan(options, profile)), Theme::SignTrial)
+        }
+    }
+
     /// Each plan comes once, then those that have missed their situation, and then all by their weights.
-    pub(super) fn next(&self, options: &Options, profile: &Profile) -> &'static Plan {
+    fn next_plan(&self, options: &Options, profile: &Profile) -> &'static Plan {
         let possible = PLANS
             .iter()
-            .zip(self.0)
+            .zip(self.results)
             .filter(|(plan, _)| plan.obstacle(options, profile).is_none());
         let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
             (
@@ -110,7 +150,7 @@ impl Agenda {
     pub(super) fn record(&mut self, played: &Plan, is_reached: bool) {
         for (_, result) in PLANS
             .iter()
-            .zip(&mut self.0)
+            .zip(&mut self.results)
             .filter(|(plan, _)| plan.name == played.name)
         {
             *result = (result.0 + 1, result.1 || is_reached);
@@ -118,7 +158,7 @@ impl Agenda {
     }
 
     pub(super) fn fill(&self, report: &mut SearchReport, options: &Options, profile: &Profile) {
-        for (plan, (turns, is_reached)) in PLANS.iter().zip(self.0) {
+        for (plan, (turns, is_reached)) in PLANS.iter().zip(self.results) {
             let name = plan.name.to_owned();
             match plan.obstacle(options, profile) {
                 _ if is_reached => report.plans_reached.push(name),

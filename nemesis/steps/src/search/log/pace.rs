@@ -67,25 +67,29 @@ impl Pace {
         self.timeouts_ms.last().copied().max(self.first_timeout_ms)
     }
 
-    /// Election timeouts usually vary by a factor of two. Shorter waits have ended with other messages.
-    fn quantile_ms(&self, percent: usize) -> u64 {
+    /// A time after which a voter has given up its leader, but has seldom begun a campaign.
+    pub(super) fn loyalty_ms(&self) -> u64 {
+        // Election timeouts usually vary by a factor of two. Shorter waits have ended with other messages.
         let longest = self.timeouts_ms.last().copied().unwrap_or(0);
         let whole = &self.timeouts_ms[self.timeouts_ms.partition_point(|&ms| 5 * ms < 2 * longest)..];
-        let quantile = whole.get(whole.len() * percent / 100).copied();
+        let quantile = whole.get(whole.len() / 5).copied();
         quantile
             .or(self.first_timeout_ms)
             .unwrap_or(ASSUMED_TIMEOUT_MS)
             .max(1)
     }
 
-    /// A time after which a voter has given up its leader, but has seldom begun a campaign.
-    pub(super) fn loyalty_ms(&self) -> u64 {
-        self.quantile_ms(20)
-    }
-
     /// A long election timeout.
     pub(super) fn election_ms(&self) -> u64 {
-        self.quantile_ms(75)
+        // A single long wait, as of a node that is stuck, must not count.
+        let usual = self
+            .timeouts_ms
+            .get(self.timeouts_ms.len().saturating_sub(1) * 3 / 4)
+            .copied();
+        usual
+            .max(self.first_timeout_ms.filter(|_| self.timeouts_ms.len() < 4))
+            .unwrap_or(ASSUMED_TIMEOUT_MS)
+            .max(1)
     }
 
     /// A time in which a leader sends a heartbeat, and a candidate does not time out.

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::agenda::Plan;
+use super::agenda::{Plan, Theme};
 use super::ledger::Ledger;
 use super::moves::{Election, Method, Move, Sign, Talk, Until};
 use super::player::{Player, Standing};
@@ -73,19 +73,28 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Plays a plan, or without a plan a survey. Then checks the progress.
-    pub(super) fn play(&mut self, plan: Option<&Plan>) -> Played {
-        let played = match (plan, self.profile.untried_sign()) {
-            (Some(plan), _) => self.play_plan(plan),
-            (None, Some(sign)) => return self.try_sign(sign),
-            (None, None) => self.survey(),
+    pub(super) fn play(&mut self, theme: Theme) -> Played {
+        let played = match theme {
+            Theme::Plan(plan) => self.play_plan(plan),
+            Theme::Survey {
+                checks_progress: true,
+            } => self.survey(),
+            Theme::Survey {
+                checks_progress: false,
+            } => return self.survey(),
+            Theme::Service { writes } => return self.check_majorities(writes),
+            Theme::SignTrial(sign) => return self.try_sign(sign),
         };
         match played {
             // Nodes that are stuck may use up the steps of the round.
             Err(End::Over) if !self.player.trace().has_finding() => self.player.steps_max *= 2,
             played => played?,
         }
-        self.check_majorities()
+        if self.majorities.are_due() {
+            self.check_majorities(1)
+        } else {
+            Ok(())
+        }
     }
 
     fn play_plan(&mut self, plan: &Plan) -> Played {

@@ -16,17 +16,13 @@ const READS_MAX: usize = 3;
 const FORMING_HEARTBEATS: usize = 2;
 
 impl Round<'_> {
-    pub(super) fn check_majorities(&mut self) -> Played {
-        let Some(quorums) = self
-            .options
-            .quorums
-            .as_ref()
-            .filter(|_| self.majorities.are_due())
-        else {
+    /// Each majority has to complete this many writes, one after another.
+    pub(super) fn check_majorities(&mut self, writes: usize) -> Played {
+        let Some(quorums) = self.options.quorums.as_ref() else {
             return Ok(());
         };
         let span_ms = quorums
-            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.patience_ms()));
+            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.response_ms()));
         let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
         nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
         if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {
@@ -57,6 +53,9 @@ impl Round<'_> {
             if let Some(members) = quorums.majority(&order, self.player.stepper()).filter(is_new) {
                 let start = self.player.now();
                 let server = self.serve_within(&members, span_ms)?;
+                for _ in 1..writes {
+                    self.serve_within(&[vec![server], others(&members, server)].concat(), span_ms)?;
+                }
                 if self.ledger.leader() != Some(server) {
                     self.ledger.reigns.push((start, server));
                     self.read_through(server, &members)?;

@@ -13,21 +13,24 @@ pub(crate) static PLANS: [SearchPlan; 19] = [
     SearchPlan::new("handover", handover).with_duplicates(),
     SearchPlan::new("race", race),
     SearchPlan::new("minority-vote", minority_vote).showing_ranks(),
-    SearchPlan::new("unsynced-vote", unsynced_vote).only_if(may_cut_power),
-    SearchPlan::new("unpromised-vote", unpromised_vote).only_if(has_spare_acceptor),
-    SearchPlan::new("race-on-new-connection", race_on_new_connection).only_if(crashes_break_connections),
+    SearchPlan::new("unsynced-vote", unsynced_vote).only_if(may_cut_power, "power failures"),
+    SearchPlan::new("unpromised-vote", unpromised_vote).only_if(has_spare_acceptor, "more acceptors"),
+    SearchPlan::new("race-on-new-connection", race_on_new_connection)
+        .only_if(crashes_break_connections, "kills and lasting connections"),
     SearchPlan::new("late-promises", late_promises),
-    SearchPlan::new("restart", restart).only_if(may_crash),
+    SearchPlan::new("restart", restart).only_if(may_crash, "kills"),
     SearchPlan::new("split-votes", split_votes).at(Position::PivotOfThreePeers),
     SearchPlan::new("underbid", underbid).at(Position::LeftAndSenior),
     SearchPlan::new("starvation", starvation).with_duplicates(),
-    SearchPlan::new("unsynced-promise", unsynced_promise).only_if(may_cut_power),
-    SearchPlan::new("slow-read", slow_read).only_if(reads_ask_acceptors),
-    SearchPlan::new("repeated-read", repeated_read).only_if(reads_ask_acceptors),
+    SearchPlan::new("unsynced-promise", unsynced_promise).only_if(may_cut_power, "power failures"),
+    SearchPlan::new("slow-read", slow_read).only_if(reads_ask_acceptors, "reads that ask the acceptors"),
+    SearchPlan::new("repeated-read", repeated_read)
+        .only_if(reads_ask_acceptors, "reads that ask the acceptors"),
     SearchPlan::new("second-vote", second_vote).at(Position::Pivot),
     SearchPlan::new("split-promises", split_promises),
-    SearchPlan::new("replayed-promises", replayed_promises).only_if(may_crash_and_duplicate),
-    SearchPlan::new("stored-ballot", stored_ballot).only_if(may_crash),
+    SearchPlan::new("replayed-promises", replayed_promises)
+        .only_if(may_crash_and_duplicate, "kills and duplicates"),
+    SearchPlan::new("stored-ballot", stored_ballot).only_if(may_crash, "kills"),
     SearchPlan::new("second-promise", second_promise),
 ];
 
@@ -36,6 +39,7 @@ impl SearchPlan {
         SearchPlan {
             name,
             suits: |_, _| true,
+            need: "",
             position: Position::Left,
             duplicates: false,
             shows_ranks: false,
@@ -43,8 +47,8 @@ impl SearchPlan {
         }
     }
 
-    const fn only_if(self, suits: fn(&Options, &Profile) -> bool) -> SearchPlan {
-        SearchPlan { suits, ..self }
+    const fn only_if(self, suits: fn(&Options, &Profile) -> bool, need: &'static str) -> SearchPlan {
+        SearchPlan { suits, need, ..self }
     }
 
     const fn at(self, position: Position) -> SearchPlan {
