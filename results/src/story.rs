@@ -144,7 +144,7 @@ impl<'a> Story<'a> {
         let folded = "Routine steps, such as heartbeats, carry no marked value and end no call. The report's text has \
                       them in full.";
         let unfinished =
-            "Shrinking ran out of time, so some steps may be needless; `harness shrink` continues it.";
+            "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it.";
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values
             .into_iter()

@@ -12,7 +12,7 @@ const SEARCH: &str = "--steps only --time-limit 3m --shrink-budget 6s --seed 1";
 const FIX: &str = "up_to_date = (last_term, last_index) >= (self.term_at(-1), self.last_index)";
 
 /// Builds a subject. Returns the command that tests it.
-fn subject(place: &Place, name: &str) -> String {
+pub fn subject(place: &Place, name: &str) -> String {
     let (source, build) = (
         format!("{ROOT}/harness/tests/subjects/{name}"),
         place.store().with_file_name("build"),
@@ -32,24 +32,33 @@ fn subject(place: &Place, name: &str) -> String {
 }
 
 /// The option that plays a copy of the latest run's steps.
-fn saved_steps(place: &Place) -> String {
+pub fn saved_steps(place: &Place) -> String {
     format!(
         "--schedule {}",
         place.write("steps.json", &place.read("steps.json"))
     )
 }
 
-fn example(name: &str) -> String {
+pub fn example(name: &str) -> String {
     std::fs::read_to_string(format!("{ROOT}/docs/examples/{name}")).unwrap()
 }
 
+/// Makes replacements, each of which has to occur.
+pub fn changed(mut text: String, changes: &[(&str, &str)]) -> String {
+    for (old, new) in changes {
+        assert!(text.contains(old), "{old}");
+        text = text.replace(old, new);
+    }
+    text
+}
+
 /// Copies the tutorial's server with changes to its descriptor. Returns the command that tests it.
-fn tutorial(place: &Place, program: &str, descriptor: &str) -> String {
+pub fn tutorial(place: &Place, program: &str, descriptor: &str) -> String {
     place.write("raft.py", program);
     format!("test {}", place.write("raft.toml", descriptor))
 }
 
-fn fixed_program() -> String {
+pub fn fixed_program() -> String {
     let program = example("raft.py");
     let fixed = program.replace("up_to_date = last_index >= self.last_index", FIX);
     assert_ne!(program, fixed);
@@ -68,10 +77,13 @@ fn a_default_run_of_a_store_finds_a_lost_write_and_tells_its_story() {
         "becomes the leader, with",
         "succeeds on",
         "returns no value on",
+        "from key k",
+        "k1 stands for the key",
         "of leader;",
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
+    assert!(!text.contains("routine step"), "{text}");
     let results = place.results();
     assert!(place.schema("results").is_valid(&results));
     assert_eq!(results["stepped_rounds"], results["search"]["rounds"]);

@@ -145,6 +145,15 @@ impl Place {
         out(&output)
     }
 
+    /// Like [`Place::expect`], but returns stderr and stdout as one line.
+    #[track_caller]
+    pub fn expect_words(&self, code: i32, arguments: &str) -> String {
+        let output = self.run(&Vec::from_iter(arguments.split_whitespace()));
+        let text = err(&output) + &out(&output);
+        assert_eq!(output.status.code(), Some(code), "{arguments}: {text}");
+        Vec::from_iter(text.split_whitespace()).join(" ")
+    }
+
     /// Runs a test that reaches a verdict. Returns its exit code and its results.
     pub fn run_test(&self, arguments: &[&str]) -> (Option<i32>, Value) {
         let output = self.run(arguments);

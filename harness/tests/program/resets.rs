@@ -22,7 +22,7 @@ print(time.time(), time.monotonic(), file=open(sys.argv[1], "w"), flush=True)
 
 /// A correct Multi-Paxos, each of whose nodes first runs a script in the test's directory. Returns the arguments that
 /// test it. `$DATA` and `$NODE` are placeholders of the node.
-fn system(place: &Place, script: &str, hooks: &str) -> String {
+pub fn system(place: &Place, script: &str, hooks: &str) -> String {
     require(&[NAMESPACES]);
     let source = format!("{ROOT}/harness/tests/subjects/multipaxos/multipaxos");
     shell(place, &format!("cc -o multipaxos {source}.c"));
@@ -50,11 +50,7 @@ fn shell(place: &Place, script: &str) -> String {
 
 /// Runs stepped rounds and timed faults. Returns the output in one line.
 fn run(place: &Place, code: i32, test: &str) -> String {
-    let arguments = format!("{test} {OPTIONS} --steps on --time-limit 4");
-    let output = place.run(&Vec::from_iter(arguments.split(' ')));
-    let text = out(&output) + &err(&output);
-    assert_eq!(output.status.code(), Some(code), "{text}");
-    Vec::from_iter(text.split_whitespace()).join(" ")
+    place.expect_words(code, &format!("{test} {OPTIONS} --steps on --time-limit 4"))
 }
 
 /// On a busy machine, the first round may not start in time.
@@ -66,7 +62,7 @@ fn assert_no_obstacle(text: &str) {
     );
 }
 
-fn hook(event: &str, kind: &str, script: &str) -> String {
+pub fn hook(event: &str, kind: &str, script: &str) -> String {
     format!("[[node.hook]]\non = '{event}'\n{kind} = ['sh', '-ec', 'cd {{dir}}; {script}']\n")
 }
 

@@ -1,6 +1,7 @@
-//! Stalls and crashes in stepped rounds, planted in the tutorial's Paxos, and what their step files prove.
+//! Stalls and crashes in stepped rounds, planted in the tutorials' Paxos and Raft, and what their step files prove.
 
-use crate::place::{Place, ROOT};
+use crate::logs::{changed, example, fixed_program, saved_steps, tutorial};
+use crate::place::Place;
 use test_support::{NAMESPACES, PYTHON, require};
 
 const SEARCH: &str = "--steps only --time-limit 2m --fail-fast --shrink-budget 3s --seed 1";
@@ -9,13 +10,7 @@ const EXITS: (&str, &str) = (r#"return "ACCEPTED""#, "os._exit(7)");
 
 /// Copies the Paxos with replacements in its program, and further keys. Returns the command that tests it.
 fn paxos(place: &Place, changes: &[(&str, &str)], keys: &str) -> String {
-    let example = |name| std::fs::read_to_string(format!("{ROOT}/docs/examples/{name}")).unwrap();
-    let mut program = example("paxos.py");
-    for (old, new) in changes {
-        assert!(program.contains(old), "{old}");
-        program = program.replace(old, new);
-    }
-    place.write("paxos.py", &program);
+    place.write("paxos.py", &changed(example("paxos.py"), changes));
     let descriptor = format!("{keys}\n{}", example("paxos.toml"));
     format!("test {}", place.write("paxos.toml", &descriptor))
 }
@@ -55,4 +50,55 @@ fn the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
     replay(0, &[]);
     replay(2, &[("PREPARE", "SOLICIT")]);
     assert_eq!(place.results()["reason"]["code"], "steps-fit");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stall_is_a_finding_for_junit_shrink_and_campaigns_unless_evidence_is_relaxed() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let (test, junit) = (paxos(&place, &[NEEDS_ALL], ""), place.write("junit.xml", ""));
+    place.expect(2, &format!("{test} {SEARCH} --junit {junit}"));
+    let xml = std::fs::read_to_string(junit).unwrap();
+    assert!(xml.contains("<failure") && xml.contains("was silent"), "{xml}");
+    place.expect(0, "shrink latest --budget 20s");
+    let campaign = test.replacen("test", "campaign", 1);
+    let text = place.expect(
+        2,
+        &format!("{campaign} --runs 1 --format json -- --steps only --fail-fast --no-shrink"),
+    );
+    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(document["findings"][0]["code"], "stall", "{text}");
+    place.expect(
+        0,
+        &format!("{test} --steps only --time-limit 3 --evidence relaxed"),
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let parses = "message = json.loads(datagram)\n";
+    let ignores = format!("{parses}        if message['sender'] == 3:\n            return\n");
+    let faults = [
+        ((parses, ignores.as_str()), "No write succeeded on"),
+        (
+            ("= json.load(file)", "= json.load(file); sys.exit('old state')"),
+            "could not restart in step",
+        ),
+    ];
+    for (change, headline) in faults {
+        let test = tutorial(
+            &place,
+            &changed(fixed_program(), &[change]),
+            &example("raft.toml"),
+        );
+        let text = place.expect_words(2, &format!("{test} {SEARCH}"));
+        assert!(text.contains(headline) && text.contains("step by step"), "{text}");
+        let steps = saved_steps(&place);
+        tutorial(&place, &fixed_program(), &example("raft.toml"));
+        place.expect(0, &format!("{test} {steps}"));
+    }
 }

@@ -241,7 +241,7 @@ fn shrink_converts_a_timed_round_to_steps() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_program_that_is_never_idle_gets_timed_rounds() {
+fn a_program_that_is_never_idle_is_paused_between_its_steps() {
     test_support::require(&[NAMESPACES]);
     let place = Place::new();
     let test = subject(&place, "c/paxos.toml");
@@ -250,23 +250,12 @@ fn a_program_that_is_never_idle_gets_timed_rounds() {
         r#"command = ["sh", "-c", 'case $1$2 in acceptor1) while :; do :; done & esac; exec "$0" "$@"', "#;
     let busy = place.write("busy.toml", &text.replace("command = [", spinning));
     let build = test.rsplit(' ').next().unwrap();
-    let output = place.run(&[
-        "test",
-        &busy,
-        "--set",
-        build,
-        "--steps",
-        "on",
-        "--time-limit",
-        "2",
-    ]);
+    let options = "--set bug=accept-below-promise --steps only --time-limit 3m --no-shrink --seed 1";
+    let text = place.expect_words(1, &format!("test {busy} --set {build} {options}"));
     assert!(
-        err(&output).contains("cannot be stepped: acceptor1 was still busy"),
-        "{}",
-        err(&output)
+        text.contains("acceptor1 spins") && text.contains("a replay may differ"),
+        "{text}"
     );
-    assert_eq!(place.results()["checks"][0]["verdict"], "valid");
-    assert!(!place.history().operations.is_empty());
     let text = place.expect(0, &test.replacen("test", "doctor", 1));
     assert!(text.contains("✓ the nodes become idle"), "{text}");
 }
@@ -311,4 +300,14 @@ fn mistakes_in_the_options_and_in_a_step_file_are_named() {
         let text = refusal(&place, &format!("test {options}"));
         assert!(text.contains(expected), "{options}: {text}");
     }
+}
+
+#[test]
+#[ignore = "needs namespaces, Node"]
+fn a_renewal_that_the_acceptor_does_not_honour_is_found() {
+    test_support::require(&[NAMESPACES, NODE]);
+    let place = Place::new();
+    let test = subject(&place, "lease/paxos.toml");
+    place.expect(1, &format!("{test} --set bug=renewal-not-granted --nemesis partition --steps only --time-limit 3m --no-shrink --seed 1"));
+    place.expect(0, &format!("{test} --set bug=renewal {}", saved_steps(&place)));
 }

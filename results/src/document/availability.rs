@@ -5,15 +5,28 @@
 
 use crate::document::RunInfo;
 use evidence::Rule;
-use evidence::coverage::Coverage;
+use history::{History, Outcome, Phase};
 
 /// The rule's name, which is also the violation code.
 pub const NAME: &str = "availability";
 
-/// Checks the rule. Returns `None` if the run has no `--availability`.
-pub fn rule(info: Option<&RunInfo>, coverage: &Coverage) -> Option<Rule> {
+/// Checks the rule. Returns `None` if the run has no `--availability`, or only stepped rounds. These rounds keep
+/// most calls from succeeding, so their operations do not count.
+pub fn rule(info: Option<&RunInfo>, history: &History) -> Option<Rule> {
     let required = info?.number(NAME)?;
-    let (ok, total) = (coverage.operations.ok, coverage.operations.total());
+    let timed = history
+        .operations
+        .iter()
+        .filter(|it| !history.setup.is_stepped(history.keys[it.key as usize]));
+    let (total, ok) = (
+        timed.clone().count(),
+        timed.filter(|it| it.outcome == Outcome::Ok).count(),
+    );
+    if history.setup.first_stepped_key.is_some()
+        && history::timeline::phase_start_ns(history, Phase::Run).is_none()
+    {
+        return None;
+    }
     let share = ok as f64 / total.max(1) as f64;
     // Rounded down, so that only a share of 1 is shown as 100 %.
     let percent = |share: f64| (share * 1e4).floor() / 1e2;

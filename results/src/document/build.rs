@@ -46,7 +46,7 @@ impl Results {
     ) -> Results {
         let run = info.map(RunInfo::facts);
         let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), writer);
-        rules.extend(availability::rule(info, coverage));
+        rules.extend(availability::rule(info, history));
         let crashes = evidence::crashes(history, &coverage.faults);
         let (verdict, reason) = decide(history, analysis, coverage, &rules, &crashes, strictness);
         // The verdict is derived from the original values; everything below uses redacted values.

@@ -24,9 +24,9 @@ impl Results {
             let response = failed
                 .error
                 .as_ref()
-                .map_or(String::new(), |text| format!(" \"{}\"", visible(text, 60)));
+                .map_or(String::new(), |text| format!(" ({})", visible(text, 60)));
             return Some(line(&format!(
-                "The descriptor counts the response{response} as \"fail\", which promises that the {} has no effect. If a \
+                "The descriptor counts an error{response} as \"fail\", which promises that the {} has no effect. If a \
                  node may also respond so after it has accepted the request, that rule needs outcome = \"info\".",
                 visible(&failed.f, 40)
             )));

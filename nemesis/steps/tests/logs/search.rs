@@ -5,7 +5,7 @@ use steps::{Outcome, Script, Search, Shortfall, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::{SEARCH_BUDGET, options, run};
-use crate::styles::{STYLES, Setup};
+use crate::styles::{HABITS, STYLES, Setup};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {
@@ -171,4 +171,39 @@ fn a_call_in_a_step_file_needs_a_function_and_a_key_of_its_round() {
     assert!(error("").starts_with(r#"step 1: a call needs "f""#));
     assert!(error(r#", "f": "read", "key": 100"#).contains("use a number below 100"));
     assert!(error(r#", "f": "write", "value": 7"#).contains(r#"has no field "value""#));
+}
+
+#[test]
+fn slow_and_lazy_programs_reach_the_plans_that_need_an_exact_moment() {
+    for style in HABITS {
+        let correct = run(style, 1, false);
+        assert!(
+            correct.cost.is_none() && correct.stall.is_none(),
+            "{}",
+            style.name
+        );
+        let reached = &correct.report.plans_reached;
+        assert!(
+            reached.contains(&"tie".to_owned()) && correct.report.few_plans().is_none(),
+            "{}: {reached:?}",
+            style.name
+        );
+        for bug in ["vote-twice", "longest-log"] {
+            assert!(
+                run(style.with(bug), 1, false).cost.is_some(),
+                "{}: {bug}",
+                style.name
+            );
+        }
+    }
+}
+
+#[test]
+fn the_report_has_the_pace_of_the_program() {
+    let [slow, _, _, sleeps] = HABITS.map(|style| run(style, 1, false).report.log.unwrap());
+    assert!(
+        (20_000..=41_000).contains(&slow.election_timeout_ms) && slow.response_time_ms == 0,
+        "{slow:?}"
+    );
+    assert!((400..=600).contains(&sleeps.response_time_ms), "{sleeps:?}");
 }
