@@ -252,6 +252,14 @@ impl Budget {
         self.steps.as_ref().map_or(0, |limit| limit.taken.load(Relaxed))
     }
 
+    /// Number of steps until the first step limit is reached; `u64::MAX` without one.
+    pub fn steps_left(&self) -> u64 {
+        let left = self
+            .step_limits()
+            .map(|limit| limit.max.saturating_sub(limit.taken.load(Relaxed)));
+        left.min().unwrap_or(u64::MAX)
+    }
+
     /// Whether a step limit was exceeded.
     pub fn is_out_of_steps(&self) -> bool {
         self.step_limits()

@@ -1,8 +1,10 @@
 //! The general search for a legal order, for any specification.
 //!
-//! A depth-first search first tries to find a single order. If it makes no progress, the frontier search
-//! takes over and tracks all configurations at once. Read next: `depth` and [`frontier`].
+//! The first attempt looks for a single order: depth first, or best first if some updates have an unknown outcome.
+//! If that makes no progress, the frontier search takes over and tracks all configurations at once. Read next:
+//! `depth`, `best_first` and [`frontier`].
 
+mod best_first;
 mod configuration;
 mod depth;
 pub mod frontier;
@@ -13,8 +15,10 @@ pub mod trail;
 use crate::{Budget, Call, Calls, Limit, Limits, Sample};
 use spec::{CallOf, SequentialSpec};
 
-/// With at most this many calls, tracking all configurations is as fast as finding one order.
+/// With at most this many calls, tracking all configurations is as fast as finding one order, unless only few
+/// of the outcomes are unknown.
 const FEW_CALLS: usize = 32;
+const FEW_UNKNOWN_ONE_IN: usize = 8;
 
 /// Copying, hashing or comparing this many bytes of a state counts as one step of a [`Budget`].
 const BYTES_PER_STEP: usize = 128;
@@ -35,10 +39,14 @@ pub fn decide<S: SequentialSpec + ?Sized>(
     calls: &[CallOf<S>],
     budget: &Budget,
 ) -> (&'static str, SearchResult) {
-    let is_promising = calls.len() > FEW_CALLS || calls.iter().all(Call::is_required);
-    let depth_first = is_promising.then(|| depth::search(spec, calls, budget));
-    match depth_first.flatten() {
-        Some(result) => ("depth-first search", result),
+    let is_optional_update = |call: &&CallOf<S>| !call.is_required() && !spec::is_pure(spec, call);
+    let (name, result) = match calls.iter().filter(is_optional_update).count() {
+        0 => ("depth-first search", depth::search(spec, calls, budget)),
+        unknown if calls.len() <= FEW_CALLS && unknown * FEW_UNKNOWN_ONE_IN > calls.len() => ("", None),
+        _ => ("best-first search", best_first::search(spec, calls, budget)),
+    };
+    match result {
+        Some(result) => (name, result),
         None => ("frontier search", frontier::search(spec, calls, budget)),
     }
 }

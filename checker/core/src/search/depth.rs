@@ -7,7 +7,7 @@
 //!
 //! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) are placed as soon as they are legal.
 //!   They are not branch points, so backtracking never stops at them.
-//! * Calls with an unknown outcome are tried last, one from each class of equal inputs.
+//! * Calls with an unknown outcome never take effect. `best_first` is for histories that may need them.
 //! * The search gives up after too many steps without progress. The frontier search cannot get stuck below a
 //!   wrong early choice, and can prove that there is no order.
 //!
@@ -21,20 +21,19 @@ use super::{Inconclusive, SearchResult};
 use crate::calls::by_completion;
 use crate::{Budget, CallOf, Limit, NEVER, SequentialSpec};
 use linked_indices::LinkedIndices;
-use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::hash::BuildHasher;
 
-const STEPS_PER_CHECK: usize = 1024;
+pub(super) const STEPS_PER_CHECK: usize = 1024;
 /// The search gives up after this many steps per call without progress.
-const STEPS_WITHOUT_PROGRESS: usize = 64;
-/// Lower bound on the allowed steps without progress if all outcomes are known. Such histories have few
-/// states, and the wrong choice is often an early one.
+pub(super) const STEPS_WITHOUT_PROGRESS: usize = 64;
+/// Lower bound on the allowed steps without progress. The wrong choice is often an early one.
 const STEPS_WITHOUT_PROGRESS_MIN: usize = 200_000;
-const STEPS_WITHOUT_PROGRESS_MAX: usize = 4_000_000;
+pub(super) const STEPS_WITHOUT_PROGRESS_MAX: usize = 4_000_000;
 /// The search gives up after this many steps per call in total.
-const STEPS_PER_CALL: usize = 512;
+pub(super) const STEPS_PER_CALL: usize = 512;
 /// Maximum number of open calls that are reported when a limit is reached.
-const OPEN_MAX: usize = 20;
+pub(super) const OPEN_MAX: usize = 20;
 
 /// Searches for a legal order of the calls, which are given in the order of their invocations.
 /// Returns `None` if it gives up.
@@ -63,10 +62,6 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     /// The call of each rank, and the rank of each call.
     ends: Vec<u32>,
     ranks: Vec<u32>,
-    /// Calls with unknown outcome that may change the state, grouped by input.
-    classes: Vec<Vec<u32>>,
-    /// Number of calls of each class that are in the order.
-    used: Vec<usize>,
     state: S::State,
     order: Vec<Placed<S::State>>,
     /// Hashes of visited configurations: the calls in the order, and the state.
@@ -87,32 +82,11 @@ struct Placed<T> {
     call: u32,
     before: T,
     /// The next candidate to try if the search backtracks to this call.
-    then: Next,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Next {
-    /// This required call, then the calls invoked after it.
-    Required(u32),
-    /// A call with an unknown outcome from this class or a later class.
-    Unknown(u32),
-    Nothing,
+    then: Option<u32>,
 }
 
 impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
     fn new(spec: &'a S, calls: &'a [CallOf<S>], budget: &'a Budget) -> Self {
-        let mut classes: Vec<Vec<u32>> = Vec::new();
-        let mut class_of: FxHashMap<&S::Input, usize> = FxHashMap::default();
-        for (call, index) in calls.iter().zip(0u32..) {
-            // A call that changes nothing and has no known response need not take effect.
-            if !call.is_required() && !is_pure(spec, call) {
-                let class = *class_of.entry(&call.input).or_insert(classes.len());
-                if class == classes.len() {
-                    classes.push(Vec::new());
-                }
-                classes[class].push(index);
-            }
-        }
         let ends = by_completion(calls);
         let mut ranks = vec![0; calls.len()];
         for (index, rank) in ends.iter().zip(0u32..) {
@@ -126,8 +100,6 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             ends,
             ranks,
             remaining: LinkedIndices::new(calls.iter().map(|call| call.is_required())),
-            used: vec![0; classes.len()],
-            classes,
             state: spec.initial(),
             order: Vec::new(),
             visited: FxHashSet::default(),
@@ -142,15 +114,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
     }
 
     fn run(&mut self) -> Result<Option<Vec<u32>>, Limit> {
-        let steps_min = if self.classes.is_empty() {
-            STEPS_WITHOUT_PROGRESS_MIN
-        } else {
-            0
-        };
         let calls = self.calls.len();
         let max_without_progress =
-            (calls * STEPS_WITHOUT_PROGRESS).clamp(steps_min, STEPS_WITHOUT_PROGRESS_MAX);
-        let steps_max = (calls * STEPS_PER_CALL).max(2 * steps_min);
+            (calls * STEPS_WITHOUT_PROGRESS).clamp(STEPS_WITHOUT_PROGRESS_MIN, STEPS_WITHOUT_PROGRESS_MAX);
+        let steps_max = (calls * STEPS_PER_CALL).max(2 * STEPS_WITHOUT_PROGRESS_MIN);
         let mut next = self.first_candidate();
         while !self.remaining.is_empty() {
             let found = self.next_call(next);
@@ -189,58 +156,37 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         order + visited + self.calls.len() * 6 * size_of::<u32>()
     }
 
-    fn first_candidate(&mut self) -> Next {
+    fn first_candidate(&mut self) -> u32 {
         if self.done > self.furthest {
             self.furthest = self.done;
             self.steps_without_progress = 0;
             self.account.set_placed(self.done);
         }
-        Next::Required(self.remaining.first())
+        self.remaining.first()
     }
 
     /// The next legal call, the state after it, and the candidates after that.
-    fn next_call(&mut self, from: Next) -> Option<(u32, S::State, Next)> {
+    fn next_call(&mut self, from: u32) -> Option<(u32, S::State, Option<u32>)> {
         let deadline = self.deadline();
-        if from == Next::Required(self.remaining.first())
+        if from == self.remaining.first()
             && let Some((call, state)) = self.pure(deadline)
         {
-            return Some((call, state, Next::Nothing));
+            return Some((call, state, None));
         }
-        let mut next = from;
-        loop {
-            match next {
-                Next::Required(index) if !self.is_open(index, deadline) => next = Next::Unknown(0),
-                Next::Required(index) => {
-                    next = Next::Required(self.remaining.after(index));
-                    let call = &self.calls[index as usize];
-                    self.steps += 1;
-                    // Pure calls were already tried above.
-                    if !is_pure(self.spec, call)
-                        && let Some(state) = after(self.spec, &self.state, call)
-                        && self.is_new(index, &state)
-                    {
-                        return Some((index, state, next));
-                    }
-                }
-                Next::Unknown(class) => {
-                    let members = self.classes.get(class as usize)?;
-                    next = Next::Unknown(class + 1);
-                    self.steps += 1;
-                    let Some(index) = members.get(self.used[class as usize]).copied() else {
-                        continue;
-                    };
-                    let call = &self.calls[index as usize];
-                    if call.invoke < deadline
-                        && let Some(state) = self.spec.step(&self.state, &call.input, None)
-                        && state != self.state
-                        && self.is_new(index, &state)
-                    {
-                        return Some((index, state, next));
-                    }
-                }
-                Next::Nothing => return None,
+        let mut index = from;
+        while self.is_open(index, deadline) {
+            let (call, next) = (&self.calls[index as usize], self.remaining.after(index));
+            self.steps += 1;
+            // Pure calls were already tried above.
+            if !is_pure(self.spec, call)
+                && let Some(state) = after(self.spec, &self.state, call)
+                && self.is_new(index, &state)
+            {
+                return Some((index, state, Some(next)));
             }
+            index = next;
         }
+        None
     }
 
     /// The earliest completion among the remaining calls. The next call in the order must be invoked before
@@ -280,15 +226,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         is_new
     }
 
-    fn place(&mut self, call: u32, state: S::State, then: Next) {
-        if self.calls[call as usize].is_required() {
-            self.remaining.remove(call);
-            self.remaining_ends.remove(self.ranks[call as usize]);
-            self.done += 1;
-        } else {
-            let class = self.class_of(call, then);
-            self.used[class] += 1;
-        }
+    fn place(&mut self, call: u32, state: S::State, then: Option<u32>) {
+        self.remaining.remove(call);
+        self.remaining_ends.remove(self.ranks[call as usize]);
+        self.done += 1;
         self.placed = self.placed.wrapping_add(hash_of(call));
         self.state_bytes += self.spec.state_bytes(&self.state);
         let before = std::mem::replace(&mut self.state, state);
@@ -297,43 +238,25 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
 
     /// Pops calls from the end of the order until one has untried alternatives, and returns the next
     /// alternative.
-    fn backtrack(&mut self) -> Option<Next> {
+    fn backtrack(&mut self) -> Option<u32> {
         loop {
             let Placed { call, before, then } = self.order.pop()?;
             self.steps += 1;
-            if self.calls[call as usize].is_required() {
-                self.remaining.restore(call);
-                self.remaining_ends.restore(self.ranks[call as usize]);
-                self.done -= 1;
-            } else {
-                let class = self.class_of(call, then);
-                self.used[class] -= 1;
-            }
+            self.remaining.restore(call);
+            self.remaining_ends.restore(self.ranks[call as usize]);
+            self.done -= 1;
             self.placed = self.placed.wrapping_sub(hash_of(call));
             self.state = before;
             self.state_bytes -= self.spec.state_bytes(&self.state);
-            if then != Next::Nothing {
-                return Some(then);
+            if then.is_some() {
+                return then;
             }
-        }
-    }
-
-    /// The class of a call with an unknown outcome, derived from `then`, which points to the following class.
-    fn class_of(&self, call: u32, then: Next) -> usize {
-        match then {
-            Next::Unknown(after) => after as usize - 1,
-            _ => unreachable!("call {call} has an unknown outcome, so its next candidates are other classes"),
         }
     }
 
     fn inconclusive(&mut self, limit: Limit) -> Inconclusive {
         let deadline = self.deadline();
-        let unknown = self.classes.iter().zip(&self.used);
-        let unknown = unknown.flat_map(|(members, used)| &members[*used..]).copied();
-        let mut open: Vec<u32> = unknown
-            .filter(|index| self.is_open(*index, deadline))
-            .take(OPEN_MAX)
-            .collect();
+        let mut open = Vec::new();
         let mut index = self.remaining.first();
         while self.is_open(index, deadline) && open.len() < OPEN_MAX {
             open.push(index);
@@ -352,7 +275,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
 }
 
 /// Hash of a call. Sums of these hashes identify sets of calls.
-fn hash_of(call: u32) -> u64 {
+pub(super) fn hash_of(call: u32) -> u64 {
     let mixed = (u64::from(call) + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     mixed ^ (mixed >> 31)

@@ -2,7 +2,7 @@
 //! gives up when stuck, and how it reports a limit.
 
 use super::*;
-use crate::search::frontier;
+use crate::search::{best_first, frontier};
 use crate::test_register::BYTE_REGISTER;
 use crate::{Call, Calls, Limits};
 use rand::{RngExt, SeedableRng};
@@ -61,7 +61,15 @@ fn a_legal_history_has_an_order() {
         let calls = random_calls(&mut ChaCha8Rng::seed_from_u64(seed));
         let (calls, budget) = (calls.as_slice(), Budget::new(&Limits::default()));
         let expected = frontier::search(&BYTE_REGISTER, calls, &budget).is_legal();
-        match search(&BYTE_REGISTER, calls, &budget) {
+        let found = best_first::search(&BYTE_REGISTER, calls, &budget);
+        let depth_first = search(&BYTE_REGISTER, calls, &budget);
+        if calls.iter().all(Call::is_required) {
+            assert_eq!(depth_first.is_some(), found.is_some(), "seed {seed}");
+        }
+        if let Some(SearchResult::Legal { order }) = depth_first {
+            assert!(is_legal_order(calls, &order), "seed {seed}");
+        }
+        match found {
             Some(SearchResult::Legal { order }) => {
                 assert!(
                     is_legal_order(calls, &order),
@@ -89,7 +97,7 @@ fn a_write_of_unknown_outcome_takes_effect_only_if_needed() {
         let read = calls.invoke(None);
         calls.ok(read, output);
     }
-    let found = search(&BYTE_REGISTER, calls.as_slice(), &Budget::new(&Limits::default()));
+    let found = best_first::search(&BYTE_REGISTER, calls.as_slice(), &Budget::new(&Limits::default()));
     let order = vec![2, 3, 0, 4, 5];
     assert_eq!(found, Some(SearchResult::Legal { order }));
 }
