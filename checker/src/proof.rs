@@ -8,6 +8,7 @@ pub mod argument;
 pub(crate) mod calls;
 pub(crate) mod counterexample;
 pub mod explain;
+pub(crate) mod focus;
 pub(crate) mod format;
 mod free_updates;
 mod local;

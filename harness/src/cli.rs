@@ -23,6 +23,7 @@ mod maelstrom;
 mod paxos_node;
 mod print_config;
 mod replay;
+mod report;
 mod run;
 mod scorecard;
 mod shrink;
@@ -44,13 +45,12 @@ pub use input::InputOptions;
 pub use layers::variables_set;
 pub use paxos_node::PaxosNodeOptions;
 pub use replay::{Part, ReplayOptions};
+pub use report::ReportOptions;
 pub use run::{Evidence, RunArgs};
 pub use scorecard::{ScheduleName, ScorecardFormat, ScorecardOptions};
 pub use shrink::ShrinkOptions;
 pub use shrink_run::ShrinkRunOptions;
-pub use store::{
-    GcOptions, ListFormat, ListOptions, Listing, PageOptions, ReportOptions, RunOptions, ServeOptions,
-};
+pub use store::{GcOptions, ListFormat, ListOptions, Listing, PageOptions, RunOptions, ServeOptions};
 pub use test::{TestCommand, TestOptions, UnknownIs};
 pub use values::{JOBS_MAX, Jobs, parse_workload};
 
@@ -94,8 +94,8 @@ pub enum Command {
     Replay(ReplayOptions),
     /// Reduce the faults and load of a failing run to a minimal case
     Shrink(ShrinkRunOptions),
-    /// Regenerate the report of a stored run
-    Report(ReportOptions),
+    /// Write the HTML report of a stored run or a history file
+    Report(Box<ReportOptions>),
     /// List stored runs, systems, workloads, faults, checks, bugs or scenarios
     List(ListOptions),
     /// Print the summary of a stored run
@@ -244,6 +244,9 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
         if cli.global.quiet {
             options.progress = ProgressKind::None;
         }
+        options.origins.clone_from(&layered.origins);
+    }
+    if let Command::Report(options) = &mut cli.command {
         options.origins.clone_from(&layered.origins);
     }
     if let Command::Test(test) = &mut cli.command {

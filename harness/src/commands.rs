@@ -17,6 +17,7 @@ mod man;
 mod paxos_node;
 mod pull;
 mod replay;
+mod report;
 mod schema;
 mod scorecard;
 mod serve;
@@ -56,7 +57,7 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Check(options) => check::check(&options, is_quiet),
             Command::Replay(options) => replay::replay(&options),
             Command::Shrink(options) => shrink::shrink(&options, is_quiet),
-            Command::Report(options) => show::report(&options),
+            Command::Report(options) => report::report(&options),
             Command::List(options) => Ok(list::list(&options)),
             Command::Show(options) => show::show(&options),
             Command::Serve(options) => serve::serve(&options),

@@ -30,6 +30,7 @@ mod isolation;
 mod losses;
 mod mistakes;
 pub mod observations;
+mod origin;
 mod outcome;
 pub(crate) mod phases;
 mod primary;
@@ -60,6 +61,7 @@ pub use errors::ErrorRow;
 pub use faults::FaultRow;
 pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
+pub use origin::PositionRow;
 pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use phases::PhaseSpan;
 pub use primary::{ClaimRow, PrimaryRow};
@@ -196,6 +198,12 @@ pub struct Results {
     pub remarks: Vec<String>,
     /// The run's other files by purpose, with paths relative to this file. Empty if none were written.
     pub files: BTreeMap<String, String>,
+    /// Overrides the limit of the run on the operations in a report.
+    #[serde(skip)]
+    pub report_max_ops: Option<usize>,
+    /// The history file, for the title of a report.
+    #[serde(skip)]
+    pub file_name: Option<String>,
     /// The redaction that reports apply to logs and the history. It is not serialised, because its pattern
     /// may contain the secret.
     #[serde(skip)]

@@ -224,6 +224,9 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
 /// No node exited unexpectedly, except during a disk fault.
 pub fn no_unexpected_exit(history: &History, faults: &[FaultSpan]) -> Rule {
     let crashes = crashes::crashes(history, faults);
+    if crashes.is_empty() && history.header.is_none() {
+        return Rule::not_applicable(crashes::RULE, "the file does not record the exits of nodes");
+    }
     let value = crashes::sentence(&crashes).unwrap_or_else(|| "no node exited by itself".to_owned());
     Rule::new(crashes::RULE, crashes.is_empty(), value)
 }

@@ -31,15 +31,16 @@ pub fn every_function_worked(coverage: &Coverage) -> Rule {
     Rule::new(NAME, missing.is_empty(), value)
 }
 
-/// Fails if no operation got a valid response, because any verdict would then be vacuous.
+/// Fails if no operation succeeded, because any verdict would then be vacuous. A failed compare-and-set may not
+/// have reached the data.
 pub fn nothing_answered(history: &History) -> Option<Rule> {
     let value = if history.operations.is_empty() {
         "there are no operations to check"
     } else {
         "no operation succeeded"
     };
-    let has_response = history.operations.iter().any(|it| is_answered(history, it));
-    (!has_response).then(|| Rule::new("something-judged", false, value))
+    let has_success = history.operations.iter().any(|it| it.outcome == Outcome::Ok);
+    (!has_success).then(|| Rule::new("something-judged", false, value))
 }
 
 pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {

@@ -10,7 +10,7 @@ pub enum Strictness {
     Strict,
     /// The run and the check finished, and each kind of operation succeeded.
     Relaxed,
-    /// The check finished, and at least one operation got a valid response.
+    /// The check finished, and at least one operation succeeded.
     Off,
 }
 

@@ -1,11 +1,11 @@
 //! Pairs each completion with its invocation, and rejects events that contradict each other.
 
 mod append;
+mod chores;
 mod extra_answers;
 mod final_reads;
 mod other_fields;
 mod processes;
-mod source_lines;
 mod subscriptions;
 mod time_order;
 mod times;
@@ -17,7 +17,6 @@ use crate::time::Clock;
 use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value};
 use processes::{FREE, Processes, RETIRED, UNSEEN};
 use rustc_hash::FxHashMap;
-pub use source_lines::SourceLines;
 pub use subscriptions::Line as SubscriptionLine;
 use subscriptions::Unmatched;
 use time_order::TimeOrder;
@@ -63,12 +62,19 @@ impl EventRef<'_> {
 /// A history, and further facts about its file.
 pub struct Parsed {
     pub history: History,
-    pub lines: SourceLines,
     pub unused: UnusedFields,
     /// Whether the reader or the file has decided if values are `[key value]` pairs.
     pub has_split_pairs: bool,
     /// Whether the values were converted from EDN.
     pub is_edn: bool,
+}
+
+impl Parsed {
+    /// The history alone, which is the same for every format of a file.
+    pub fn into_history(mut self) -> History {
+        self.history.forget_source_lines();
+        self.history
+    }
 }
 
 /// The part of the history that has been read so far.
@@ -89,6 +95,8 @@ pub struct Builder {
     unmatched: Unmatched,
     /// The line that is being read, from 1.
     pub line: usize,
+    /// The index of the row that is being read, in a file whose rows are not all single events.
+    pub row: Option<u32>,
     pub times: TimeOrder,
     /// The unit of timestamps, if known yet.
     pub clock: Clock,
@@ -185,7 +193,7 @@ impl Builder {
         let mut history = History::default();
         // An operation has two lines of about a hundred bytes. A wrong guess only costs a reallocation.
         history.operations.reserve(size / 200);
-        history.setup.client_names = mapping.has_own_model.then(Default::default);
+        history.setup.has_own_model = mapping.has_own_model;
         Builder {
             history,
             clock: Clock::with_unit(mapping.time_unit()),
@@ -214,6 +222,12 @@ impl Builder {
     /// Adds an operation's event.
     #[inline]
     pub fn event(&mut self, event: &EventRef<'_>) -> Result<Change, Problem> {
+        self.pair(event)
+            .map_err(|problem| self.with_chore_advice(problem, event.process, event.f))
+    }
+
+    #[inline]
+    fn pair(&mut self, event: &EventRef<'_>) -> Result<Change, Problem> {
         let number = self.next_event()?;
         self.times.event(event.time, number, self.line);
         let process = process_number(event.process)?;
@@ -358,7 +372,12 @@ impl Builder {
             ));
         }
         self.history.events += 1;
-        Ok(number as u32)
+        let number = number as u32;
+        self.history
+            .setup
+            .lines
+            .push(number, self.row.unwrap_or(number), self.line);
+        Ok(number)
     }
 
     fn key(&mut self, key: Value) -> u32 {
@@ -407,7 +426,6 @@ impl Builder {
             has_split_pairs: false,
             is_edn: false,
             history: self.history,
-            lines: SourceLines::default(),
             unused: self.unused,
         })
     }

@@ -226,9 +226,7 @@ impl Decoder {
                 let next = self.names.len() as u64;
                 let name = name.as_deref().unwrap_or(json);
                 let number = *self.names.entry(name.into()).or_insert(next);
-                self.builder
-                    .history
-                    .name_client(number as u32, || json.to_owned());
+                self.builder.history.name_client(number as u32, || json.into());
                 Ok(number)
             }
         }

@@ -112,29 +112,25 @@ impl Import {
     fn finish(&self, parsed: Parsed, source: Option<Source>) -> Result<Imported, ReadError> {
         let (mut history, unused) = (parsed.history, parsed.unused);
         let pairs = self.pairs(&history, parsed.has_split_pairs, parsed.is_edn);
-        let pairs = pairs.map_err(|error| parsed.lines.correct(error))?;
+        let pairs = pairs.map_err(|error| history.setup.lines.correct(error))?;
         let may_have_pairs = pairs == Pairs::Possible;
         let alternatives = Alternatives {
             candidates: Candidates::new(&unused, &history, may_have_pairs),
             import: self.clone(),
             source: source.filter(|_| !unused.by_path.is_empty() || may_have_pairs),
         };
-        let was_in_order = history.backwards.is_empty();
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
             if parsed.is_edn && self.has_own_model {
                 types::restore_big_integers(&mut history);
             }
             let remark = self.adjust(&mut history, pairs);
-            remarks.extend(remark.map_err(|error| parsed.lines.correct(error))?);
+            remarks.extend(remark.map_err(|error| history.setup.lines.correct(error))?);
         }
-        let is_sorted = !was_in_order && history.backwards.is_empty() && self.order != Order::Lines;
-        // Sorting and the expansion of drains renumber the events.
-        let lines = (!is_sorted && !history.has_drains).then_some(parsed.lines);
         Ok(Imported {
+            lines: history.setup.lines.clone(),
             history,
             remarks,
-            lines: lines.unwrap_or_default(),
             alternatives,
         })
     }

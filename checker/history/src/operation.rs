@@ -149,10 +149,9 @@ impl History {
     /// history with [its own model](History::has_own_model) keeps names; others have [`History::client`], or the
     /// process if the requests of the run had that number.
     pub fn recorded_client(&self, operation: &Operation) -> String {
-        let names = self.setup.client_names.as_ref();
-        let name = names.and_then(|names| names.get(&operation.process));
-        match name {
-            Some(name) => name.clone(),
+        let name = self.setup.client_names.get(&operation.process);
+        match name.filter(|_| self.has_own_model()) {
+            Some(name) => name.to_string(),
             None if self.setup.clients_are_processes => operation.process.to_string(),
             None => self.client(operation).to_string(),
         }
@@ -161,17 +160,10 @@ impl History {
     /// Whether the history is for a model that the user has written, so that the names in [`crate::functions`]
     /// have no meaning in it.
     pub fn has_own_model(&self) -> bool {
-        self.setup.client_names.is_some()
+        self.setup.has_own_model
     }
 
-    /// Remembers the name of a process's client, if the history has its own model.
-    pub(crate) fn name_client(&mut self, process: u32, json: impl FnOnce() -> String) {
-        if let Some(names) = &mut self.setup.client_names {
-            names.entry(process).or_insert_with(json);
-        }
-    }
-
-    fn client_of(&self, process: u32) -> u64 {
+    pub(crate) fn client_of(&self, process: u32) -> u64 {
         let process = u64::from(process);
         match &self.header {
             Some(header) if header.clients > 0 => process % header.clients,
@@ -282,7 +274,8 @@ impl History {
         self.operations
             .iter()
             .any(|operation| operation.known_end_ns() > 0)
-            || self.end_ns() > 0
+            || self.notes.iter().any(|(time_ns, _)| *time_ns > 0)
+            || self.watch_events.iter().any(|event| event.time_ns > 0)
     }
 
     /// The latest time in the history, in nanoseconds.

@@ -138,12 +138,12 @@ fn make_concurrent(moment: &mut [TimedEvent], operations: &[Operation]) {
     });
 }
 
-/// Sorts the events by the interval of each operation. Returns the new index of each operation.
+/// Sorts the events by the interval of each operation.
 pub fn sort_by(
     history: &mut History,
     same_time: SameTime,
     interval: impl Fn(usize, &Operation) -> (u64, u64),
-) -> Vec<u32> {
+) {
     let mut events: Vec<TimedEvent> = Vec::with_capacity(2 * history.operations.len());
     for (index, operation) in history.operations.iter().enumerate() {
         let (start_ns, end_ns) = interval(index, operation);
@@ -168,6 +168,10 @@ pub fn sort_by(
             make_concurrent(moment, &history.operations);
         }
     }
+    history
+        .setup
+        .lines
+        .renumber((0..).zip(events.iter().map(|it| it.event)));
     let mut new_indices: Vec<u32> = vec![NEVER; history.operations.len()];
     let mut operations: Vec<Operation> = Vec::with_capacity(history.operations.len());
     for (number, event) in events.into_iter().enumerate() {
@@ -187,7 +191,6 @@ pub fn sort_by(
     history.renumber_details(|index| Some(new_indices[index as usize]));
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
     history.backwards.clear();
-    new_indices
 }
 
 /// Rejects a history that cannot be sorted by time: every event needs a timestamp, and the timestamps of each

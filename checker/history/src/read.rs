@@ -24,10 +24,10 @@ mod parallel;
 mod scan;
 mod table;
 
-pub use crate::builder::SourceLines;
 pub use crate::error::ReadError;
 pub use crate::events::jepsen::Independent;
 pub use crate::fields::mapping::Mapping;
+pub use crate::source_lines::SourceLines;
 pub use crate::syntax::Format;
 pub use decode::{Decoded, decode_file};
 pub use follow::{Follow, follow_file};
@@ -56,7 +56,7 @@ pub fn read_file(path: &Path) -> Result<History, ReadError> {
 /// # Errors
 /// See [`ReadError`].
 pub fn read_file_as(path: &Path, options: ReadOptions) -> Result<History, ReadError> {
-    parse_file(path, &Import::with_options(options), false).map(|(parsed, _)| parsed.history)
+    parse_file(path, &Import::with_options(options), false).map(|(parsed, _)| parsed.into_history())
 }
 
 /// Reads a history from memory. Never panics on any input.
@@ -72,7 +72,7 @@ pub fn read_bytes(bytes: &[u8]) -> Result<History, ReadError> {
 /// # Errors
 /// See [`ReadError`].
 pub fn read_bytes_as(bytes: &[u8], options: ReadOptions) -> Result<History, ReadError> {
-    parse_bytes(bytes, &Import::with_options(options)).map(|parsed| parsed.history)
+    parse_bytes(bytes, &Import::with_options(options)).map(Parsed::into_history)
 }
 
 /// Reads a file up to its operations. With `keeps_copy`, also returns the content unless it is very long.

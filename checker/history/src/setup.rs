@@ -44,10 +44,14 @@ pub struct Setup {
     /// Not part of the header either: the causes of errors, by operation number.
     #[serde(skip)]
     pub(crate) causes: FxHashMap<u32, crate::Cause>,
-    /// Not part of the header. Only a history for a model of the user has them: the clients as the file names
-    /// them, by process, as JSON.
+    /// Not part of the header: the clients as the file names them, by process, as JSON. A process that has its
+    /// number from the file needs no entry.
     #[serde(skip)]
-    pub(crate) client_names: Option<std::collections::BTreeMap<u32, String>>,
+    pub(crate) client_names: FxHashMap<u32, std::sync::Arc<str>>,
+    #[serde(skip)]
+    pub(crate) has_own_model: bool,
+    #[serde(skip)]
+    pub(crate) lines: crate::SourceLines,
 }
 
 /// A group of nodes that run the same program.
@@ -80,6 +84,8 @@ impl Setup {
                 extension_notes: self.extension_notes.clone(),
                 causes: self.causes.clone(),
                 client_names: self.client_names.clone(),
+                has_own_model: self.has_own_model,
+                lines: self.lines.clone(),
                 ..Setup::default()
             }
     }

@@ -73,6 +73,10 @@ pub struct Settings {
     /// such results; [`AnyModel::unchecked_results`](crate::AnyModel::unchecked_results) names the affected
     /// functions.
     pub allows_extra_results: bool,
+    /// Whether the check explains only as many invalid objects as a small, fixed amount of work allows, but at least
+    /// one. Every object is still decided. By default, the check explains up to
+    /// [`Analysis::VIOLATIONS_MAX`](crate::Analysis::VIOLATIONS_MAX) objects.
+    pub is_brief: bool,
 }
 
 impl From<Options> for Settings {

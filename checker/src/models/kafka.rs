@@ -184,7 +184,7 @@ fn sent_backwards(history: &History, logs: &Logs) -> Vec<Anomaly> {
             && second_position <= first_position
         {
             let log = &logs.logs[earlier.log as usize];
-            let client = history.client(&history.operations[earlier.operation as usize]);
+            let client = history.client_name(&history.operations[earlier.operation as usize]);
             let [(a, at_a), (b, at_b)] = [first, second].map(|it| (marked(&it.text), log.offset(it.first)));
             let sent = format!(
                 "Client {client} sent {a} and then {b} to log {}",

@@ -214,6 +214,9 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
     fn show_state(&self, state: &State) -> Option<String> {
         let holder = match state.owner {
             None => return Some("free".to_owned()),
+            Some(Owner::Process(process)) if self.history.header.is_none() => {
+                format!("process {}", self.history.process_name(process))
+            }
             Some(Owner::Process(process)) => format!("process {process}"),
             Some(Owner::Named(name)) => value(&self.history.values, name),
         };

@@ -194,7 +194,7 @@ fn about(history: &History, subscription: &Subscription) -> String {
         .map_or_else(String::new, |from| format!(" from revision {from}"));
     let node = history.nodes.get(subscription.node as usize);
     let node = node.map_or_else(String::new, |node| format!(" through {}", plain(node)));
-    let client = history.subscriber(subscription);
+    let client = history.process_name(subscription.process);
     format!("client {client} watched {keys}{node}{from}")
 }
 
@@ -244,7 +244,7 @@ fn value(history: &History, value: Value) -> String {
 }
 
 /// The client that received an event, given its index in `History::watch_events`.
-fn receiver(history: &History, event: u32) -> u64 {
+fn receiver(history: &History, event: u32) -> String {
     let subscription = history.watch_events[event as usize].subscription;
-    history.subscriber(&history.subscriptions[subscription as usize])
+    history.process_name(history.subscriptions[subscription as usize].process)
 }

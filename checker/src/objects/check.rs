@@ -11,6 +11,7 @@ use crate::verdict::elements::ElementSummary;
 use crate::{Algorithm, Budget, Call, CallOf, CheckError, SearchResult, Undecided, Violation, search};
 use history::{Event, History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
 use rustc_hash::FxHashMap;
+use std::time::Duration;
 
 pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck + 'h>;
 
@@ -133,6 +134,18 @@ pub(crate) trait ObjectCheck: Sync {
 
     /// See [`Object::run_optional`].
     fn run_optional(&self, work: &mut dyn FnMut()) -> bool;
+
+    /// See [`Object::skipped_steps`].
+    fn skipped_steps(&self) -> usize;
+
+    /// See [`Object::reserved_bytes`].
+    fn reserved_bytes(&self, limit: usize) -> usize;
+
+    /// See [`Object::held_bytes`].
+    fn held_bytes(&self) -> usize;
+
+    /// See [`Object::limit_time`].
+    fn limit_time(&self, time: Duration);
 
     /// See [`Object::access`].
     fn access(&self, operation: &Operation) -> Access;
@@ -281,6 +294,22 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
 
     fn run_optional(&self, work: &mut dyn FnMut()) -> bool {
         self.model.run_optional(work)
+    }
+
+    fn skipped_steps(&self) -> usize {
+        self.model.skipped_steps()
+    }
+
+    fn reserved_bytes(&self, limit: usize) -> usize {
+        self.model.reserved_bytes(limit)
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.model.held_bytes()
+    }
+
+    fn limit_time(&self, time: Duration) {
+        self.model.limit_time(time);
     }
 
     fn access(&self, operation: &Operation) -> Access {

@@ -21,12 +21,16 @@ pub(crate) struct Job<'a> {
 impl<'a> Job<'a> {
     /// Starts the clock. `check` must belong to the history of the task.
     pub fn new(task: Task<'a>, check: &'a dyn ObjectCheck, watch: &'a Watch) -> Self {
+        let mut limits = task.settings.limits;
+        limits.memory_bytes = limits
+            .memory_bytes
+            .map(|bytes| bytes - check.reserved_bytes(bytes));
         Job {
             model: task.model,
             history: task.history,
             settings: task.settings,
             check,
-            budget: Budget::shared(&task.settings.limits, Arc::clone(&watch.held)),
+            budget: Budget::shared(&limits, Arc::clone(&watch.held)),
             by_key: Groups::by_key(task.history),
             watch,
         }
@@ -82,7 +86,7 @@ impl<'a> Job<'a> {
         let key_sizes = self.keys().map(|key| self.by_key.get(key).len());
         analysis.consistency = self.consistency();
         analysis.stats.largest_key_ops = key_sizes.max().unwrap_or(0);
-        analysis.stats.peak_bytes = self.budget.peak_bytes();
+        analysis.stats.peak_bytes = self.budget.peak_bytes() + self.check.held_bytes();
         analysis.stats.states = self.budget.states();
         analysis
     }

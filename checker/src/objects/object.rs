@@ -10,6 +10,7 @@ use crate::verdict::elements::ElementSummary;
 use crate::{Budget, CallOf, Inconclusive, Limit, SearchResult, SequentialSpec, Violation};
 use history::{History, Operation, Outcome};
 use std::hash::Hash;
+use std::time::Duration;
 
 /// Input and, if known, output of an operation; `None` for an operation that had no effect.
 pub(crate) type ParsedCall<S> = Option<(
@@ -35,10 +36,28 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
         (Self::ALGORITHM, self.search(calls, budget))
     }
 
-    /// The number of steps so far that counted as illegal because the object could not compute them in time.
+    /// The number of steps so far that counted as illegal because the object could not compute them within its limits.
     fn skipped_steps(&self) -> usize {
         0
     }
+
+    /// The memory that the object may use beside the searches, given the limit of the check.
+    fn reserved_bytes(&self, _limit: usize) -> usize {
+        0
+    }
+
+    /// The memory that the object uses beside the searches.
+    fn held_bytes(&self) -> usize {
+        0
+    }
+
+    /// The limit that makes the object skip steps.
+    fn reached_limit(&self) -> Limit {
+        Limit::Time
+    }
+
+    /// Makes the object skip the steps that it cannot compute within `time` from now.
+    fn limit_time(&self, _time: Duration) {}
 
     /// Runs a search. If it finds no order after skipping a step, the result is unknown.
     fn unless_skipped(&self, calls: &[CallOf<Self>], search: impl FnOnce() -> SearchResult) -> SearchResult {
@@ -50,7 +69,7 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
                     placed: calls.iter().filter(|call| call.complete < event).count(),
                     event,
                     width: 1,
-                    ..Inconclusive::at_start(Limit::Time, calls)
+                    ..Inconclusive::at_start(self.reached_limit(), calls)
                 })
             }
             result => result,

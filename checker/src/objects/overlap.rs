@@ -10,7 +10,7 @@ use history::{History, Outcome};
 /// client 1 released it."
 pub(crate) fn two_holders(history: &History, name: &str, first: u32, second: u32) -> String {
     let operation = |number: u32| &history.operations[number as usize];
-    let client = |number: u32| history.client(operation(number));
+    let client = |number: u32| history.client_name(operation(number));
     let from = operation(first).end_ns.max(operation(second).end_ns);
     let holds = holds(history, Some(operation(first).key)).into_iter();
     // A release that was refused before the second acquire did not end the overlap.
@@ -27,7 +27,7 @@ pub(crate) fn two_holders(history: &History, name: &str, first: u32, second: u32
     if a == b {
         return format!("Client {a} acquired {name} twice at the same time{duration}.");
     }
-    let holder = earlier.map_or(a, |hold| client(hold.acquire));
+    let holder = client(earlier.map_or(first, |hold| hold.acquire));
     let until = match earlier.map(|hold| hold.end) {
         Some(HoldEnd::Release(release)) if operation(release).outcome == Outcome::Ok => {
             format!(", until client {holder} released it")
@@ -36,6 +36,10 @@ pub(crate) fn two_holders(history: &History, name: &str, first: u32, second: u32
         Some(HoldEnd::ClientEnd) => format!(", until client {holder} ended"),
         Some(HoldEnd::Never) | None => String::new(),
     };
-    let (low, high) = (a.min(b), a.max(b));
+    let (low, high) = if (a.len(), &a) < (b.len(), &b) {
+        (a, b)
+    } else {
+        (b, a)
+    };
     format!("Clients {low} and {high} held {name} at the same time{duration}{until}.")
 }

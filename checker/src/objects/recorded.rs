@@ -9,8 +9,8 @@ pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'
     &history.operations[call.number as usize]
 }
 
-pub(crate) fn client<I, O>(history: &History, call: &Call<I, O>) -> u64 {
-    history.client(operation(history, call))
+pub(crate) fn client<I, O>(history: &History, call: &Call<I, O>) -> String {
+    history.client_name(operation(history, call))
 }
 
 /// All operations on the object of a call, failed ones included.

@@ -5,7 +5,9 @@
 //!
 //! Read next: `damage` for assessing the damage, `earliest` for finding the earliest
 //! contradiction, `findings` for the order of the result, [`crate::proof::explain`] for one
-//! explanation.
+//! explanation, `brief` for a check that explains few objects.
+
+mod brief;
 
 use super::check::{Contradiction, final_phase_start_ns};
 use super::damage::{self, Damage, Reader};
@@ -16,8 +18,11 @@ use crate::consistency::{WHOLE_MAX, remaining_guarantees};
 use crate::search::calls::{metered_search, select};
 use crate::search::erased::{ErasedCall, ErasedCalls};
 use crate::search::parallel;
-use crate::{Analysis, AnyAnalysis, Budget, CheckError, Limits, ReasonKind, Violation};
+use crate::{
+    Analysis, AnyAnalysis, Budget, CheckError, Limits, ReasonKind, Severity, ShrinkBudget, Violation,
+};
 use history::{History, NEVER};
+use std::cell::OnceCell;
 use std::time::Duration;
 
 /// Maximum extra time for the first explanation if the verdict used up the time limit. With a short limit,
@@ -33,61 +38,131 @@ pub(super) fn explain(
     contradictions: &[Contradiction],
     analysis: &mut AnyAnalysis,
 ) -> Result<(), CheckError> {
-    let (history, whole) = (job.history, &job.budget);
-    let explained_objects = contradictions.len().min(Analysis::VIOLATIONS_MAX);
-    let mut contradictions = assess(job, contradictions);
-    let damages = contradictions.iter().map(|(it, _)| (it.key, it.damage)).collect();
+    if let ShrinkBudget::Time(time) = job.settings.shrink
+        && !contradictions.is_empty()
+    {
+        job.check.limit_time(time);
+    }
+    let mut cases = assess(job, contradictions);
+    let damages = cases.iter().map(|(it, _)| (it.key, it.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
-    contradictions.sort_by_key(|(it, _)| (it.damage, it.suspects.len(), it.last_invoke));
+    cases.sort_by_key(|(it, _)| (it.damage, it.suspects.len(), it.last_invoke));
     let grace_period = job
         .settings
         .limits
         .time
         .map(|time| (time / 10).min(GRACE_PERIOD_MAX));
-    // The steps are only counted, so that no explanation is cut off halfway.
-    let budget = explanation_budget(job, grace_period).with_step_limit(u64::MAX);
-    let violations = &mut analysis.violations;
-    let mut contradictions = contradictions.into_iter();
-    while violations.len() < Analysis::VIOLATIONS_MAX
-        && (violations.is_empty() || !whole.is_late())
-        && (budget.has_shrink_deadline() || budget.steps_taken() < EXPLANATION_STEPS_MAX)
-        && let Some((mut found, erased)) = contradictions.next()
-    {
-        let operations = job.by_key.get(found.key);
-        let erased = erased.unwrap_or_else(|| job.check.erased(operations));
-        // Only the last reads show permanent damage, so an earlier contradiction would hide it.
-        if !found.suspects.is_empty() && !found.damage.is_permanent() && !whole.is_late() {
-            let steps = refinement_steps(operations.len(), explained_objects);
-            found = earliest(&erased, found, &whole.at_most_steps(steps));
-        }
-        let violation = job.check.explain(&found, operations, &erased, true, &budget);
-        let mut violation =
-            violation.map_err(|problem| CheckError::disagreement(history, found.key, problem))?;
-        if job.model.0.checks_guarantees && violations.len() < Analysis::WEAKER_MAX && !budget.is_late() {
-            let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
-            let budget = consistency_budget(&budget, erased.calls().len(), history.operations.len());
-            let mut compare = || {
-                violation.still =
-                    remaining_guarantees(erased.spec(), history, erased.calls(), &core, &budget);
-            };
-            if !job.check.run_optional(&mut compare) {
-                violation.still = Default::default();
-            }
-        }
-        violations.push(violation);
-    }
-    violations.sort_by_key(|violation| {
-        (
-            job.model.kind(violation).family.severity,
-            violation.core.len(),
-            !contradicts_real_time(violation),
-            last_event(history, violation),
-        )
-    });
-    let explained = violations.iter().map(|violation| violation.key);
-    analysis.invalid_keys = explained.chain(contradictions.map(|(it, _)| it.key)).collect();
+    let explainer = Explainer {
+        job,
+        objects: cases.len().min(Analysis::VIOLATIONS_MAX),
+        // The steps are only counted, so that no explanation is cut off halfway.
+        budget: explanation_budget(job, grace_period).with_step_limit(u64::MAX),
+    };
+    analysis.violations = if job.settings.is_brief {
+        brief::violations(&explainer, &cases)?
+    } else {
+        explainer.all(&cases)?
+    };
+    let explained = Vec::from_iter(analysis.violations.iter().map(|violation| violation.key));
+    let others = cases
+        .iter()
+        .map(|(it, _)| it.key)
+        .filter(|key| !explained.contains(key));
+    analysis.invalid_keys = explained.iter().copied().chain(others).collect();
     analysis.findings = findings(analysis, &damages);
     Ok(())
+}
+
+/// A contradiction, and the type-erased calls of its object once they are needed.
+type Case<'a> = (Contradiction, OnceCell<ErasedCalls<'a>>);
+
+struct Explainer<'j, 'a> {
+    job: &'j Job<'a>,
+    /// The maximum number of objects to explain.
+    objects: usize,
+    budget: Budget,
+}
+
+impl<'a> Explainer<'_, 'a> {
+    /// Explains as many cases as the limits allow. Returns the worst violation first.
+    fn all(&self, cases: &[Case<'a>]) -> Result<Vec<Violation>, CheckError> {
+        let (budget, mut violations) = (&self.budget, Vec::new());
+        for case in &cases[..self.objects] {
+            let is_out_of_steps =
+                !budget.has_shrink_deadline() && budget.steps_taken() >= EXPLANATION_STEPS_MAX;
+            if !violations.is_empty() && (self.is_late() || is_out_of_steps) {
+                break;
+            }
+            let mut violation = self.explain(case, &self.earliest(case, &self.job.budget), budget)?;
+            if violations.len() < Analysis::WEAKER_MAX {
+                self.add_guarantees(case, &mut violation, budget);
+            }
+            violations.push(violation);
+        }
+        violations.sort_by_key(|violation| self.rank(violation));
+        Ok(violations)
+    }
+
+    /// Whether the time for the check or for shrinking is over.
+    fn is_late(&self) -> bool {
+        self.job.budget.is_late() || self.budget.for_shrinking().is_some_and(|budget| budget.is_late())
+    }
+
+    fn erased<'c>(&self, (found, erased): &'c Case<'a>) -> &'c ErasedCalls<'a> {
+        erased.get_or_init(|| self.job.check.erased(self.job.by_key.get(found.key)))
+    }
+
+    /// The contradiction of a case, or an earlier one.
+    fn earliest(&self, case: &Case<'a>, budget: &Budget) -> Contradiction {
+        let found = case.0.clone();
+        // Only the last reads show permanent damage, so an earlier contradiction would hide it.
+        if found.suspects.is_empty() || found.damage.is_permanent() || self.is_late() {
+            return found;
+        }
+        let steps = refinement_steps(self.job.by_key.get(found.key).len(), self.objects);
+        earliest(self.erased(case), found, &budget.at_most_steps(steps))
+    }
+
+    fn explain(
+        &self,
+        case: &Case<'a>,
+        found: &Contradiction,
+        budget: &Budget,
+    ) -> Result<Violation, CheckError> {
+        let job = self.job;
+        let violation = job
+            .check
+            .explain(found, job.by_key.get(found.key), self.erased(case), true, budget);
+        violation.map_err(|problem| CheckError::disagreement(job.history, found.key, problem))
+    }
+
+    /// Checks the weaker consistency models. That counts towards the time for shrinking.
+    fn add_guarantees(&self, case: &Case<'a>, violation: &mut Violation, budget: &Budget) {
+        let (history, shrinking) = (self.job.history, budget.for_shrinking());
+        let budget = shrinking.as_ref().unwrap_or(budget);
+        if !self.job.model.0.checks_guarantees || budget.is_late() {
+            return;
+        }
+        let erased = self.erased(case);
+        let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
+        let budget = consistency_budget(budget, erased.calls().len(), history.operations.len());
+        let mut compare = || {
+            violation.still = remaining_guarantees(erased.spec(), history, erased.calls(), &core, &budget);
+        };
+        if !self.job.check.run_optional(&mut compare) {
+            violation.still = Default::default();
+        }
+    }
+
+    /// The sort key of [`Analysis::violations`].
+    fn rank(&self, violation: &Violation) -> (Severity, usize, bool, u32) {
+        (
+            self.job.model.kind(violation).family.severity,
+            violation.core.len(),
+            !contradicts_real_time(violation),
+            last_event(self.job.history, violation),
+        )
+    }
 }
 
 /// The budget for all explanations: the remaining time of the check, but at least `grace_period`.
@@ -111,10 +186,7 @@ fn refinement_steps(operations: usize, objects: usize) -> u64 {
 
 /// Assesses the worst damage behind each contradiction. If all contradictions will be explained, keeps their
 /// type-erased calls for that, because interning the values of a long history takes as long as deciding it.
-fn assess<'a>(
-    job: &Job<'a>,
-    contradictions: &[Contradiction],
-) -> Vec<(Contradiction, Option<ErasedCalls<'a>>)> {
+fn assess<'a>(job: &Job<'a>, contradictions: &[Contradiction]) -> Vec<Case<'a>> {
     let (history, check, objects) = (job.history, job.check, contradictions.len());
     let end_ns = final_phase_start_ns(history);
     let reader_at_end = |call: &ErasedCall| {
@@ -129,7 +201,7 @@ fn assess<'a>(
     let assess = |index: usize, budget: &Budget| {
         let mut found = contradictions[index].clone();
         if budget.is_late() {
-            return (found, None);
+            return (found, OnceCell::new());
         }
         let erased = check.erased(operations(index));
         let (spec, calls) = (erased.spec(), erased.calls());
@@ -139,7 +211,8 @@ fn assess<'a>(
         if !found.suspects.is_empty() {
             found = Contradiction::new(found.key, calls, damage, suspects);
         }
-        (found, (objects <= Analysis::VIOLATIONS_MAX).then_some(erased))
+        let erased = (objects <= Analysis::VIOLATIONS_MAX).then_some(erased);
+        (found, erased.map_or_else(OnceCell::new, OnceCell::from))
     };
     parallel::search_each(objects, 1, &job.budget.for_object(), steps, assess, Some)
 }

@@ -55,7 +55,8 @@ pub fn explain<S: SequentialSpec + ?Sized>(
         return explain_core(spec, subject, calls, core, began, budget);
     }
     let steps = FIRST_ATTEMPT_STEPS + FIRST_ATTEMPT_STEPS_PER_CALL * calls.len() as u64;
-    let mut core = shrink_within(spec, calls, suspects, budget, steps);
+    // Most steps of a small budget are left for a local counterexample.
+    let mut core = shrink_within(spec, calls, suspects, budget, steps.min(budget.steps_left() / 4));
     // A larger core has no reasons that a reader could follow.
     if core.members.len() > REASONED_MAX
         && !budget.is_late()

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 pub use text::{moment as timestamp, stretch as duration};
 
 /// Longer values are truncated, and end with an ellipsis.
-const VALUE_CHARS_MAX: usize = 40;
+pub const VALUE_CHARS_MAX: usize = 40;
 
 /// Formats a value: short, on one line, without invisible characters.
 pub fn value(values: &Values, value: Value) -> String {
@@ -40,7 +40,7 @@ pub fn plain(text: &str) -> String {
 pub fn client(history: &History, operation: &Operation) -> String {
     format!(
         "client {}{}",
-        history.client(operation),
+        history.client_name(operation),
         through(history, operation)
     )
 }
@@ -92,9 +92,9 @@ impl Subject<'_> {
         has_times.then_some((operation.start_ns, operation.end_ns))
     }
 
-    /// Number of the client of an operation, if the calls come from a history.
-    pub fn client(&self, number: u32) -> Option<u64> {
-        Some(self.history?.client(self.operation(number)?))
+    /// Name of the client of an operation, if the calls come from a history.
+    pub fn client(&self, number: u32) -> Option<String> {
+        Some(self.history?.client_name(self.operation(number)?))
     }
 
     pub fn describe(&self, label: Label, number: u32, input: &str, output: Option<&str>) -> String {

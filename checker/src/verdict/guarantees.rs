@@ -65,7 +65,7 @@ impl Guarantee {
                 "It is still regular: each read on its own returned a current or concurrent value."
             }
             Self::Regular(Answer::Broken) => {
-                "It is not regular either: some read returned a value that was neither current nor concurrent."
+                "It is not regular either: some operation found a value that was neither current nor concurrent."
             }
             Self::Regular(Answer::Unknown) => "Regularity was not decided within the limits.",
             Self::Versions(Bound::AtMost(versions)) => {
@@ -75,14 +75,14 @@ impl Guarantee {
                     more => format!("Reads were at most {} updates behind.", more - 1),
                 };
             }
-            Self::Versions(Bound::None) => "No number of updates explains the stale reads.",
+            Self::Versions(Bound::None) => "No lag of any number of updates explains the reads.",
             Self::Versions(Bound::Unknown) => {
                 "How many updates reads were behind was not decided within the limits."
             }
             Self::Age(Bound::AtMost(age_ns)) => {
                 return format!("Reads were at most {} out of date.", duration(*age_ns));
             }
-            Self::Age(Bound::None) => "No delay explains the stale reads.",
+            Self::Age(Bound::None) => "No delay explains the reads.",
             Self::Age(Bound::Unknown) => "How long reads were out of date was not decided within the limits.",
         };
         sentence.to_owned()

@@ -32,9 +32,10 @@ const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
 ];
 
 /// The commands whose `-h` shows only the common arguments.
-const SHORT_HELPS: [(&str, &[(&str, &str)]); 3] = [
+const SHORT_HELPS: [(&str, &[(&str, &str)]); 4] = [
     ("test", &COMMON_TEST_OPTIONS),
     ("check", &COMMON_CHECK_OPTIONS),
+    ("report", &COMMON_REPORT_OPTIONS),
     ("export", &COMMON_EXPORT_OPTIONS),
 ];
 
@@ -63,6 +64,15 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
     ("seed", "Seed of the operations and faults"),
     ("test_count", "Number of runs"),
     ("open", "Open the report in a browser after a violation"),
+];
+
+const COMMON_REPORT_OPTIONS: [(&str, &str); 6] = [
+    ("run", "Stored run, history file, or directory of a Jepsen run"),
+    ("output", "File to write [default: FILE.html]"),
+    ("open", "Open the report in a browser"),
+    ("key", "Check a single object"),
+    ("model", "Model to check, as for `harness check`"),
+    ("redact", "Hide matches of this regular expression"),
 ];
 
 const COMMON_CHECK_OPTIONS: [(&str, &str); 9] = [

@@ -251,7 +251,10 @@ fn find_entry<'a>(file: &'a ConfigFile, command: &str, arg: &Arg) -> Option<&'a 
             .iter()
             .find(|entry| entry.key == key(arg) && entry.table.as_deref() == table)
     };
-    find_in(Some(command)).or_else(|| find_in(None))
+    // The report of a file has to show the same verdict as its check.
+    let follows_check = command == "report" && !arg.is_global_set() && arg.get_id() != "store";
+    let of_check = || find_in(Some("check")).filter(|_| follows_check);
+    find_in(Some(command)).or_else(of_check).or_else(|| find_in(None))
 }
 
 /// Checks the keys and values of all commands, not only of the current one, so that mistakes show

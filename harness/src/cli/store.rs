@@ -1,4 +1,4 @@
-//! Options of the commands for stored runs: `list`, `show`, `report`, `serve`, `gc`.
+//! Options of the commands for stored runs: `list`, `show`, `serve`, `gc`.
 
 use super::values::{parse_age, parse_kind, parse_verdict};
 use anyhow::Result;
@@ -39,22 +39,6 @@ fn parse_redaction(text: &str) -> Result<String> {
     results::Redaction::parse(text)
         .map(|_| text.to_owned())
         .map_err(anyhow::Error::msg)
-}
-
-/// Options of `harness report`.
-#[derive(Clone, Debug, Args)]
-pub struct ReportOptions {
-    /// The run.
-    #[command(flatten)]
-    pub run: RunOptions,
-
-    /// Open the report in a browser
-    #[arg(long)]
-    pub open: bool,
-
-    /// Contents of the report; they override the options of the run.
-    #[command(flatten)]
-    pub page: PageOptions,
 }
 
 /// Options of `harness list`.

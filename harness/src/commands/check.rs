@@ -6,10 +6,10 @@
 mod several;
 mod stream;
 
-use super::{find_history, print_results};
+use super::{find_history, print_results_of_command};
 use crate::cli::CheckOptions;
 use crate::process::mutex::lock;
-use crate::run::analysis::{self, RunAnalysis};
+use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use crate::ui::ci;
 use crate::ui::events::{Event, Events};
 use crate::ui::heartbeat::with_heartbeat;
@@ -18,7 +18,7 @@ use anyhow::Result;
 use checker::Watch;
 use evidence::Writer;
 use history::Import;
-use results::Store;
+use results::{Outcome, Store};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -50,7 +50,27 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
     events.emit_check_results(results);
     events.finish(results, directory);
     ci::publish(&[(results, directory)], None, None);
-    Ok(print_results(results, directory, options.format).into())
+    let is_file = directory.is_none() && results.run.is_none();
+    let typed = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    let report = (is_file && results.verdict == Outcome::Invalid).then(|| report_arguments(typed.skip(1)));
+    Ok(print_results_of_command(results, directory, options.format, report.as_deref()).into())
+}
+
+/// The arguments of `harness report` for the same check, given the arguments of this command.
+fn report_arguments(mut typed: impl Iterator<Item = String>) -> Vec<String> {
+    let (mut words, mut has_command) = (Vec::new(), false);
+    while let Some(word) = typed.next() {
+        match word.as_str() {
+            "check" if !has_command => {
+                has_command = true;
+                words.push("report".to_owned());
+            }
+            "--format" => drop(typed.next()),
+            "--stream" | "--format=human" => {}
+            _ => words.push(word),
+        }
+    }
+    words
 }
 
 /// Whether the options override the run's model, isolation level, consistency model, promises, initial value
@@ -87,6 +107,11 @@ fn analyse(options: &CheckOptions, what: &str, watch: &Watch) -> Result<RunAnaly
         return analysis::check_key(&file, &import, key, settings, watch);
     }
     let Some(run) = &run else {
+        // A summary shows one counterexample. `harness report`, `--key` and `--shrink-budget` ask for more.
+        let settings = &CheckSettings {
+            is_brief: options.settings.shrink.shrink_budget.is_none(),
+            ..settings.clone()
+        };
         return analysis::check_file(&file, &import, settings, watch);
     };
     let writer = run.writer();

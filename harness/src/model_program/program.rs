@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 const BATCH: usize = 1_000;
 /// Further responses are not remembered, except by the check that needs them.
 const MEMORY_BYTES_MAX: usize = 256 << 20;
+/// The bytes that a remembered exchange needs beside its texts.
+const EXCHANGE_OVERHEAD: usize = 96;
 
 /// The state after a request without a recorded response, for [`Gaps::Allow`].
 const ANY_STATE: &str = r#""(not recorded)""#;
@@ -49,6 +51,9 @@ struct Session {
     /// Normalised responses by request.
     responses: HashMap<Arc<str>, Arc<str>>,
     bytes: usize,
+    /// The limit of the current check on `bytes`.
+    bytes_max: Option<usize>,
+    unconfirmed_bytes: usize,
     /// Requests that were sent only once.
     unconfirmed: Vec<Exchange>,
     last_refusal: Option<Exchange>,
@@ -204,7 +209,8 @@ impl TextMachine for ModelProgram {
 
 impl Session {
     fn step(&mut self, command: &[String], request: &Request<'_>) -> Result<Option<Response>> {
-        if self.unconfirmed.len() >= BATCH {
+        self.bytes_max = Some(request.memory_bytes.min(MEMORY_BYTES_MAX));
+        if self.unconfirmed.len() >= BATCH || self.unconfirmed_bytes > request.memory_bytes / 2 {
             self.confirm(command, request.deadline)?;
         }
         let line = protocol::step_line(request);
@@ -240,8 +246,10 @@ impl Session {
             return Ok(None);
         };
         let (request, response): Exchange = (request.into(), response.into());
-        if self.bytes < MEMORY_BYTES_MAX {
-            self.bytes += request.len() + response.len();
+        let bytes = request.len() + response.len() + EXCHANGE_OVERHEAD;
+        self.unconfirmed_bytes += bytes;
+        if self.bytes_max.is_none_or(|max| self.bytes < max) {
+            self.bytes += bytes;
             self.responses.insert(Arc::clone(&request), Arc::clone(&response));
         }
         self.unconfirmed.push((request, Arc::clone(&response)));
@@ -268,6 +276,7 @@ impl Session {
             }
             self.unconfirmed.pop();
         }
+        self.unconfirmed_bytes = 0;
         // After a surplus line, every response belongs to an earlier request. This one has another form.
         Ok(self.ask(command, INIT, deadline)?.is_some())
     }

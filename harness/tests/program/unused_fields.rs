@@ -151,7 +151,7 @@ fn a_field_that_cannot_change_the_verdict_is_only_named() {
         assert!(
             !place
                 .expect(verdict, &format!("{command} --map region=none"))
-                .contains("region")
+                .contains("`region`")
         );
     }
     let both = place.expect(INVALID, &format!("check {valid} {invalid} --model register"));

@@ -140,7 +140,7 @@ impl Results {
         crashes: &[Crash],
         (verdict, reason): (Outcome, ReasonGiven),
     ) -> Results {
-        let fault_row = |span| FaultRow::new(span, &coverage.names);
+        let fault_row = |span| FaultRow::new(history, span, &coverage.names);
         Results {
             schema: SCHEMA.to_owned(),
             verdict,
@@ -199,8 +199,9 @@ pub(super) fn bounded(history: &History, value: Value) -> serde_json::Value {
     let text = value.as_str().unwrap_or(json);
     let start: String = text.chars().take(CHARS_SHOWN).collect();
     format!(
-        "{start}… ({} bytes, full value in history.jsonl)",
-        count(json.len())
+        "{start}… ({} bytes, full value in {})",
+        count(json.len()),
+        text::file_name(history)
     )
     .into()
 }

@@ -2,8 +2,8 @@
 
 use crate::text::{self, seconds, visible};
 use evidence::coverage::FaultNames;
-use history::Fault;
 use history::timeline::FaultSpan;
+use history::{Fault, History};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -37,12 +37,15 @@ pub struct FaultRow {
     pub ended_s: Option<f64>,
     /// Whether the fault was active and had an observed effect.
     pub confirmed: bool,
+    /// Whether nothing has looked for an effect, as in the history of another tool. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unmeasured: bool,
     /// Observed effects, such as the number of dropped packets.
     pub evidence: Vec<String>,
 }
 
 impl FaultRow {
-    pub(super) fn new(span: &FaultSpan, names: &FaultNames) -> FaultRow {
+    pub(super) fn new(history: &History, span: &FaultSpan, names: &FaultNames) -> FaultRow {
         let (shape, sides) = match &span.fault {
             Fault::Partition { shape, sides, .. } => (Some(shape.clone()), Some(sides.clone())),
             _ => (None, None),
@@ -63,8 +66,13 @@ impl FaultRow {
             started_s: span.installed_ns.map(seconds),
             ended_s: end_ns.filter(|end_ns| *end_ns != u64::MAX).map(seconds),
             confirmed: span.confirmed(),
+            unmeasured: FaultRow::is_unmeasured(history, span),
             evidence: span.evidence.clone(),
         }
+    }
+
+    pub(crate) fn is_unmeasured(history: &History, span: &FaultSpan) -> bool {
+        history.header.is_none() && span.felt.is_none()
     }
 
     /// Whether the fault can have acted in an interval. It can act as soon as it is requested.

@@ -122,14 +122,14 @@ fn extra_answers_remark(history: &History) -> Option<String> {
 }
 
 /// The failed rules that did not count. A history from another tool needs no `--evidence off` for that, and may
-/// well be sequential.
+/// well be sequential. Its verdict names the functions that never succeeded.
 fn ignored_rules_remark(history: &History, strictness: Strictness, rules: &[Rule]) -> Option<String> {
     if history.header.is_some() || strictness != Strictness::Off {
         return strictness.remark(rules);
     }
-    let failed = rules
-        .iter()
-        .filter(|rule| !rule.ok && rule.rule != "operations-overlap");
+    let failed = rules.iter().filter(|rule| {
+        !rule.ok && !["operations-overlap", "every-operation-worked"].contains(&rule.rule.as_str())
+    });
     let failed: Vec<&str> = failed.map(|rule| rule.value.as_str()).collect();
     (!failed.is_empty()).then(|| format!("The evidence is weak: {}.", failed.join("; ")))
 }

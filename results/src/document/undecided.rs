@@ -3,6 +3,7 @@
 
 use super::RunInfo;
 use super::build::bounded;
+use super::origin::{self, PositionRow};
 use crate::text::{self, binary, command, count, counted, visible};
 use checker::{AnyAnalysis, Limit, Undecided};
 use history::{History, Operation};
@@ -48,7 +49,8 @@ pub struct UndecidedRow {
     pub placed: usize,
     /// Number of operations that the search had to place.
     pub of: usize,
-    /// Time of the history event that the search had reached; null if it had not reached the first event.
+    /// Time of the history event that the search had reached; null if it had not reached the first event, or
+    /// the history has no times.
     pub widened_at_s: Option<f64>,
     /// Number of configurations that were possible at that event.
     pub width: usize,
@@ -79,6 +81,12 @@ pub struct SuspectRow {
     pub index: u32,
     /// Number of the client.
     pub client: u64,
+    /// Name of the client in the history file. Absent if the client has a number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_name: Option<String>,
+    /// Where the operation is in the history file. Absent for a stored run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<PositionRow>,
     /// Node that handled the operation; null if it is not known.
     pub node: Option<String>,
     /// Name of the function.
@@ -92,6 +100,12 @@ pub struct SuspectRow {
     pub start_ns: u64,
     /// End of the operation; null if it never completed.
     pub end_ns: Option<u64>,
+}
+
+impl SuspectRow {
+    pub(crate) fn client_text(&self) -> String {
+        origin::client_text(self.client, self.client_name.as_deref())
+    }
 }
 
 impl UnknownRow {
@@ -212,7 +226,9 @@ fn object_row(history: &History, object: &Undecided) -> UndecidedRow {
         limit: limit_name(object.limit).to_owned(),
         placed: object.placed,
         of: object.of,
-        widened_at_s: event_time_ns(history, object).map(text::seconds),
+        widened_at_s: event_time_ns(history, object)
+            .filter(|_| history.has_times())
+            .map(text::seconds),
         width: object.width,
         suspects: suspects
             .map(|index| suspect_row(history, &history.operations[*index as usize]))
@@ -243,9 +259,12 @@ fn event_time_ns(history: &History, object: &Undecided) -> Option<u64> {
 }
 
 fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
+    let (client, client_name) = origin::client(history, operation);
     SuspectRow {
         index: operation.invoke,
-        client: history.client(operation),
+        client,
+        client_name,
+        position: PositionRow::new(history, operation),
         node: history.node_name(operation).map(str::to_owned),
         f: history.function_name(operation).to_owned(),
         input: bounded(history, operation.input),
@@ -285,6 +304,10 @@ fn suggestions(
             command(&["--key".to_owned(), key]),
             flags.join(" ")
         ));
+    }
+    // The other options belong to `harness test`, which has not written the history of another tool.
+    if info.is_none() && history.header.is_none() {
+        return suggestions;
     }
     let has_timed_out = |index: &u32| {
         let operation = &history.operations[*index as usize];

@@ -5,12 +5,13 @@
 
 use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
-use super::{Outcome, availability, core_operations};
+use super::{FaultRow, Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
 use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness, crashes};
 use history::History;
+use history::functions::{self, Effect};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -114,8 +115,11 @@ pub fn decide(
     }
     // Stepped rounds have faults that the coverage does not count.
     let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
-    let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(coverage)));
+    let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(history, coverage)));
     let mut sentence = valid_sentence(history, analysis, coverage);
+    if let Some(clause) = unsuccessful_functions(history, coverage) {
+        sentence = format!("{}, but {clause}.", sentence.trim_end_matches('.'));
+    }
     if history.setup.reads_may_lag && !analysis.model.has(Capability::DecidedOnce) {
         sentence += " Each read first waited for its node to catch up.";
     }
@@ -123,6 +127,24 @@ pub fn decide(
         sentence += &format!(" But {caveat}.");
     }
     (Outcome::Valid, reason("none", "", sentence, detail))
+}
+
+/// `no write and no cas succeeded`, for the file of another tool, which needs no evidence by default.
+fn unsuccessful_functions(history: &History, coverage: &Coverage) -> Option<String> {
+    let is_unsuccessful = |f: &&String| {
+        let mut operations = history
+            .operations
+            .iter()
+            .filter(|it| history.function_name(it) == *f)
+            .peekable();
+        operations.peek().is_some() && operations.all(|it| it.outcome != history::Outcome::Ok)
+    };
+    let missing = coverage.functions.difference(&coverage.main_ok_functions);
+    let mut missing = Vec::from_iter(missing.filter(|f| history.header.is_none() && is_unsuccessful(f)));
+    // A correct system may refuse every conditional update.
+    missing.sort_by_key(|f| functions::effect(f) == Some(Effect::Conditional));
+    let missing = Vec::from_iter(missing.iter().map(|f| format!("no {}", text::visible(f, 40))));
+    (!missing.is_empty()).then(|| format!("{} succeeded", text::listed(&missing, "and")))
 }
 
 /// The keys with which a descriptor can say that a stall is no bug.
@@ -213,6 +235,11 @@ fn violation_reason(history: &History, analysis: &AnyAnalysis, violation: &Viola
         (1, 0) => None,
         (1, 1) => Some(format!("The other {noun} is {property}.")),
         (1, valid) => Some(format!("The other {} are {property}.", counted(valid, noun))),
+        (invalid, _) if analysis.violations.len() < invalid => Some(format!(
+            "{} of {} are not {property}.",
+            count(invalid),
+            counted(keys.total, noun)
+        )),
         (invalid, _) => Some(format!(
             "{} of {} are not {property}; this is the worst one.",
             count(invalid),
@@ -356,13 +383,25 @@ fn capitalized_value(rule: &Rule) -> String {
 }
 
 /// `With 9 partitions and 12 kills (all confirmed) and 4.8 s without quorum.`
-fn faults_sentence(coverage: &Coverage) -> String {
+fn faults_sentence(history: &History, coverage: &Coverage) -> String {
     let kinds: Vec<String> = coverage
         .kinds
         .iter()
         .filter(|kind| kind.installed > 0)
         .map(|kind| text::fault::counted(&kind.kind, kind.installed, coverage.power_failures()))
         .collect();
+    if history.header.is_none()
+        && coverage
+            .faults
+            .iter()
+            .all(|span| FaultRow::is_unmeasured(history, span))
+    {
+        return if kinds.is_empty() {
+            "No faults were recognised in the file.".to_owned()
+        } else {
+            format!("The file records {}.", text::listed(&kinds, "and"))
+        };
+    }
     if kinds.is_empty() {
         return "No faults were injected.".to_owned();
     }

@@ -35,6 +35,7 @@ pub struct Counterexample<'a> {
     /// The violated rule: `Expected: a decree is decided once.`
     pub rule: Option<String>,
     pub faults: Faults<'a>,
+    json: &'static str,
 }
 
 /// A reason why one operation must come before another.
@@ -90,7 +91,8 @@ impl<'a> Counterexample<'a> {
             Reason { mark, edge, ends }
         };
         let reasons = Vec::from_iter(('①'..).zip(&violation.edges).take(REASONS_MAX).map(reason));
-        let omitted_reasons = omitted(violation.edges.len() - reasons.len(), "more reason", "");
+        let json = json_name(results);
+        let omitted_reasons = omitted(violation.edges.len() - reasons.len(), "more reason", "", json);
         let conclusion = [
             omitted_reasons,
             Some(claim(results, violation)),
@@ -105,6 +107,7 @@ impl<'a> Counterexample<'a> {
             conclusion: conclusion.into_iter().flatten().collect(),
             rule: violation.expectation().map(|rule| line(&rule)),
             faults: Faults::new(results, Some(violation), Faults::SUMMARY_EVENTS_MAX),
+            json,
         }
     }
 
@@ -115,7 +118,12 @@ impl<'a> Counterexample<'a> {
 
     /// Sentences about the operations that a table omits, or has without a letter.
     pub fn operation_notes(&self) -> Vec<String> {
-        let earlier = omitted(self.omitted_operations, "operation", " that began earlier");
+        let earlier = omitted(
+            self.omitted_operations,
+            "operation",
+            " that began earlier",
+            self.json,
+        );
         let has_sources = self.operations.iter().any(|it| it.role == Role::Source);
         let sources =
             has_sources.then(|| "An update without a letter shows where a value came from.".to_owned());
@@ -141,10 +149,19 @@ impl<'a> Counterexample<'a> {
     }
 }
 
+/// Where a reader finds the omitted parts.
+fn json_name(results: &Results) -> &'static str {
+    if results.files.is_empty() {
+        "the output of `harness check --format json`"
+    } else {
+        "results.json"
+    }
+}
+
 /// `3 more reasons are in results.json.` `None` if nothing is omitted.
-fn omitted(number: usize, noun: &str, clause: &str) -> Option<String> {
+fn omitted(number: usize, noun: &str, clause: &str, json: &str) -> Option<String> {
     let verb = if number == 1 { "is" } else { "are" };
-    (number > 0).then(|| format!("{}{clause} {verb} in results.json.", counted(number, noun)))
+    (number > 0).then(|| format!("{}{clause} {verb} in {json}.", counted(number, noun)))
 }
 
 fn claim(results: &Results, violation: &ViolationRow) -> String {

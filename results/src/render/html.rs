@@ -18,6 +18,7 @@ mod standalone;
 mod stepped;
 pub mod svg;
 mod timeline;
+mod untimed;
 
 pub use page::report_html;
 pub use standalone::counterexample_svg;

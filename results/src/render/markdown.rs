@@ -108,10 +108,12 @@ fn block(block: Block<'_>) -> Vec<String> {
         }
         Block::Operations(operations) => {
             let row = |it: OperationLine<'_>| {
-                let (node, call) = (cell(&it.node.unwrap_or_default()), cell(&it.call));
+                let (node, call) = (cell(&it.node.clone().unwrap_or_default()), cell(&it.call));
                 format!(
                     "| {} | {} | {node} | {} | {call} |",
-                    it.label, it.row.client, it.when
+                    it.label,
+                    prose_cell(&it.row.client_text()),
+                    it.when_and_where()
                 )
             };
             vec![table(

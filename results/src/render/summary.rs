@@ -194,7 +194,7 @@ fn faults(results: &Results) -> Option<String> {
     let kinds = results.coverage.faults.iter();
     let kinds = kinds.map(|kind| fault::counted(&kind.kind, kind.count, power_failures));
     let kinds = kinds.collect::<Vec<_>>().join(", ");
-    Some(match number(|fault| !fault.confirmed) {
+    Some(match number(|fault| !fault.confirmed && !fault.unmeasured) {
         _ if installed().next().is_none() => "no fault was active".to_owned(),
         0 => kinds,
         unconfirmed => format!("{kinds}; {} of them had no observed effect", count(unconfirmed)),

@@ -38,6 +38,7 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
 }
 
 /// Like [`final_block`]. `typed` has the user's own arguments, to be shown in place of the run's stored arguments.
+/// For a history file, `typed` has the arguments that write its report.
 pub fn final_block_of_command(
     results: &Results,
     directory: Option<&str>,
@@ -63,6 +64,8 @@ pub fn final_block_of_command(
     }
     if let Some(directory) = directory {
         screen.files_and_commands(results, &line(directory), typed);
+    } else if let Some(words) = typed.filter(|_| results.run.is_none()) {
+        screen.command("report", words);
     }
     screen.block(summary::notes(results));
     if screen.lines.len() > SCREEN_LINES {
@@ -156,9 +159,14 @@ impl Screen {
     fn operations(&mut self, operations: &[OperationLine<'_>]) {
         let row = |operation: &OperationLine<'_>| {
             let node = operation.node.as_ref().map(|node| format!(" → {node}"));
-            let (label, client) = (&operation.label, operation.row.client);
+            let (label, client) = (&operation.label, operation.row.client_text());
             let caller = format!("{label:1}  client {client}{}", node.unwrap_or_default());
-            vec![caller, operation.when.clone(), operation.call.clone()]
+            vec![
+                caller,
+                operation.position.clone(),
+                operation.when.clone(),
+                operation.call.clone(),
+            ]
         };
         self.table(&operations.iter().map(row).collect::<Vec<_>>());
     }

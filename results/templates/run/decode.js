@@ -72,7 +72,7 @@ function operationsOf(columns, scene) {
     count, start: new Float64Array(count), end: new Float64Array(count), took: new Float64Array(count),
     line: new Uint16Array(count), process: new Float64Array(count), node: new Int32Array(count), f: new Uint8Array(count),
     outcome: new Uint8Array(count), key: new Uint32Array(count), input: columns.input, output: columns.output,
-    event: new Float64Array(count), error: columns.error,
+    event: new Float64Array(count), error: columns.error, position: columns.position,
     // When the lock that an operation acquired was released, or NaN. Absent without locks.
     until: columns.held && new Float64Array(count),
   };

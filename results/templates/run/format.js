@@ -26,7 +26,18 @@ function formatOf({ scene, operations }) {
   }
   function client(i) {
     const process = operations.process[i];
-    return scene.clients ? process % scene.clients : process;
+    return scene.clientNames?.[process] ?? (scene.clients ? process % scene.clients : process);
+  }
+  // Without usable times, `scene.untimed` is the unit of the axis, such as "line". Each counts as one second.
+  function moment(us, digits) {
+    return scene.untimed ? `${scene.untimed} ${seconds(us, 0)}` : `${seconds(us, digits)} s`;
+  }
+  function took(i) {
+    if (scene.untimed) return "";
+    return isNaN(operations.took[i]) ? "never answered" : duration(operations.took[i]);
+  }
+  function position(i) {
+    return operations.position && scene.untimed !== scene.unit ? `${scene.unit} ${operations.event[i] + signed(operations.position[i])}` : "";
   }
   function call(i) {
     const f = scene.functions[operations.f[i]], output = steps(value(operations.output[i]));
@@ -54,19 +65,19 @@ function formatOf({ scene, operations }) {
   // An operation as one sentence, for screen readers.
   function sentence(i) {
     const where = node(i) && " at " + node(i);
-    const took = isNaN(operations.took[i]) ? "never answered" : duration(operations.took[i]);
     const of = key(operations.key[i]) && ", key " + key(operations.key[i]);
-    return `client ${client(i)}${where}, ${seconds(operations.start[i], 6)} s: ${call(i)}, ` +
-      `${OUTCOMES[operations.outcome[i]]}, ${took}${of}${error(i) && ": " + error(i)}`;
+    return `client ${client(i)}${where}, ${moment(operations.start[i], 6)}: ${call(i)}, ` +
+      `${OUTCOMES[operations.outcome[i]]}${took(i) && ", " + took(i)}${of}${error(i) && ": " + error(i)}`;
   }
   function held(i) {
-    return operations.until && !isNaN(operations.until[i]) ? duration(operations.until[i] - operations.end[i]) : "";
+    return !scene.untimed && operations.until && !isNaN(operations.until[i]) ? duration(operations.until[i] - operations.end[i]) : "";
   }
   // An operation as pairs of name and value, for the panel and the table.
   function facts(i) {
     return [
-      ["Began", seconds(operations.start[i], 6) + " s"],
-      ["Took", isNaN(operations.took[i]) ? "never answered" : duration(operations.took[i])],
+      ["Began", moment(operations.start[i], 6)],
+      ["Took", took(i)],
+      ["In the file", position(i)],
       ["Lock held", held(i)],
       ["Client", String(client(i))],
       ["Node", node(i)],
@@ -74,9 +85,9 @@ function formatOf({ scene, operations }) {
       ["Operation", call(i)],
       ["Outcome", OUTCOMES[operations.outcome[i]]],
       ["Error", error(i)],
-      ["Process", String(operations.process[i])],
-      ["Event", String(operations.event[i])],
+      ["Process", scene.unit ? "" : String(operations.process[i])],
+      ["Event", scene.unit ? "" : String(operations.event[i])],
     ];
   }
-  return { value, client, call, node, error, key, sentence, facts };
+  return { value, client, moment, call, node, error, key, sentence, facts };
 }

@@ -14,7 +14,7 @@ function drawGrounds({ context, run, lines, view, layout, latency, palette, text
     context.fillRect(view.left, layout.lane(index) + 1, width, LANE - 2);
     text(nodeName(name, (view.left - 7) / 6), view.left - 7, layout.lane(index) + 9, { align: "right", size: 10 });
   });
-  for (const [us, label] of latency.labels) {
+  for (const [us, label] of scene.untimed ? [] : latency.labels) {
     const y = Math.round(layout.latency + latency.y(us));
     context.fillStyle = palette.line;
     context.fillRect(view.left, y, width, 1);
@@ -36,26 +36,29 @@ function drawGrounds({ context, run, lines, view, layout, latency, palette, text
   });
 }
 
-function drawTitles({ context, lines, holds, core, layout, palette, text }) {
+function drawTitles({ context, run, lines, holds, core, layout, palette, text }) {
   const title = (name, y, note) => {
     text(name, 0, y, { colour: palette.ink, size: 12, weight: "600" });
     text(note, context.measureText(name).width + 12, y, { size: 11 });
   };
   const isShared = lines.length > 0 && lines[0].name === "";
-  title("Faults", layout.lanes - 5, "");
-  title("Latency", layout.latency - 5, "one mark per operation, log scale; top: never answered");
+  if (!run.scene.untimed) {
+    if (run.scene.nodes.length) title("Faults", layout.lanes - 5, "");
+    title("Latency", layout.latency - 5, "one mark per operation, log scale; top: never answered");
+  }
   const ofCore = core.length ? "; with a letter and a frame: operations of the counterexample" : "";
   const ofHolds = holds.length ? "; thin bar: the client holds a lock" : "";
   title("Operations", layout.lines - 6, (isShared ? "processes share lines" : "one line per client") + ofHolds + ofCore);
 }
 
-function drawAxis({ context, view, layout, palette, text }) {
+function drawAxis({ context, run, format, view, layout, palette, text }) {
   const { ticks, digits } = ticksOf(view, view.right - view.left < 400 ? 60 : 90);
   for (const time of ticks) {
+    if (run.scene.untimed && time % 1e6) continue;
     const x = Math.round(view.x(time));
     context.fillStyle = palette.ink_3;
     context.fillRect(x, layout.axis, 1, 4);
     const isAtEdge = x > view.right - 30;
-    text(seconds(time, digits) + " s", isAtEdge ? view.right + 6 : x, layout.axis + 16, { align: isAtEdge ? "right" : "center" });
+    text(format.moment(time, digits), isAtEdge ? view.right + 6 : x, layout.axis + 16, { align: isAtEdge ? "right" : "center" });
   }
 }

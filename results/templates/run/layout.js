@@ -15,7 +15,7 @@ function layoutOf({ scene }) {
   const height = lineHeight(scene.lines.length);
   const lanes = HEAD;
   const latency = lanes + scene.nodes.length * LANE + GAP;
-  const lines = latency + LATENCY + GAP;
+  const lines = scene.untimed ? latency : latency + LATENCY + GAP;
   const axis = lines + scene.lines.length * height;
   return {
     lanes, latency, lines, axis, height, all: axis + AXIS,

@@ -44,7 +44,7 @@ function plotOf(canvas, run, format, lines, view, state) {
     drawQuorum(plot);
     drawViolation(plot);
     drawFaults(plot);
-    drawLatencies(plot);
+    if (!run.scene.untimed) drawLatencies(plot);
     drawHolds(plot);
     drawLines(plot);
     drawCore(plot);

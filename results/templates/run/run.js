@@ -29,11 +29,14 @@ async function startRun(section) {
   // The tabs that switch between violations. They also work without this script.
   const tabs = [...document.querySelectorAll("input[name=violation]")];
 
+  const paint = () => {
+    plot.draw();
+    overview.draw(plot.palette);
+  };
   const draw = () => {
     frame ||= requestAnimationFrame(() => {
       frame = 0;
-      plot.draw();
-      overview.draw(plot.palette);
+      paint();
       showRange();
     });
   };
@@ -104,7 +107,8 @@ async function startRun(section) {
   new ResizeObserver(() => {
     plot.resize();
     overview.resize();
-    draw();
+    // Resizing clears the canvases, so waiting for the next frame would show an empty one.
+    paint();
   }).observe(elements.window);
   const retheme = () => {
     plot.retheme();
@@ -263,7 +267,8 @@ async function startRun(section) {
     const first = firstOf(operations.start, view.from), after = firstOf(operations.start, view.to);
     const digits = view.to - view.from < 1e4 ? 6 : view.to - view.from < 1e6 ? 4 : 2;
     const every = plot.latencyEvery > 1 ? ` · latency shows 1 in ${plot.latencyEvery}` : "";
-    elements.stretch.textContent = `${seconds(view.from, digits)} – ${seconds(view.to, digits)} s · ${counted(after - first, "operation")} start here${every}`;
+    const from = scene.untimed ? format.moment(view.from) : seconds(view.from, digits);
+    elements.stretch.textContent = `${from} – ${format.moment(view.to, digits)} · ${counted(after - first, "operation")} start here${every}`;
   }
 }
 

@@ -107,6 +107,10 @@ impl Builder {
             .extend(next.history.setup.extension_notes);
         history.events = total;
         let lines = self.line;
+        history
+            .setup
+            .lines
+            .append(&next.history.setup.lines, events as u32, lines);
         self.times.append(next.times, events as u32, lines);
         history.torn = next.history.torn.map(|torn| TornTail {
             line: lines + torn.line,

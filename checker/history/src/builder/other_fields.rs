@@ -46,8 +46,7 @@ impl Builder {
                 Some(Outcome::Info) => {
                     history.set_unknown(number as u32, "unknown according to --map");
                     last_process = last_process.wrapping_add(1);
-                    let client = history.recorded_client(&history.operations[number]);
-                    history.name_client(last_process, || client);
+                    history.share_client(recorded, last_process);
                     successors.insert(recorded, last_process);
                 }
                 Some(Outcome::Ok) | None => {}

@@ -21,7 +21,7 @@ use crate::fields::unused::{self, Line};
 use crate::fields::vocabulary::Role;
 use crate::syntax::edn;
 use crate::time::{Clock, Unit};
-use crate::{EventType, Mapping};
+use crate::{EventType, Mapping, Value};
 use clients::Clients;
 use keys::Keys;
 use nemesis::Nemesis;
@@ -88,26 +88,22 @@ impl Operations {
         }
     }
 
-    pub fn event(&mut self, event: Event<'_>, line: usize) -> Result<(), Problem> {
-        let Some(process) = self.clients.number(&event.process, event.kind) else {
+    /// Adds an event. Returns its key and its value if it belongs to an operation.
+    pub fn event(&mut self, event: Event<'_>, line: usize) -> Result<Option<[Value; 2]>, Problem> {
+        self.builder.line = line;
+        let Some(process) = self.process(&event.process, event.kind) else {
             self.builder.skip_event()?;
             if event.process.is_nemesis() {
                 let time_ns = self.time_ns(&event)?;
                 let notes = self.nemesis.event(&event, time_ns);
                 self.builder.history.notes.extend(notes);
             }
-            return Ok(());
+            return Ok(None);
         };
         if self.builder.mapping.skips(&event.f) {
             self.skipped.add(line);
-            return self.builder.skip_event();
+            return self.builder.skip_event().map(|()| None);
         }
-        self.builder
-            .history
-            .name_client(process as u32, || match &event.process {
-                ProcessId::Number(number) => number.to_string(),
-                ProcessId::Name(name) => Json::from(&**name).to_string(),
-            });
         // An event without a timestamp inherits the timestamp of the previous event.
         let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.times.last_ns);
         if event.is_final && event.kind == EventType::Invoke {
@@ -126,7 +122,11 @@ impl Operations {
             }
             None => {
                 let f = self.builder.mapping.function(&event.f);
-                self.keys.split(event.kind, f, event.value, line)?
+                let pair = self.keys.split(event.kind, f, event.value, line);
+                pair.map_err(|problem| {
+                    self.builder
+                        .with_chore_advice(problem, process, event.f.as_bytes())
+                })?
             }
         };
         let node = event.fields.non_null(Role::Node).map(edn::value::text);
@@ -145,11 +145,7 @@ impl Operations {
             revision: revision(&event.fields),
         };
         self.builder.find_node_synonym(&event.fields);
-        if event.kind == EventType::Ok {
-            self.builder.check_key(process, event_ref.key)?;
-        }
-        self.builder.line = line;
-        self.builder.event(&event_ref)?;
+        self.add(&event_ref)?;
         if event.fields.others().len() > 0 {
             let line = Line {
                 function: &event.f,
@@ -167,7 +163,35 @@ impl Operations {
             let others = unused::flatten(others, &self.builder.mapping);
             self.builder.other_fields(&line, &others);
         }
-        Ok(())
+        Ok(Some([event_ref.key, event_ref.value]))
+    }
+
+    /// Adds an event that differs from an earlier event only in its numbered process, and has no time.
+    pub fn repeat(&mut self, mut event: EventRef<'_>, line: usize) -> Result<(), Problem> {
+        self.builder.line = line;
+        let process = self.process(&ProcessId::Number(event.process), event.kind);
+        event.process = process.expect("a numbered process is a client");
+        event.time = self.builder.times.last_ns;
+        self.add(&event)
+    }
+
+    fn add(&mut self, event: &EventRef<'_>) -> Result<(), Problem> {
+        if event.kind == EventType::Ok {
+            self.builder.check_key(event.process, event.key)?;
+        }
+        self.builder.event(event).map(drop)
+    }
+
+    /// The number of a process in the history; `None` if the process is not a client.
+    fn process(&mut self, id: &ProcessId<'_>, kind: EventType) -> Option<u64> {
+        let process = self.clients.number(id, kind)?;
+        if !matches!(id, ProcessId::Number(number) if *number == process) {
+            self.builder.history.name_client(process as u32, || match id {
+                ProcessId::Number(number) => number.to_string().into(),
+                ProcessId::Name(name) => Json::from(&**name).to_string().into(),
+            });
+        }
+        Some(process)
     }
 
     /// The time of an event; `None` if it has none.

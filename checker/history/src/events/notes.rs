@@ -49,7 +49,7 @@ impl Decoder {
         let history = &mut self.builder.history;
         history.nodes.clone_from(&header.nodes);
         (history.header, history.promises, history.setup) = (Some(header), promises, setup);
-        history.setup.client_names = self.builder.mapping.has_own_model.then(Default::default);
+        history.setup.has_own_model = self.builder.mapping.has_own_model;
         Ok(None)
     }
 

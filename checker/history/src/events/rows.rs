@@ -13,7 +13,7 @@ pub mod times;
 
 use super::skipped::Skipped;
 use super::{Decoder, notes};
-use crate::builder::{Builder, Parsed, SourceLines};
+use crate::builder::{Builder, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::fields::columns::Columns;
 use crate::fields::row::Row;
@@ -41,8 +41,6 @@ pub struct Rows<'m> {
     events: Events,
     records: Records,
     pub decoder: Decoder,
-    /// The line of each event.
-    lines: Vec<usize>,
     skipped: Skipped,
     /// The error for a file that consists of other lines only.
     first_other_line: Option<ReadError>,
@@ -58,7 +56,6 @@ impl<'m> Rows<'m> {
             events: Events::default(),
             records: Records::default(),
             decoder: Decoder::new(Builder::new(0, mapping)),
-            lines: Vec::new(),
             skipped: Skipped::default(),
             first_other_line: None,
         }
@@ -85,6 +82,8 @@ impl<'m> Rows<'m> {
     /// Reads a row that begins on `line`.
     pub fn row(&mut self, mut row: Row<'_>, line: usize) -> Result<(), ReadError> {
         let mapping = self.columns.mapping;
+        let index = &mut self.decoder.builder.row;
+        *index = Some(index.map_or(0, |last| last.saturating_add(1)));
         let is_skipped = |role| row.text(role).is_some_and(|name| mapping.skips(&name));
         if is_skipped(Role::Function) || is_skipped(Role::Type) {
             self.skipped.add(line);
@@ -102,7 +101,6 @@ impl<'m> Rows<'m> {
             Layout::Records => self.records.row(&mut row, columns, self.notation, decoder),
             Layout::Export => self.records.exported_row(&row, mapping, decoder),
         };
-        self.lines.resize(decoder.builder.history.events, line);
         read.map_err(|problem| problem.at(line))
     }
 
@@ -138,12 +136,11 @@ impl<'m> Rows<'m> {
         if let (None, Some(error)) = (self.layout, self.first_other_line) {
             return Err(error);
         }
-        let (mut parsed, mut lines) = (self.decoder.builder.finish()?, self.lines);
+        let mut parsed = self.decoder.builder.finish()?;
         if matches!(self.layout, Some(Layout::Records | Layout::Export)) {
-            lines = self.records.finish(&mut parsed, &lines, self.columns.mapping)?;
+            self.records.finish(&mut parsed, self.columns.mapping)?;
         }
         parsed.history.remarks.extend(self.skipped.remark());
-        parsed.lines = SourceLines::new(lines);
         Ok(parsed)
     }
 }

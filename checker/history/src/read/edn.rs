@@ -74,6 +74,7 @@ impl Edn {
         let event = map::parse(text, line, &self.operations.builder.mapping)?;
         self.operations
             .event(event, line)
+            .map(drop)
             .map_err(|problem| problem.at(line))
     }
 

@@ -1,16 +1,29 @@
 //! Reads Jepsen's `history.txt` and logs, whose fields have positions instead of names.
 
 use super::Reader;
-use crate::EventType;
-use crate::builder::Parsed;
+use crate::builder::{EventRef, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::events::jepsen::{Event, Operations, ProcessId, Time};
 use crate::fields::Fields;
 use crate::syntax::edn;
 use crate::syntax::log::line;
 use crate::syntax::log::{has_loggers, split_at_logger};
+use crate::{EventType, Value};
+use rustc_hash::FxHashMap;
 use serde_json::Value as Json;
 use std::borrow::Cow;
+
+/// Limits on the number and the length of the texts in [`Log::known`].
+const KNOWN_MAX: usize = 1 << 14;
+const KNOWN_BYTES_MAX: usize = 48;
+
+/// An event without its process.
+struct Known {
+    kind: EventType,
+    f: String,
+    key: Value,
+    value: Value,
+}
 
 #[derive(Default)]
 pub struct Log {
@@ -21,6 +34,9 @@ pub struct Log {
     clock: line::Clock,
     /// Whether the last event had an error, which may continue on the next line.
     in_error: bool,
+    /// The events of a `history.txt` by the text after their process. A test with few values repeats these texts,
+    /// and parsing them takes longer than checking the history.
+    known: FxHashMap<Box<[u8]>, Known>,
 }
 
 impl Log {
@@ -35,7 +51,25 @@ impl Log {
 
     fn line(&mut self, line: &[u8]) -> Result<(), ReadError> {
         self.lines += 1;
-        let line = line::strip_colours(line.strip_suffix(b"\r").unwrap_or(line));
+        let line = line.strip_suffix(b"\r").unwrap_or(line);
+        if let Some((process, text)) = split_process(line)
+            && let Some(known) = self.known.get(text)
+        {
+            self.in_error = false;
+            let event = EventRef {
+                process,
+                kind: known.kind,
+                f: known.f.as_bytes(),
+                key: known.key,
+                value: known.value,
+                ..EventRef::EMPTY
+            };
+            return self
+                .operations
+                .repeat(event, self.lines)
+                .map_err(|problem| problem.at(self.lines));
+        }
+        let line = line::strip_colours(line);
         if self.has_loggers {
             self.logged_line(&line)
         } else {
@@ -71,10 +105,38 @@ impl Log {
         let line = self.lines;
         let event = parse_event(text, time_ns).map_err(|problem| problem.at(line))?;
         self.in_error = event.error.is_some();
-        self.operations
+        let (kind, f) = (event.kind, event.f.clone());
+        let added = self
+            .operations
             .event(event, line)
-            .map_err(|problem| problem.at(line))
+            .map_err(|problem| problem.at(line))?;
+        if !self.has_loggers
+            && !self.in_error
+            && self.known.len() < KNOWN_MAX
+            && let (Some([key, value]), Some((_, text))) = (added, split_process(text))
+        {
+            self.known.insert(
+                text.into(),
+                Known {
+                    kind,
+                    f: f.into_owned(),
+                    key,
+                    value,
+                },
+            );
+        }
+        Ok(())
     }
+}
+
+/// The number at the start of a short line, and the text after it.
+fn split_process(line: &[u8]) -> Option<(u64, &[u8])> {
+    let (mut process, mut rest) = (0u64, line);
+    while let [digit @ b'0'..=b'9', after @ ..] = rest {
+        process = process.checked_mul(10)?.checked_add(u64::from(digit - b'0'))?;
+        rest = after;
+    }
+    (rest.len() < line.len() && rest.len() <= KNOWN_BYTES_MAX).then_some((process, rest))
 }
 
 impl Reader for Log {

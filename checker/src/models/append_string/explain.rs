@@ -27,7 +27,7 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
             kinds::FROM_NOWHERE.explanation(sentence, rule)
         }
         [(get, text)] if let Some((more, done)) = missed_update(core, get, text) => {
-            let lacks = lacks(client(get), name, more);
+            let lacks = lacks(&client(get), name, more);
             kinds::LOST_UPDATE.explanation(format!("{lacks}, which was {done} earlier."), ALL_EARLIER)
         }
         [first, second] if let Some(explanation) = explain_gone(string, name, first, second) => explanation,
@@ -41,7 +41,7 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
     }
 }
 
-fn lacks(client: u64, name: &str, part: &str) -> String {
+fn lacks(client: &str, name: &str, part: &str) -> String {
     format!(
         "Client {client} got a text from {name} that lacks {}",
         quote(part)
@@ -92,13 +92,13 @@ fn explain_gone(
     if is_rolled_back(history, &calls, longer, gone) {
         let got = format!(
             "Client {} got {} from {name}",
-            history.client(first_get),
+            history.client_name(first_get),
             quote(gone)
         );
         let sentence = format!("{got}, which was never committed:{wait} later it was gone.");
         return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed texts are returned."));
     }
-    let lacks = lacks(history.client(second_get), name, gone);
+    let lacks = lacks(&history.client_name(second_get), name, gone);
     let sentence = format!("{lacks}, which a get had returned{wait} earlier.");
     (longer.starts_with(text)).then(|| kinds::GOING_BACK.explanation(sentence, ALL_EARLIER))
 }

@@ -5,6 +5,8 @@ use super::allowed::{self, Allowed};
 use super::memo::StateSet;
 use super::object::MachineObject;
 use super::refusal::{self, MachineCall, Refusal};
+use crate::objects::object::Object;
+use crate::proof::focus::Focus;
 use crate::proof::format::Subject;
 use crate::proof::parts::{self, letter};
 use crate::proof::shrink::relaxation;
@@ -12,7 +14,8 @@ use crate::search::calls::select;
 use crate::verdict::kind::kinds;
 use crate::verdict::sentence::{self, unmarked};
 use crate::{
-    Budget, Explanation, Frontier, PossibleStates, Reason, ReasonKind, SequentialSpec, ShrinkEnd, Violation,
+    Budget, Explanation, Frontier, Limit, PossibleStates, Reason, ReasonKind, SequentialSpec, ShrinkEnd,
+    Violation,
 };
 use history::text::{beside, count, counted};
 use std::collections::BTreeSet;
@@ -41,7 +44,7 @@ pub fn explain(
     let case = refusal::find(machine, calls, budget).and_then(|it| Case::new(machine, subject, it));
     let mut violation = match case {
         Some(case) => case.as_stale_read(calls, budget).unwrap_or(case).violation(calls),
-        None => unexplained(subject, &select(calls, suspects), calls.len(), budget),
+        None => unexplained(machine, subject, &select(calls, suspects), calls.len(), budget),
     };
     let is_member = |call: &MachineCall| violation.core.iter().any(|it| it.operation == call.number);
     let members = (0u32..).zip(calls).filter(|(_, call)| is_member(call));
@@ -54,12 +57,20 @@ pub fn explain(
 }
 
 /// The suspects of the search, if a limit has prevented an explanation.
-fn unexplained(subject: &Subject<'_>, suspects: &[MachineCall], from: usize, budget: &Budget) -> Violation {
+fn unexplained(
+    machine: &MachineObject<'_>,
+    subject: &Subject<'_>,
+    suspects: &[MachineCall],
+    from: usize,
+    budget: &Budget,
+) -> Violation {
     let numbers: BTreeSet<u32> = suspects.iter().map(|call| call.number).collect();
     let numbers = Vec::from_iter(numbers);
     let Explanation { code, sentence, .. } = Explanation::general(&subject.name, numbers.len());
     let mut violation = parts::violation(subject.key, code, &sentence, &numbers, from);
-    let end = if budget.is_late() {
+    let end = if machine.reached_limit() == Limit::Memory {
+        ShrinkEnd::Memory
+    } else if budget.is_late() || machine.is_late() {
         ShrinkEnd::Time
     } else {
         ShrinkEnd::Steps
@@ -186,6 +197,21 @@ impl<'a, 'h> Case<'a, 'h> {
         self.machine.states(set).join(" or ")
     }
 
+    /// The part of the states that the refused call is about.
+    fn focus(&self) -> Focus {
+        let output = self.output();
+        // A long result is compared with the whole state.
+        if output.len() > VALUE_CHARS_MAX {
+            return Focus::default();
+        }
+        let argument = self.machine.history.values.json(self.refusal.call.input.1);
+        let Some(position) = self.outdated_by else {
+            return Focus::on(&format!("{argument} {output}"));
+        };
+        let [before, after] = [position, position + 1].map(|it| self.state_text(&self.path[it]));
+        Focus::on(&argument).with_change(&before, &after)
+    }
+
     fn has_one_state(&self) -> bool {
         self.states.len() == 1 && self.refusal.states.is_some()
     }
@@ -199,7 +225,8 @@ impl<'a, 'h> Case<'a, 'h> {
             call = format!("{call} on {}", self.subject.name);
         }
         let (output, state) = (self.output(), &self.states[0]);
-        let (was, shown) = (short(&output, state), short(state, &output));
+        let was = short(&output, state);
+        let shown = sentence::value(&self.focus().show(state, [&*output], HEADLINE_VALUE_CHARS_MAX));
         match allowed {
             _ if !self.has_one_state() && self.witness().is_some() => {
                 format!("{call} returned {was}, which fits only an earlier state.")
@@ -235,7 +262,11 @@ impl<'a, 'h> Case<'a, 'h> {
         }];
         for (state, allowed) in self.states.iter().zip(allowed) {
             let others = self.states.iter().take(STATES_DESCRIBED_MAX).chain([&output]);
-            let shown = marked(state, others.map(String::as_str));
+            let shown = sentence::value(&self.focus().show(
+                state,
+                others.map(String::as_str),
+                VALUE_CHARS_MAX,
+            ));
             let refuses = format!(
                 "the model refuses {label}'s result {}",
                 marked(&output, [&**state])
@@ -264,7 +295,8 @@ impl<'a, 'h> Case<'a, 'h> {
         };
         let (refused, update) = (&self.refusal.call, &self.refusal.order[position]);
         let (label, update_label) = (letter(index(refused)), letter(index(update)));
-        let state = marked(&self.state_text(&self.path[position]), [&*self.states[0]]);
+        let state = self.state_text(&self.path[position]);
+        let state = sentence::value(&self.focus().show(&state, [&*self.states[0]], VALUE_CHARS_MAX));
         let mut text = format!("{label}'s result fits the earlier state {state}, before {update_label}.");
         let witness = self.witness().map(|position| &self.refusal.order[position]);
         match witness {
@@ -329,7 +361,10 @@ impl<'a, 'h> Case<'a, 'h> {
             ),
         };
         let listed = self.states.iter().take(PossibleStates::LISTED_MAX);
-        let show = |state: &String| beside(state, listed.clone().map(String::as_str), VALUE_CHARS_MAX);
+        let show = |state: &String| {
+            self.focus()
+                .show(state, listed.clone().map(String::as_str), VALUE_CHARS_MAX)
+        };
         PossibleStates {
             event: call.complete,
             at_ns: self.subject.times_ns(call.number).map(|(_, end_ns)| end_ns),

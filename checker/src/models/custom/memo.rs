@@ -18,7 +18,6 @@ pub struct StateSet {
     pub index: u32,
     /// Hash of the texts. The index depends on the timing of threads, and the order of a search must not.
     hash: u32,
-    pub bytes: u32,
 }
 
 impl Hash for StateSet {
@@ -32,9 +31,20 @@ pub struct Memo {
     pub sets: Vec<States>,
     interned: FxHashMap<States, StateSet>,
     pub next: FxHashMap<Transition, Option<StateSet>>,
+    text_bytes: usize,
 }
 
+/// The bytes of a text's reference counts, and of its allocation.
+const TEXT_OVERHEAD: usize = 32;
+
 impl Memo {
+    pub fn bytes(&self) -> usize {
+        self.text_bytes
+            + self.sets.capacity() * size_of::<States>()
+            + self.interned.capacity() * size_of::<(States, StateSet)>()
+            + self.next.capacity() * size_of::<(Transition, Option<StateSet>)>()
+    }
+
     pub fn intern(&mut self, states: States) -> StateSet {
         if let Some(set) = self.interned.get(&states) {
             return *set;
@@ -42,8 +52,11 @@ impl Memo {
         let set = StateSet {
             index: self.sets.len() as u32,
             hash: FxBuildHasher.hash_one(&states) as u32,
-            bytes: states.iter().map(|state| state.len()).sum::<usize>() as u32,
         };
+        self.text_bytes += states
+            .iter()
+            .map(|state| state.len() + TEXT_OVERHEAD)
+            .sum::<usize>();
         self.sets.push(states.clone());
         self.interned.insert(states, set);
         set

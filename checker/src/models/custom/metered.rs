@@ -75,8 +75,4 @@ impl SequentialSpec for Metered<'_, '_> {
     fn is_pure(&self, input: &Input, output: Option<&Value>) -> bool {
         SequentialSpec::is_pure(self.machine, input, output)
     }
-
-    fn state_bytes(&self, set: &StateSet) -> usize {
-        SequentialSpec::state_bytes(self.machine, set)
-    }
 }

@@ -3,7 +3,7 @@
 //! A machine may have several next states. The search therefore works on sets of states: an order is legal as
 //! long as some state remains.
 //!
-//! A step without a response, for example after the time limit, is *skipped*. It counts as illegal, so that
+//! A step without a response, for example at the time limit or the memory limit, is *skipped*. It counts as illegal, so that
 //! searches end quickly, and the caller must not conclude anything from a search that skipped a step.
 
 use super::memo::{Input, Memo, StateSet, States};
@@ -11,17 +11,21 @@ use super::text_machine::{Request, Response};
 use super::{Custom, metered};
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
 use crate::proof::format::{plain, value};
-use crate::{Budget, CallOf, SearchResult, SequentialSpec, Settings, Violation};
+use crate::{Budget, CallOf, Limit, SearchResult, SequentialSpec, Settings, Violation};
 use history::{History, Operation, Outcome, Value};
 use indexmap::IndexSet;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
-use std::time::Instant;
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::time::{Duration, Instant};
 
 /// Maximum number of requests for comparing one object with the weaker consistency models.
 const GUARANTEE_REQUESTS_MAX: usize = 2_000;
 /// The value of [`MachineObject::optional_requests`] while the verdict depends on the responses.
 const NOT_OPTIONAL: usize = usize::MAX;
+
+/// The memo gets a half of the memory limit, and the machine an eighth. The searches hold only the indices of states.
+const MEMO_DIVISOR: usize = 2;
+const MACHINE_DIVISOR: usize = 8;
 
 pub(super) struct MachineObject<'h> {
     custom: &'h Custom,
@@ -35,7 +39,8 @@ pub(super) struct MachineObject<'h> {
     memo: RwLock<Memo>,
     /// By key.
     pub reached: Vec<metered::Reached>,
-    deadline: Option<Instant>,
+    deadline: Mutex<Option<Instant>>,
+    memory_limit: usize,
     skipped_steps: AtomicUsize,
     /// The number of requests that the current optional work may still send.
     optional_requests: AtomicUsize,
@@ -56,7 +61,8 @@ impl<'h> MachineObject<'h> {
             clients: start.filter(|start| start.uses_client).map(|_| clients.collect()),
             memo: RwLock::new(memo),
             reached: history.keys.iter().map(|_| metered::Reached::default()).collect(),
-            deadline,
+            deadline: Mutex::new(deadline),
+            memory_limit: settings.limits.memory_bytes.unwrap_or(usize::MAX),
             skipped_steps: AtomicUsize::new(0),
             optional_requests: AtomicUsize::new(NOT_OPTIONAL),
         }
@@ -68,6 +74,18 @@ impl<'h> MachineObject<'h> {
 
     fn memo_mut(&self) -> RwLockWriteGuard<'_, Memo> {
         self.memo.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn deadline(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.deadline.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn is_late(&self) -> bool {
+        self.deadline().is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    fn is_memo_full(&self) -> bool {
+        self.held_bytes() > self.memory_limit / MEMO_DIVISOR
     }
 
     pub fn states(&self, set: &StateSet) -> States {
@@ -108,7 +126,7 @@ impl<'h> MachineObject<'h> {
     fn try_step(&self, set: &StateSet, input: &Input, output: Option<&Value>) -> Option<Option<StateSet>> {
         let transition = (set.index, *input, output.copied());
         let known = self.memo().next.get(&transition).copied();
-        if known.is_some() {
+        if known.is_some() || self.is_memo_full() {
             return known;
         }
         let mut states = self.successors(set, input, output)?;
@@ -122,7 +140,7 @@ impl<'h> MachineObject<'h> {
     /// Sends a request. `None` if it gets no response; optional work then sends no further request.
     pub fn ask(&self, state: &str, input: &Input, output: Option<&str>, is_guess: bool) -> Option<Response> {
         let left = self.optional_requests.load(Relaxed);
-        if left == 0 || self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+        if left == 0 || self.is_late() {
             return None;
         }
         let (f, argument, client) = *input;
@@ -135,7 +153,8 @@ impl<'h> MachineObject<'h> {
             client: client.map(|(clients, index)| clients[index as usize].as_str()),
             is_optional: left != NOT_OPTIONAL,
             is_guess,
-            deadline: self.deadline,
+            deadline: *self.deadline(),
+            memory_bytes: self.memory_limit / MACHINE_DIVISOR,
         };
         let response = self.custom.call(|machine| {
             let response = machine.next(&request)?;
@@ -190,10 +209,6 @@ impl SequentialSpec for MachineObject<'_> {
         self.unless_skipped(calls, || self.metered_search(calls, budget))
     }
 
-    fn state_bytes(&self, set: &StateSet) -> usize {
-        size_of::<States>() + set.bytes as usize
-    }
-
     fn show_input(&self, (f, input, _): &Input) -> String {
         let function = plain(&self.history.functions[usize::from(*f)]);
         if input.is_null() {
@@ -228,6 +243,31 @@ impl<'h> Object<'h> for MachineObject<'h> {
 
     fn skipped_steps(&self) -> usize {
         self.skipped_steps.load(Relaxed)
+    }
+
+    fn reserved_bytes(&self, limit: usize) -> usize {
+        limit / MEMO_DIVISOR + limit / MACHINE_DIVISOR
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.memo().bytes()
+    }
+
+    fn reached_limit(&self) -> Limit {
+        if self.is_memo_full() {
+            Limit::Memory
+        } else {
+            Limit::Time
+        }
+    }
+
+    fn limit_time(&self, time: Duration) {
+        let mut deadline = self.deadline();
+        *deadline = Instant::now()
+            .checked_add(time)
+            .into_iter()
+            .chain(*deadline)
+            .min();
     }
 
     fn run_optional(&self, work: &mut dyn FnMut()) -> bool {

@@ -263,3 +263,72 @@ fn a_stale_read_is_recognised_in_any_order_of_concurrent_updates() {
         assert_eq!(frontier.states[0].as_deref(), Some(stale));
     }
 }
+
+/// A sorted set with `add` and `contains`, which counts its requests.
+struct Members(Arc<AtomicUsize>);
+
+impl StateMachine for Members {
+    fn initial(&self) -> Result<Value, String> {
+        Ok(json!([]))
+    }
+
+    fn next(&self, state: &Value, step: &Step<'_>) -> Result<Vec<Value>, String> {
+        self.0.fetch_add(1, Relaxed);
+        let mut members = state.as_array().unwrap().clone();
+        let is_legal = step
+            .output
+            .as_ref()
+            .is_none_or(|output| *output == members.contains(&step.input));
+        if step.function == "add" {
+            members.push(step.input.clone());
+            members.sort_by_key(Value::as_u64);
+        }
+        Ok(Vec::from_iter(is_legal.then(|| members.into())))
+    }
+}
+
+/// Checks a set that gets 200 members and then misses one. Also returns the number of requests.
+fn check_missed_member(settings: &Settings) -> (crate::AnyAnalysis, usize) {
+    let additions = (0..200).map(|number| ("add", 1000 + number * 37 % 200));
+    let mut lines = String::new();
+    for (f, member) in additions.chain([("contains", 1150)]) {
+        for (kind, value) in [("invoke", json!(member)), ("ok", json!(false))] {
+            lines += &format!(
+                "{}\n",
+                json!({"process": 0, "type": kind, "f": f, "value": value})
+            );
+        }
+    }
+    let requests = Arc::new(AtomicUsize::new(0));
+    let model = AnyModel::custom("members", Members(Arc::clone(&requests)));
+    let analysis = model
+        .check(&history::read_bytes(lines.as_bytes()).unwrap(), settings)
+        .unwrap();
+    (analysis, requests.load(Relaxed))
+}
+
+#[test]
+fn a_long_state_shows_the_member_that_was_missed() {
+    let (analysis, _) = check_missed_member(&Settings::default());
+    let reason = &analysis.violations[0].reasons[1].sentence;
+    assert!(reason.contains("1149,1150,1151"), "{reason}");
+}
+
+#[test]
+fn remembered_states_count_towards_the_memory_limit() {
+    let mut settings = Settings::default();
+    settings.limits.memory_bytes = Some(64 << 10);
+    let (analysis, requests) = check_missed_member(&settings);
+    assert_eq!(analysis.undecided[0].limit, crate::Limit::Memory);
+    assert!(requests < 200, "{requests}");
+}
+
+#[test]
+fn an_explanation_sends_no_request_after_the_time_for_shrinking() {
+    let settings = Settings {
+        shrink: crate::ShrinkBudget::Time(std::time::Duration::ZERO),
+        ..Settings::default()
+    };
+    let (analysis, requests) = check_missed_member(&settings);
+    assert_eq!((analysis.verdict, requests), (Verdict::Invalid, 201));
+}

@@ -52,6 +52,8 @@ pub struct Request<'a> {
     pub is_guess: bool,
     /// The end of the check's time limit.
     pub deadline: Option<Instant>,
+    /// The part of the check's memory limit in which the machine may remember requests and responses.
+    pub memory_bytes: usize,
 }
 
 /// The effect of an operation.

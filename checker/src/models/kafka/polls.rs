@@ -65,7 +65,7 @@ fn wrong_step(
         return None;
     }
     let (log, polls) = (&logs.logs[log as usize], [previous.1, next.1]);
-    let client = history.client(&history.operations[next.1 as usize]);
+    let client = history.client_name(&history.operations[next.1 as usize]);
     let (name, offset) = (plain(&log.name), log.offset(Some(after)));
     let when = if after == before {
         "twice".to_owned()

@@ -139,9 +139,9 @@ struct Wording<'a> {
 }
 
 impl Wording<'_> {
-    fn client(&self, entry: &Entry) -> u64 {
+    fn client(&self, entry: &Entry) -> String {
         let history = self.objects.history;
-        history.client(&history.operations[entry.call.number as usize])
+        history.client_name(&history.operations[entry.call.number as usize])
     }
 
     /// `write(4) on x`, `read → 4 on key 7`.
@@ -195,7 +195,7 @@ impl Wording<'_> {
 
     /// A sentence for each process: `Client 0 ran A: write(1) on x, then C: read → null on y.`
     fn processes(&self) -> Vec<String> {
-        let mut processes: IndexMap<Option<u32>, (u64, Vec<String>)> = IndexMap::new();
+        let mut processes: IndexMap<Option<u32>, (String, Vec<String>)> = IndexMap::new();
         for (index, entry) in self.core.iter().enumerate() {
             let (_, calls) = processes
                 .entry(entry.process)

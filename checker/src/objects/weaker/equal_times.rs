@@ -8,7 +8,7 @@ use super::problem::Objects;
 use super::{counterexample, verify};
 use crate::consistency::process_order::{Entry, RealTime};
 use crate::objects::job::Job;
-use crate::{Analysis, AnyAnalysis, CheckError, Consistency, KeyCounts, Verdict};
+use crate::{Analysis, AnyAnalysis, CheckError, Consistency, KeyCounts, Limit, Verdict};
 use history::{History, NEVER, Operation};
 use rustc_hash::FxHashMap;
 
@@ -38,8 +38,16 @@ pub(crate) fn revise(job: &Job<'_>, analysis: &mut AnyAnalysis) -> Result<(), Ch
         return Ok(());
     }
     let objects = Objects::new(job.history, job.check, &job.by_key);
-    let attempt =
-        |part: &[Entry]| job.attempt(part.len(), |budget| objects.search(part, RealTime::Whole, budget));
+    let attempt = |part: &[Entry]| {
+        let skipped = job.check.skipped_steps();
+        let mut result = job.attempt(part.len(), |budget| objects.search(part, RealTime::Whole, budget));
+        if let Err(failure) = &mut result
+            && job.check.skipped_steps() > skipped
+        {
+            failure.limit = Some(Limit::Time);
+        }
+        result
+    };
     // A violation of one object is easier to find and to understand.
     let keys = job.keys().filter(|_| job.keys().len() > 1);
     let mut parts = keys.map(|key| Vec::from_iter(objects.entries_of(key)));

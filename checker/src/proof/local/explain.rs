@@ -2,7 +2,8 @@
 //! operations that fit none of these states.
 
 use super::LocalProof;
-use crate::proof::format::{Subject, plain};
+use crate::proof::focus::Focus;
+use crate::proof::format::{Subject, VALUE_CHARS_MAX};
 use crate::proof::parts;
 use crate::proof::shrink::relaxation;
 use crate::verdict::kind::kinds;
@@ -100,6 +101,11 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
 
     /// The moment, at the beginning of a sentence: "At 9.59 ms".
     fn moment(&self) -> String {
+        if let Some(lines) = self.subject.history.map(history::History::source_lines)
+            && let (None, Some(position)) = (self.time_ns(), lines.position(self.proof.event))
+        {
+            return format!("Before {} {position}", lines.unit());
+        }
         let completed = self.calls.iter().filter(|call| call.complete < self.proof.event);
         match (self.time_ns(), completed.count()) {
             (Some(time_ns), _) => format!("At {}", timestamp(time_ns)),
@@ -112,15 +118,21 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
     /// The states as sorted text; empty if any state cannot be printed.
     fn state_texts(&self) -> Vec<String> {
         let texts = self.proof.states.iter().map(|state| self.spec.show_state(state));
-        let texts: Option<Vec<String>> = texts.collect();
-        let mut texts: Vec<String> = texts
-            .unwrap_or_default()
-            .iter()
-            .map(|text| plain(&unmarked(text)))
-            .collect();
+        let texts: Option<Vec<String>> = texts.map(|text| Some(unmarked(&text?))).collect();
+        let mut texts = texts.unwrap_or_default();
         texts.sort_unstable();
         texts.dedup();
+        let last = self
+            .proof
+            .core
+            .last()
+            .map(|index| self.spec.show_input(&self.call(*index).input));
+        let focus = Focus::on(&unmarked(&last.unwrap_or_default()));
+        let others = texts.iter().take(PossibleStates::LISTED_MAX).map(String::as_str);
         texts
+            .iter()
+            .map(|text| focus.show(text, others.clone(), VALUE_CHARS_MAX))
+            .collect()
     }
 
     /// The possible states after the name of the object: "was certainly 1 or 4".

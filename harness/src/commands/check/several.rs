@@ -80,7 +80,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
     } else if !is_quiet {
         let verdicts = verdicts(all.iter().map(|checked| checked.verdict));
         eprintln!(
-            "{}: {verdicts}. Check a single file to see its details.",
+            "{}: {verdicts}. Check a single file to see its details, or write its report with `harness report FILE`.",
             counted(all.len(), "file")
         );
         if all.iter().any(|checked| checked.may_be_part) {

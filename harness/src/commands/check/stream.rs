@@ -100,6 +100,10 @@ fn read_once(options: &CheckOptions, what: &str) -> Result<Outcome> {
     }
     let counts = decrees.counts();
     let (ok, failed) = (counts.ok as usize, counts.failed as usize);
+    if ok == 0 {
+        let reason = "no operation succeeded; reading the history again for the errors";
+        return Ok(Outcome::NeedsFullCheck(reason.to_owned()));
+    }
     let truncation = match names.torn {
         Some(_) => "\n The last line was cut off and ignored.",
         None => "",

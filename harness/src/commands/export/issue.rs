@@ -225,7 +225,7 @@ fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, 
             key => key.to_string(),
         };
         let title = match member.label.as_str() {
-            "" => format!("the {} of client {}", member.f, member.client),
+            "" => format!("the {} of client {}", member.f, member.client_text()),
             label => label.to_owned(),
         };
         Some((title, shell_command(system, info, &operations, member, &key)?))

@@ -12,6 +12,18 @@ impl RunAnalysis {
         results::counterexample_svg(&self.results, &self.history, &self.analysis, &self.coverage)
     }
 
+    /// The report as a single file, which refers to no other file.
+    pub fn standalone_report(&mut self) -> anyhow::Result<String> {
+        self.results.files.clear();
+        Ok(results::report_html(
+            &self.results,
+            &self.history,
+            Some(&self.analysis),
+            &self.coverage,
+            None,
+        )?)
+    }
+
     /// Writes a trace for Perfetto. With a directory, it includes the logs of the nodes.
     pub fn write_perfetto(&self, directory: Option<&Path>, out: &mut impl Write) -> std::io::Result<()> {
         let redaction = RunInfo::redaction_of(self.info.as_ref());

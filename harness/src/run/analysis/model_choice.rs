@@ -4,10 +4,10 @@ use super::odd_responses::place;
 use crate::model_program;
 use crate::run::analysis::{CheckSettings, RunAnalysis};
 use anyhow::{Result, bail};
-use checker::{AnyAnalysis, AnyModel, Capability, Model, Verdict};
-use history::{History, Operation, Outcome, SourceLines};
+use checker::{AnyAnalysis, AnyModel, Capability, Model, Settings, ShrinkBudget, Verdict};
+use history::{History, Operation, Outcome, SourceLines, functions};
 use isolation::ReadError;
-use results::text::visible;
+use results::text::{command, visible};
 
 /// The requested model, or else the model of the history.
 pub fn choose(requested: &CheckSettings, history: &History, lines: &SourceLines) -> Result<AnyModel> {
@@ -40,8 +40,9 @@ fn model_of_history(history: &History) -> Result<AnyModel> {
         _ if history.operations.is_empty() => Ok(Model::Decree.any()),
         [] => bail!(
             "no model has all operations of this history ({}); `harness list models` lists the operations of \
-             each model, and --map THEIRS=OURS renames them",
-            visible(&history.functions.join(", "), 200)
+             each model, and --map THEIRS=OURS renames them{}",
+            visible(&history.functions.join(", "), 200),
+            skip_advice(history)
         ),
         _ => {
             let lines = candidates
@@ -52,6 +53,51 @@ fn model_of_history(history: &History) -> Result<AnyModel> {
                 lines.collect::<String>()
             )
         }
+    }
+}
+
+/// Proposes to skip the functions that no model knows, unless the history has no others.
+fn skip_advice(history: &History) -> String {
+    let unknown = history.functions.iter().filter(|f| functions::find(f).is_none());
+    let options =
+        Vec::from_iter(unknown.map(|f| command(&["--map".to_owned(), format!("{}=skip", visible(f, 40))])));
+    if options.is_empty() || options.len() == history.functions.len() {
+        return String::new();
+    }
+    format!(
+        "; pass {} for operations that neither read nor change the data",
+        options.join(" ")
+    )
+}
+
+/// Rejects the violation of an inferred model, if an eventually consistent model with the same operations has none.
+/// The operations do not show which of the two the system promises.
+pub fn refuse_guess(history: &History, analysis: &AnyAnalysis, settings: &Settings) -> Result<()> {
+    let guess = analysis.model;
+    if analysis.verdict != Verdict::Invalid || history.header.is_some() || guess.has(Capability::Eventual) {
+        return Ok(());
+    }
+    let mut settings = settings.clone();
+    settings.shrink = ShrinkBudget::Nothing;
+    settings.limits.time = settings
+        .limits
+        .time
+        .map(|time| time.saturating_sub(analysis.stats.took));
+    let mut others = AnyModel::all().filter(|it| it.has(Capability::Eventual) && it.noun() == guess.noun());
+    let has_no_violation = |model: &AnyModel| {
+        model
+            .check(history, &settings)
+            .is_ok_and(|it| it.verdict != Verdict::Invalid)
+    };
+    match others.find(has_no_violation) {
+        None => Ok(()),
+        Some(other) => bail!(
+            "the verdict depends on the model, which the file does not name; choose one:\n  --model {}  if every read \
+             must be up to date: the history is invalid\n  --model {}  if the reads only have to converge: no \
+             violation was found",
+            guess.name(),
+            other.name()
+        ),
     }
 }
 

@@ -22,6 +22,8 @@ pub struct CheckSettings {
     pub memory_bytes: usize,
     pub evidence: Option<Strictness>,
     pub shrink: ShrinkBudget,
+    /// See [`checker::Settings::is_brief`].
+    pub is_brief: bool,
 }
 
 impl Default for CheckSettings {
@@ -38,6 +40,7 @@ impl Default for CheckSettings {
             memory_bytes: CHECKER_MEMORY,
             evidence: None,
             shrink: ShrinkBudget::Limits,
+            is_brief: false,
         }
     }
 }
@@ -81,6 +84,7 @@ impl CheckSettings {
             memory_bytes: Some(self.memory_bytes),
         };
         settings.shrink = self.shrink;
+        settings.is_brief = self.is_brief;
         settings.algorithm = self.algorithm;
         settings.promises = self.promises.clone();
         settings

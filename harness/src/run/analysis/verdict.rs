@@ -25,6 +25,7 @@ pub fn check(
     let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
+        history.forget_source_lines();
     }
     let model = model_choice::choose(requested, &history, &lines)?;
     if let Some(initial) = &requested.initial {
@@ -43,6 +44,10 @@ pub fn check(
     }
     let analysis = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(review(&history, model, &analysis, &settings)?);
+
+    if requested.model.is_none() && requested.consistency.is_none() {
+        model_choice::refuse_guess(&history, &analysis, &settings)?;
+    }
 
     let coverage = Coverage::new(&history);
     let strictness = strictness(requested, info.as_ref(), &history);

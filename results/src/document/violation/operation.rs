@@ -1,6 +1,7 @@
 //! The operations of a counterexample.
 
 use crate::document::build::bounded;
+use crate::document::origin::{self, PositionRow};
 use crate::text;
 use checker::Violation;
 use history::{History, Operation};
@@ -18,6 +19,12 @@ pub struct CoreRow {
     pub index: u32,
     /// Number of the client.
     pub client: u64,
+    /// Name of the client in the history file. Absent if the client has a number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_name: Option<String>,
+    /// Where the operation is in the history file. Absent for a stored run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<PositionRow>,
     /// Number of the logical process. A client continues as a new process after an unknown outcome.
     pub process: u32,
     /// Node that handled the operation; null if it is not known.
@@ -47,6 +54,11 @@ pub struct CoreRow {
 }
 
 impl CoreRow {
+    /// The name or number of the client, to follow the word "client".
+    pub fn client_text(&self) -> String {
+        origin::client_text(self.client, self.client_name.as_deref())
+    }
+
     /// The value that the operation is about: its output if it succeeded, otherwise its input.
     pub(crate) fn value(&self) -> &serde_json::Value {
         match self.kind.as_str() {
@@ -77,11 +89,14 @@ pub(super) fn core_row(history: &History, member: &checker::CoreOperation) -> Co
 pub(super) fn operation_row(history: &History, number: u32) -> CoreRow {
     let operation: &Operation = &history.operations[number as usize];
     let error = history.errors.get(&number);
+    let (client, client_name) = origin::client(history, operation);
     CoreRow {
         label: String::new(),
         error: error.map(|error| text::visible(error, ERROR_CHARS_MAX)),
         index: operation.invoke,
-        client: history.client(operation),
+        client,
+        client_name,
+        position: PositionRow::new(history, operation),
         process: operation.process,
         node: history.node_name(operation).map(str::to_owned),
         key: None,

@@ -18,21 +18,27 @@ pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> 
         .iter()
         .filter(|member| member.outcome == Outcome::Ok && member.key == violation.key);
     let mut values: Vec<Value> = results.map(|member| member.output).collect();
-    values
-        .retain(|value| *value != Value::NULL && !core.iter().any(|member| writes(history, member, *value)));
     values.sort_unstable();
     values.dedup();
+    let lacks_source =
+        |value: &Value| *value != Value::NULL && !core.iter().any(|member| writes(history, member, *value));
     let last_completion = core.iter().map(|member| member.complete).max().unwrap_or(0);
     let mut numbers = Vec::new();
-    for value in values.into_iter().take(SOURCES_MAX) {
+    for value in values.into_iter().filter(lacks_source).take(SOURCES_MAX) {
         let candidates = (0..).zip(&history.operations);
         let candidates = candidates.take_while(|(_, operation)| operation.invoke < last_completion);
         let writers = candidates
             .filter(|(_, operation)| operation.key == violation.key && writes(history, operation, value));
         let writers: Vec<u32> = writers.map(|(number, _)| number).take(SOURCES_MAX + 1).collect();
+        let has_failed = |number: &u32| history.operations[*number as usize].outcome == Outcome::Fail;
         // A value that is written again and again has no single source.
         if numbers.len() + writers.len() <= SOURCES_MAX {
-            numbers.extend(writers);
+            let have_all_failed = writers.iter().all(has_failed);
+            numbers.extend(
+                writers
+                    .into_iter()
+                    .filter(|it| have_all_failed || !has_failed(it)),
+            );
         }
     }
     numbers.sort_unstable();
@@ -62,7 +68,7 @@ pub(super) fn failed_source_reason(core: &[CoreRow], sources: &[CoreRow]) -> Opt
         return None;
     }
     let (label, value) = (&reader.label, visible(&reader.output.to_string(), 40));
-    let update = format!("the {} of client {}", visible(&first.f, 20), first.client);
+    let update = format!("the {} of client {}", visible(&first.f, 20), first.client_text());
     Some(if others.is_empty() {
         format!("{label} returned {value}, which only {update} could have written, but that failed.")
     } else {

@@ -59,7 +59,7 @@ pub(super) fn stream_row(history: &History, stream: &Stream) -> StreamRow {
         StreamChangeRow {
             revision: row.revision,
             change: row.change.clone(),
-            client: writer.map(|operation| history.client(operation)),
+            client: writer.map(|operation| crate::document::origin::client(history, operation).0),
             received_s: row
                 .received_ns
                 .iter()

@@ -7,6 +7,9 @@ use history::timeline::phase_start_ns;
 use history::{History, Note, Outcome, Phase, functions};
 
 const MAY_BE_LOST: &str = "The object has no final read, so a value that looks stale may be lost.";
+const UPDATES_IN_ORDER: &str = "Updates respect real time, and no client goes back in time.";
+const NOT_ORDERED: &str =
+    "No legal order keeps both the order of each client and the real-time order of the updates.";
 const UPDATES_OUT_OF_ORDER: &str = "Stale reads alone do not explain it: updates are out of real-time order.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
@@ -54,7 +57,7 @@ fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) ->
     let mut decided = still.promises.clone();
     decided.retain(|model| answer(*model) != Answer::Unknown);
     let is_none_kept = decided.iter().all(|model| answer(*model) == Answer::Broken);
-    if decided.len() > 1 && is_none_kept {
+    if decided.len() > 1 && is_none_kept && decided.len() == still.promises.len() {
         // No scope is needed: a model that a part of the history violates is also violated by the whole.
         return vec!["No weaker consistency model holds either.".to_owned()];
     }
@@ -74,7 +77,16 @@ fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) ->
     });
     // No client goes back in time in a sequentially consistent history.
     let is_sequential = decided.contains(&Guarantee::Sequential(Answer::Holds));
+    // A read from the future also fits the models that allow stale reads, but no lag explains it.
+    let lag = |wanted: Answer| {
+        let mut lags = decided
+            .iter()
+            .filter(|it| matches!(it, Guarantee::Versions(_) | Guarantee::Age(_)));
+        lags.any(|it| answer(*it) == wanted)
+    };
     let sentences = decided.iter().map(|model| match model {
+        Guarantee::OrderedSequential(Answer::Holds) if !lag(Answer::Holds) => UPDATES_IN_ORDER.to_owned(),
+        Guarantee::OrderedSequential(Answer::Broken) if lag(Answer::Broken) => NOT_ORDERED.to_owned(),
         Guarantee::OrderedSequential(Answer::Broken) if is_sequential => UPDATES_OUT_OF_ORDER.to_owned(),
         _ => model.sentence(),
     });

@@ -18,6 +18,7 @@ pub struct Faults<'a> {
     pub during: Vec<FaultEvent<'a>>,
     /// Number of events that `during` omits.
     pub omitted: usize,
+    json: &'static str,
 }
 
 /// The start or the end of a fault.
@@ -94,12 +95,13 @@ impl<'a> Faults<'a> {
             omitted_earlier,
             during,
             omitted,
+            json: super::json_name(results),
         }
     }
 
     /// A sentence that counts the events that [`Faults::during`] omits.
     pub fn omitted_note(&self) -> Option<String> {
-        super::omitted(self.omitted, "more fault event", "")
+        super::omitted(self.omitted, "more fault event", "", self.json)
     }
 
     /// The earlier faults in one sentence, for outputs that do not list them.

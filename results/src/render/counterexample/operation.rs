@@ -23,11 +23,23 @@ pub struct OperationLine<'a> {
     pub node: Option<String>,
     /// `31.362 – 31.406 s`. Empty if the history has no times.
     pub when: String,
+    /// `lines 2603, 2604`. Empty for a stored run.
+    pub position: String,
     /// `propose(42) → 42`
     pub call: String,
 }
 
 impl<'a> OperationLine<'a> {
+    /// The times and the position, as far as they are known.
+    pub fn when_and_where(&self) -> String {
+        let separator = if self.when.is_empty() || self.position.is_empty() {
+            ""
+        } else {
+            ", "
+        };
+        format!("{}{separator}{}", self.when, self.position)
+    }
+
     pub(super) fn new(row: &'a CoreRow, violation: &ViolationRow) -> OperationLine<'a> {
         OperationLine {
             row,
@@ -39,6 +51,7 @@ impl<'a> OperationLine<'a> {
             label: visible(&row.label, 10),
             node: row.node.as_ref().map(|node| visible(node, 40)),
             when: violation.interval(row.start_ns, row.end_ns),
+            position: row.position.as_ref().map(ToString::to_string).unwrap_or_default(),
             call: call(row, violation),
         }
     }

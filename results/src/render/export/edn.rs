@@ -7,7 +7,9 @@
 //!   such a pair with a plain value, the first operation has `:independent?`.
 //! * Reads in the final phase have `:final? true`, as in Maelstrom.
 //! * Steps of a transaction begin with keywords, as Elle expects: `[:append 3 1]`.
-//! * A `:fail` or `:info` has the value of its invocation, as in Jepsen.
+//! * A `:fail` or `:info` has the value of its invocation, as in Jepsen. So has the `:ok` of an update without a
+//!   result, because Knossos takes the argument from the `:ok`.
+//! * An operation that overlaps another operation of its process gets a new process.
 //! * Indices are dense from 0, as `jepsen.history` expects. That library also pairs consecutive nemesis
 //!   `:info` events, so each fault has two pairs: one for its start, and one for its end.
 //!
@@ -16,7 +18,11 @@
 
 use super::escape_hidden;
 use super::events::{HistoryEvent, events};
-use history::{EventType, Fault, FaultNote, FaultStep, History, Independent, Note, Phase};
+use history::functions::Returns;
+use history::import::is_applied;
+use history::{
+    EventType, Fault, FaultNote, FaultStep, History, Independent, NEVER, Note, Operation, Outcome, Phase,
+};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -53,6 +59,10 @@ struct Layout {
     is_ambiguous: bool,
     /// Start of the final phase.
     final_ns: Option<u64>,
+    /// For each function, whether its results only acknowledge an update.
+    only_acknowledges: Vec<bool>,
+    /// The process of each operation.
+    processes: Vec<u64>,
 }
 
 impl Layout {
@@ -71,14 +81,66 @@ impl Layout {
             has_keys,
             is_ambiguous,
             final_ns: history::timeline::phase_start_ns(history, Phase::Final),
+            only_acknowledges: history
+                .functions
+                .iter()
+                .map(|f| only_acknowledges(history, f))
+                .collect(),
+            processes: processes(history),
         }
     }
+}
+
+fn only_acknowledges(history: &History, f: &str) -> bool {
+    let successes = history
+        .operations
+        .iter()
+        .filter(|it| it.outcome == Outcome::Ok && history.function_name(it) == f);
+    let mut others = successes
+        .clone()
+        .filter(|it| !it.output.is_null() && it.output != it.input);
+    let has_status = |code: i64| successes.clone().all(|it| it.output.as_integer() == Some(code));
+    match history::functions::returns(f) {
+        _ if history.has_own_model() => false,
+        Returns::Nothing => {
+            [1, 200].into_iter().any(has_status)
+                || others.all(|it| is_applied(&history.values.to_json(it.output)) == Some(true))
+        }
+        Returns::Argument => others.next().is_none(),
+        _ => false,
+    }
+}
+
+/// The records of one client overlap if their times are equal, which Jepsen's tools do not allow within a process.
+fn processes(history: &History) -> Vec<u64> {
+    let mut last = history
+        .operations
+        .iter()
+        .map(|it| u64::from(it.process))
+        .max()
+        .unwrap_or(0);
+    let mut busy_until: BTreeMap<u32, u32> = BTreeMap::new();
+    let process = |operation: &Operation| {
+        let until = busy_until.entry(operation.process).or_default();
+        if operation.invoke < *until {
+            last += 1;
+            return last;
+        }
+        if operation.complete != NEVER {
+            *until = operation.complete;
+        }
+        operation.process.into()
+    };
+    history.operations.iter().map(process).collect()
 }
 
 fn operation(history: &History, layout: &Layout, number: usize, kind: EventType, index: u64) -> String {
     let operation = &history.operations[number];
     let (type_name, time_ns, value) = match kind {
         EventType::Invoke => ("invoke", operation.start_ns, operation.input),
+        EventType::Ok if layout.only_acknowledges[usize::from(operation.f)] => {
+            ("ok", operation.end_ns, operation.input)
+        }
         EventType::Ok => ("ok", operation.end_ns, operation.output),
         EventType::Fail => ("fail", operation.end_ns, operation.input),
         EventType::Info => ("info", operation.end_ns, operation.input),
@@ -99,7 +161,7 @@ fn operation(history: &History, layout: &Layout, number: usize, kind: EventType,
         "{{:type :{type_name}, :f {}, :value {value}, :time {}, :process {}, :index {index}",
         keyword(f),
         integer(time_ns),
-        operation.process
+        layout.processes[number]
     );
     if let Some(node) = history.node_name(operation) {
         line += &format!(", :node {}", string(node));

@@ -122,7 +122,11 @@ impl Axis {
 
     /// Draws the ticks below a plot.
     pub fn draw_ticks(&self, svg: &mut Svg, bottom: f64) {
-        for (tick, label) in self.ticks(82.0) {
+        self.draw_labelled_ticks(svg, bottom, self.ticks(82.0));
+    }
+
+    pub fn draw_labelled_ticks(&self, svg: &mut Svg, bottom: f64, ticks: Vec<(u64, String)>) {
+        for (tick, label) in ticks {
             let x = self.x(tick);
             svg.line("tick-mark", [x, bottom, x, bottom + 4.0]);
             // The last label stays within the drawing.

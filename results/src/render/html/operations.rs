@@ -16,7 +16,7 @@ mod strings;
 
 use super::overview::lanes::LaneSpan;
 use crate::document::CoreRow;
-use crate::text::{encoded, visible};
+use crate::text::{count, encoded, visible};
 use base64::Engine;
 use evidence::coverage::Coverage;
 use flate2::Compression;
@@ -30,6 +30,8 @@ pub struct ViewContext<'a> {
     pub faults: &'a [LaneSpan],
     /// The explained violations, in page order.
     pub violations: &'a [EmbeddedViolation<'a>],
+    /// The unit of the axis, if the times are [positions](super::untimed).
+    pub axis_unit: Option<&'static str>,
 }
 
 /// A violation as the interactive view shows it.
@@ -67,7 +69,15 @@ pub fn embed(history: &History, view_context: &ViewContext<'_>, ops_max: Option<
     }
     EmbeddedOps {
         base64: base64::engine::general_purpose::STANDARD.encode(deflated(&block)),
-        left_out: selection.left_out,
+        left_out: if view_context.axis_unit.is_none() || selection.left_out.is_empty() {
+            selection.left_out
+        } else {
+            format!(
+                "Only {} of {} operations are shown.",
+                count(selection.numbers.len()),
+                count(history.operations.len())
+            )
+        },
     }
 }
 

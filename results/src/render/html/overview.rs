@@ -11,6 +11,7 @@ mod legend;
 
 use super::axis::Axis;
 use super::svg::Svg;
+use super::untimed;
 use crate::document::CoreRow;
 use crate::text::{count, visible};
 use evidence::coverage::Coverage;
@@ -110,11 +111,7 @@ pub fn draw(
     let latency_top = throughput_top + THROUGHPUT + GAP;
     let bottom = latency_top + LATENCY;
     let mut svg = Svg::new(WIDTH, bottom + 26.0);
-    for member in violations.iter().flat_map(|members| members.chunks(1)) {
-        let (left, width) = axis.extent(whole_period(member), 3.0);
-        let area = [left - 1.0, TAGS, width + 2.0, bottom - TAGS];
-        svg.rect("violation-band", area, "an operation of the counterexample");
-    }
+    bands(&mut svg, violations, axis, bottom);
     let (versions, version_names) = lanes::versions(history, coverage, end_ns);
     let primaries = lanes::primaries(history);
     lanes::draw_background(&mut svg, history, lanes_top);
@@ -156,6 +153,49 @@ pub fn draw(
     Overview {
         svg: svg.finish("whole-run", "The whole run", &description),
         caption: caption(history.operations.len(), point_step, bins.width_ns, clipped),
+    }
+}
+
+/// Like [`draw`], for a history whose times are [positions in its file](untimed).
+pub fn draw_untimed(history: &History, unit: &str, violations: &[&[CoreRow]]) -> Overview {
+    let (start_ns, end_ns) = time_range(history);
+    let axis = &Axis::linear((start_ns, end_ns), LEFT, RIGHT);
+    let top = TAGS + GAP;
+    let bottom = top + THROUGHPUT;
+    let mut svg = Svg::new(WIDTH, bottom + 26.0);
+    bands(&mut svg, violations, axis, bottom);
+    let bins = Bins::new(history, start_ns, end_ns);
+    plot_title(
+        &mut svg,
+        "Outcomes",
+        "operations, stacked: ok, failed, unknown",
+        top,
+    );
+    let highest = bins
+        .counts
+        .iter()
+        .map(|counts| counts.iter().sum())
+        .fold(1, usize::max);
+    svg.grid_line([LEFT, RIGHT], top, &count(highest));
+    bars(&mut svg, &bins, highest, axis, top);
+    let ticks = axis
+        .ticks(110.0)
+        .into_iter()
+        .filter_map(|(tick, _)| Some((tick, untimed::label(unit, tick)?)));
+    axis.draw_labelled_ticks(&mut svg, bottom, ticks.collect());
+    tags(&mut svg, violations, axis);
+    let caption = "The axis shows the order of the events, not their times.".to_owned();
+    Overview {
+        svg: svg.finish("whole-run", "The whole run", &caption),
+        caption,
+    }
+}
+
+fn bands(svg: &mut Svg, violations: &[&[CoreRow]], axis: &Axis, bottom: f64) {
+    for member in violations.iter().flat_map(|members| members.chunks(1)) {
+        let (left, width) = axis.extent(whole_period(member), 3.0);
+        let area = [left - 1.0, TAGS, width + 2.0, bottom - TAGS];
+        svg.rect("violation-band", area, "an operation of the counterexample");
     }
 }
 
@@ -235,10 +275,16 @@ fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), axis: &Axis, top:
     let main_highest = in_main.map(|(_, total)| total).max();
     let limit = main_highest.filter(|highest| *highest > 0).unwrap_or(highest);
     let per_s = |number: usize| number as f64 * 1e9 / bins.width_ns as f64;
-    let height_of = |number: usize| (THROUGHPUT * number as f64 / limit as f64).min(THROUGHPUT + 6.0);
     for (label, y) in [(0, top + THROUGHPUT), (limit, top)] {
         svg.grid_line([LEFT, RIGHT], y, &count(per_s(label).round() as u64));
     }
+    bars(svg, bins, limit, axis, top);
+    (highest > limit).then(|| per_s(highest))
+}
+
+/// Draws the outcomes of each bin. `limit` operations have the full height.
+fn bars(svg: &mut Svg, bins: &Bins, limit: usize, axis: &Axis, top: f64) {
+    let height_of = |number: usize| (THROUGHPUT * number as f64 / limit as f64).min(THROUGHPUT + 6.0);
     for (index, counts) in bins.counts.iter().enumerate() {
         let left = axis.x(bins.start_of(index));
         let right = axis.x(bins.start_of(index + 1));
@@ -251,7 +297,6 @@ fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), axis: &Axis, top:
             }
         }
     }
-    (highest > limit).then(|| per_s(highest))
 }
 
 /// Draws the latencies on a log scale. Returns n if every nth operation is a point.

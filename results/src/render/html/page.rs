@@ -19,6 +19,7 @@ mod violation;
 use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link};
 use super::overview::{self, Overview, lanes, whole_period};
 use super::stepped::{SteppedView, stepped};
+use super::untimed;
 use crate::document::{CrashRow, Outcome, Results, RunInfo, UnknownRow, ViolationRow};
 use crate::highlight::palette::Palette;
 use crate::highlight::span::{StyledSpan, styled};
@@ -31,6 +32,7 @@ use checker::AnyAnalysis;
 use history::History;
 use shapes::Shapes;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::path::Path;
 use violation::ViolationView;
 
@@ -59,6 +61,9 @@ struct Page<'a> {
     has_evidence: bool,
     /// False if there are neither operations nor an analysis, which hides the overview, coverage and checks.
     has_operations: bool,
+    has_times: bool,
+    /// Whether another tool wrote the history, so that it may have had faults which the file does not show.
+    is_foreign: bool,
     overview: Overview,
     operations: EmbeddedOps,
 }
@@ -121,18 +126,28 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
     };
     let mut others = Vec::from_iter(shapes.others.iter().zip(shapes.shown.len() + 1..).map(other));
     let more_others = others.split_off(others.len().min(LISTED_MAX));
+    let axis_unit = (!untimed::has_usable_times(history)).then(|| untimed::axis_unit(history));
+    let history = &*match axis_unit {
+        Some(_) => Cow::Owned(untimed::with_positions_as_times(history)),
+        None => with_faulty_nodes(history, coverage),
+    };
+    let listed = Vec::from_iter(
+        rows.iter()
+            .map(|row| untimed::with_times_of(history, row.shown())),
+    );
     let embedded = |&index: &usize| EmbeddedViolation {
         key: found[index].key,
-        span: whole_period(rows[index].shown()),
-        members: rows[index].shown(),
+        span: whole_period(&listed[index]),
+        members: &listed[index],
     };
     let embedded = Vec::from_iter(shapes.shown.iter().chain(&shapes.others).map(embedded));
-    let members = Vec::from_iter(shapes.shown.iter().map(|index| rows[*index].shown()));
+    let members = Vec::from_iter(shapes.shown.iter().map(|index| &listed[*index][..]));
     let faults = lanes::faults(history, coverage);
     let view_context = ViewContext {
         coverage,
         faults: &faults,
         violations: &embedded,
+        axis_unit,
     };
     Page {
         data,
@@ -148,9 +163,33 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         undecided: data.analysis.and(results.unknown.as_ref()),
         has_evidence: data.analysis.is_some() && found.is_empty(),
         has_operations: !history.operations.is_empty() || data.analysis.is_some(),
-        overview: overview::draw(history, coverage, &faults, &members),
-        operations: embed(history, &view_context, run.and_then(RunInfo::report_max_ops)),
+        has_times: axis_unit.is_none(),
+        is_foreign: history.header.is_none() && run.is_none(),
+        overview: match axis_unit {
+            Some(unit) => overview::draw_untimed(history, unit, &members),
+            None => overview::draw(history, coverage, &faults, &members),
+        },
+        operations: embed(
+            history,
+            &view_context,
+            results.report_max_ops.or_else(|| run?.report_max_ops()),
+        ),
     }
+}
+
+/// Adds the nodes that only faults name, as in Jepsen's files, so that the overview has lanes for them.
+fn with_faulty_nodes<'h>(history: &'h History, coverage: &Coverage) -> Cow<'h, History> {
+    const NODES_MAX: usize = 50;
+    let mut history = Cow::Borrowed(history);
+    for node in BTreeSet::from_iter(coverage.faults.iter().flat_map(|span| span.fault.nodes())) {
+        if history.header.is_none()
+            && history.nodes.len() < NODES_MAX
+            && !history.nodes.iter().any(|it| it == node)
+        {
+            history.to_mut().nodes.push(node.to_owned());
+        }
+    }
+    history
 }
 
 impl Page<'_> {

@@ -14,14 +14,15 @@ mod labels;
 
 use super::axis::Axis;
 use super::svg::{Svg, node_name};
+use super::untimed;
 use crate::render::counterexample::{Counterexample, OperationLine};
 use crate::text::stretch;
 use checker::Violation;
 use evidence::coverage::Coverage;
 use history::holds::{Hold, HoldEnd};
-use history::{Fault, History, NEVER, Operation};
+use history::{Fault, History, Operation};
 use labels::{Area, LabelSpace};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const WIDTH: f64 = 860.0;
 const LEFT: f64 = 108.0;
@@ -43,8 +44,6 @@ const NEARBY_MAX: usize = 9;
 const NEARBY_REACH: u64 = 2;
 /// Maximum number of context operations in the "all operations" drawing; more would be unreadable.
 const ALL_MAX: usize = 60;
-/// The synthetic time per event, for drawing a history without times.
-const EVENT_NS: u64 = 1_000_000;
 
 /// Which operations on the same object to draw beside the members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,8 +58,8 @@ struct Lane {
     name: String,
     top: f64,
     bottom: f64,
-    /// Each client, and the y of the middle of its row.
-    rows: Vec<(u64, f64)>,
+    /// The number and the name of each client, and the y of the middle of its row.
+    rows: Vec<(u64, String, f64)>,
 }
 
 impl Lane {
@@ -104,7 +103,7 @@ pub fn draw(
     context: Context,
 ) -> Timeline {
     let has_times = history.end_ns() > 0;
-    let by_event = (!has_times).then(|| with_event_times(history));
+    let by_event = (!has_times).then(|| untimed::with_positions_as_times(history));
     let history = by_event.as_ref().unwrap_or(history);
     let holds = history::holds::holds(history, Some(violation.key));
     let members = Vec::from_iter(counterexample.members().map(|line| operation(history, line)));
@@ -170,19 +169,6 @@ fn operation<'h>(history: &'h History, line: &OperationLine<'_>) -> &'h Operatio
         .partition_point(|it| it.invoke < line.row.index)]
 }
 
-/// Gives the operations of a history without times synthetic times, based on their event numbers.
-fn with_event_times(history: &History) -> History {
-    let mut history = history.clone();
-    for operation in &mut history.operations {
-        operation.start_ns = u64::from(operation.invoke) * EVENT_NS;
-        operation.end_ns = match operation.complete {
-            NEVER => u64::MAX,
-            complete => u64::from(complete) * EVENT_NS,
-        };
-    }
-    history
-}
-
 /// The time axis that covers the shown operations. Breaks that contain a fault's start or end are wider.
 fn axis(coverage: &Coverage, shown: &[&Operation]) -> Axis {
     let moments = shown.iter().flat_map(|it| [it.start_ns, it.known_end_ns()]);
@@ -194,17 +180,17 @@ fn axis(coverage: &Coverage, shown: &[&Operation]) -> Axis {
 fn name_lanes(svg: &mut Svg, lanes: &[Lane]) {
     for lane in lanes.iter().filter(|lane| lane.is_shown()) {
         let middle = match lane.rows.first() {
-            Some((_, y)) if lane.name.chars().count() > SHORT_NAME_CHARS => y - NAME_LINE - 2.0,
+            Some((.., y)) if lane.name.chars().count() > SHORT_NAME_CHARS => y - NAME_LINE - 2.0,
             _ => (lane.top + lane.bottom) / 2.0,
         };
         svg.text("lane-name", "start", [10.0, middle + 4.5], &lane.name);
-        for (client, y) in &lane.rows {
-            svg.text(
-                "client-name",
-                "end",
-                [LEFT - 8.0, y + 3.5],
-                &format!("client {client}"),
-            );
+        for (_, client, y) in &lane.rows {
+            let name = if client.chars().count() > 9 {
+                node_name(client, 15)
+            } else {
+                format!("client {client}")
+            };
+            svg.text("client-name", "end", [LEFT - 8.0, y + 3.5], &name);
         }
     }
 }
@@ -279,9 +265,10 @@ fn lanes(
     mut top: f64,
     context: Context,
 ) -> Vec<Lane> {
-    let mut clients = vec![BTreeSet::new(); history.nodes.len() + 1];
+    let mut clients = vec![BTreeMap::new(); history.nodes.len() + 1];
     for operation in shown {
-        clients[lane_of(history, operation)].insert(history.client(operation));
+        clients[lane_of(history, operation)]
+            .insert(history.client(operation), history.client_name(operation));
     }
     clients.pop_if(|without_node| without_node.is_empty());
     let name = |index: usize| history.nodes.get(index).map_or("clients", String::as_str);
@@ -316,7 +303,11 @@ fn lanes(
             name,
             top,
             bottom,
-            rows: clients.into_iter().zip(heights).collect(),
+            rows: clients
+                .into_iter()
+                .zip(heights)
+                .map(|((number, name), y)| (number, name, y))
+                .collect(),
         });
         top = bottom;
     }
@@ -339,8 +330,8 @@ impl Drawing<'_> {
         for (tick, time) in self.axis.ticks(110.0) {
             let text = if self.has_times {
                 time
-            } else if tick % EVENT_NS == 0 {
-                format!("event {}", tick / EVENT_NS)
+            } else if let Some(label) = untimed::label(untimed::unit(self.history), tick) {
+                label
             } else {
                 continue;
             };

@@ -5,7 +5,7 @@
 //! operations overlap the drain, their interleaving with the dequeues is unknown, and each dequeue may take
 //! effect at any time during the drain. The queue is empty after the last drain.
 
-use crate::{History, NEVER, Operation, Outcome, Value};
+use crate::{History, NEVER, Operation, Outcome, SourceLines, Value};
 use rustc_hash::FxHashMap;
 
 /// The functions of a queue with drains. If a history has other functions, `drain` may mean something else.
@@ -45,13 +45,17 @@ pub fn expand(history: &mut History) {
         return;
     };
     let mut operations = expand_operations(history, &drains);
-    let events = renumber_events(&mut operations);
+    let events = renumber_events(&mut operations, &mut history.setup.lines);
     operations.sort_unstable_by_key(|expanded| expanded.operation.invoke);
     let mut errors = std::mem::take(&mut history.errors);
     let redelivered = std::mem::take(&mut history.redelivered);
     for (expanded, index) in operations.iter().zip(0u32..) {
         if redelivered.contains(&(expanded.source as u32)) {
             history.redelivered.insert(index);
+        }
+        let drainer = history.operations[expanded.source].process;
+        if expanded.operation.process != drainer {
+            history.share_client(drainer, expanded.operation.process);
         }
         // The first dequeue of a drain gets its error.
         if let Some(error) = errors.remove(&(expanded.source as u32)) {
@@ -124,7 +128,7 @@ fn expand_operations(history: &History, drains: &FxHashMap<usize, Dequeues>) -> 
 }
 
 /// Numbers all events in the order of their positions. Returns the number after the last one.
-fn renumber_events(operations: &mut [Expanded]) -> u32 {
+fn renumber_events(operations: &mut [Expanded], lines: &mut SourceLines) -> u32 {
     let mut events: Vec<(Position, usize, bool)> = Vec::with_capacity(2 * operations.len());
     for (index, expanded) in operations.iter().enumerate() {
         events.push((expanded.invoke, index, false));
@@ -134,10 +138,12 @@ fn renumber_events(operations: &mut [Expanded]) -> u32 {
     }
     events.sort_unstable();
     let mut next = 0u32;
+    let mut numbers = Vec::with_capacity(events.len());
     for ((original, _), index, is_completion) in events {
         // Event numbers never decrease, so that notes keep their place among the events.
         let number = original.max(next);
         next = number + 1;
+        numbers.push((number, original));
         let operation = &mut operations[index].operation;
         if is_completion {
             operation.complete = number;
@@ -145,6 +151,7 @@ fn renumber_events(operations: &mut [Expanded]) -> u32 {
             operation.invoke = number;
         }
     }
+    lines.renumber(numbers.into_iter());
     next
 }
 

@@ -21,7 +21,7 @@ use crate::functions::{self, Argument, Returns};
 use crate::order::{self, SameTime};
 use crate::subscription::WATCH;
 use crate::text::counted;
-use crate::{EventType, History, NEVER, Outcome, Value};
+use crate::{EventType, History, Outcome, Value};
 use clients::Clients;
 use export::Export;
 use sides::Sides;
@@ -188,13 +188,8 @@ impl Records {
         Ok(())
     }
 
-    /// Sorts the events, and assigns the processes. Returns the line of each event, given the `lines` before sorting.
-    pub fn finish(
-        self,
-        parsed: &mut Parsed,
-        lines: &[usize],
-        mapping: &Mapping,
-    ) -> Result<Vec<usize>, ReadError> {
+    /// Sorts the events, and assigns the processes.
+    pub fn finish(self, parsed: &mut Parsed, mapping: &Mapping) -> Result<(), ReadError> {
         self.ends.check()?;
         self.sides.check()?;
         self.inputs.check()?;
@@ -206,21 +201,12 @@ impl Records {
         let next_calls_ns = self.clients.assign(parsed, !positions.is_empty());
         let history = &mut parsed.history;
         self.times.finish(history, &next_calls_ns);
-        let new_indices = order::sort_by(history, SameTime::Overlap, |index, operation| {
+        order::sort_by(history, SameTime::Overlap, |index, operation| {
             positions
                 .get(index)
                 .copied()
                 .unwrap_or((operation.start_ns, operation.end_ns))
         });
-        let record_lines = lines.iter().copied().step_by(2);
-        let mut lines = vec![0; history.events];
-        for (index, line) in new_indices.iter().zip(record_lines) {
-            let operation = &history.operations[*index as usize];
-            lines[operation.invoke as usize] = line;
-            if operation.complete != NEVER {
-                lines[operation.complete as usize] = line;
-            }
-        }
         self.export.finish(history);
         if self.inferred_unknown > 0 {
             history.remarks.push(format!(
@@ -228,7 +214,7 @@ impl Records {
                 counted(self.inferred_unknown, "record")
             ));
         }
-        Ok(lines)
+        Ok(())
     }
 }
 

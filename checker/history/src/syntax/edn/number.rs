@@ -8,6 +8,11 @@ use serde_json::{Number, Value as Json};
 /// Integers of up to 64 bits and floating-point numbers become JSON numbers. Ratios (`1/3`) and decimals
 /// (`1.5M`) become strings. Integers of more than 64 bits also become strings, always with the suffix `N`.
 pub fn parse(word: &str) -> Option<Json> {
+    if matches!(word.as_bytes(), [b'0'] | [b'1'..=b'9', ..])
+        && let Ok(number) = word.parse::<i64>()
+    {
+        return Some(number.into());
+    }
     let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
     let sign = if word.starts_with('-') { "-" } else { "" };
     if !unsigned.starts_with(|first: char| first.is_ascii_digit()) {

@@ -63,7 +63,11 @@ fn operation(line: &OperationLine<'_>, has_program: bool) -> String {
         (Some(node), false) => format!(" at {node}"),
         (None, _) => String::new(),
     };
-    let (when, label, client) = (&line.when, &line.label, line.row.client);
+    let (when, label, client) = (
+        line.when_and_where(),
+        &line.label,
+        prose_cell(&line.row.client_text()),
+    );
     format!(
         "| {when} | {label} | client {client}{node}: {} |",
         cell(&line.call)

@@ -2,6 +2,7 @@
 //! compress well.
 
 use super::strings::{StringTable, zigzag};
+use crate::render::html::untimed;
 use history::holds::holds;
 use history::{History, Operation, Value};
 use indexmap::IndexSet;
@@ -42,9 +43,12 @@ pub struct Columns {
 /// | `event` | index of its invocation in the file; signed difference to the previous one |
 /// | `error` | 0: none; else 1 + index of the text |
 /// | `held` | 0: no lock; else 1 + microseconds from the completion to the end of the [hold](history::holds); left out without locks |
-const NAMES: [&str; 12] = [
+/// | `position` | position of its invocation in the file, minus `event`; signed; left out for a stored run |
+const NAMES: [&str; 13] = [
     "start", "took", "line", "process", "node", "kind", "key", "input", "output", "event", "error", HELD,
+    POSITION,
 ];
+const POSITION: &str = "position";
 const HELD: &str = "held";
 
 /// Encodes operations, which must be sorted by start time.
@@ -70,7 +74,11 @@ pub fn columns(history: &History, numbers: &[u32], line_of: &[u16], strings: &mu
             leb128(&mut column.bytes, number);
         }
     }
-    let has_column = |column: &Column| column.name != HELD || !held.is_empty();
+    let has_column = |column: &Column| match column.name {
+        HELD => !held.is_empty(),
+        POSITION => history.source_lines().are_recorded(),
+        _ => true,
+    };
     Columns {
         columns: columns.into_iter().filter(has_column).collect(),
         keys: previous.keys.into_iter().collect(),
@@ -138,6 +146,7 @@ impl Previous {
             difference(&mut self.event, i64::from(operation.invoke)),
             error,
             held,
+            zigzag(untimed::position(history, operation.invoke) as i64 - i64::from(operation.invoke)),
         ]
     }
 }

@@ -6,15 +6,20 @@ use super::lines::Lines;
 use super::selection::Selection;
 use super::strings::StringTable;
 use super::{EmbeddedViolation, ViewContext};
+use crate::render::html::untimed;
 use crate::text::visible;
 use history::History;
 use history::timeline::phases;
+use rustc_hash::FxHashSet;
 use serde_json::{Value, json};
 
 /// Maximum length of a list, so that every history results in a page that browsers can open.
 const LIST_MAX: usize = 20_000;
 /// Minimum time shown before and after a violation when the page opens.
 const MARGIN_MIN_US: u64 = 20_000;
+
+/// The same for a history without times: 60 positions.
+const UNTIMED_MARGIN_US: u64 = 60_000_000;
 
 /// All data except the operations. Strings are printable, and the script inserts them only as text.
 pub fn scene(
@@ -48,7 +53,11 @@ pub fn scene(
     // The page opens with the first violation and a margin in view.
     let window = view_context.violations.first().map_or(whole, |violation| {
         let [start, end] = in_us(violation.span);
-        let margin = (end.saturating_sub(start) / 2).max(MARGIN_MIN_US);
+        let margin = (end.saturating_sub(start) / 2).max(if view_context.axis_unit.is_none() {
+            MARGIN_MIN_US
+        } else {
+            UNTIMED_MARGIN_US
+        });
         [start.saturating_sub(margin), end + margin]
     });
     let keys: Vec<u64> = columns
@@ -57,7 +66,7 @@ pub fn scene(
         .map(|key| strings.code(&history.values, history.keys[*key as usize]))
         .collect();
     let name = |name: &String| visible(name, 40);
-    json!({
+    let mut scene = json!({
         "operations": selection.numbers.len(),
         "clients": header.map_or(0, |header| header.clients),
         "timeout": header.map_or(0, |header| microseconds(header.client_timeout_ns)),
@@ -75,7 +84,25 @@ pub fn scene(
         "keys": keys,
         "texts": strings.into_list(),
         "columns": columns.columns.iter().map(|column| json!([column.name, column.bytes.len()])).collect::<Vec<_>>(),
-    })
+    });
+    if let Some(unit) = view_context.axis_unit {
+        scene["untimed"] = unit.into();
+    }
+    if history.source_lines().are_recorded() {
+        scene["unit"] = untimed::unit(history).into();
+        scene["clientNames"] = client_names(history, &selection.numbers);
+    }
+    scene
+}
+
+/// The names of the clients by process, where they differ from the numbers of the processes.
+fn client_names(history: &History, numbers: &[u32]) -> Value {
+    let mut seen = FxHashSet::default();
+    let operations = numbers.iter().map(|number| &history.operations[*number as usize]);
+    let names = operations
+        .filter(|it| seen.insert(it.process))
+        .map(|it| (it.process.to_string(), history.client_name(it)));
+    names.filter(|(process, name)| process != name).collect()
 }
 
 fn in_us((start_ns, end_ns): (u64, u64)) -> [u64; 2] {

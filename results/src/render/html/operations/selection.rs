@@ -52,13 +52,14 @@ pub fn select(history: &History, violations: &[EmbeddedViolation<'_>], ops_max: 
     let start_s =
         |number: Option<&u32>| number.map_or(0.0, |number| seconds(operations[*number as usize].start_ns));
     let left_out = format!(
-        "Only {} of {} operations are shown{}, between {:.1} and {:.1} s; all are in history.jsonl. Faults, throughput and \
+        "Only {} of {} operations are shown{}, between {:.1} and {:.1} s; all are in {}. Faults, throughput and \
          latency cover the whole run.",
         count(numbers.len()),
         count(operations.len()),
         violations.first().map_or("", |_| ", those around the violations"),
         start_s(numbers.first()),
         start_s(numbers.last()),
+        crate::text::file_name(history),
     );
     Selection { numbers, left_out }
 }

@@ -12,7 +12,7 @@ const BYTES_MAX: usize = 3_000_000;
 /// Maximum integer that JavaScript can still represent exactly after [`StringTable::code`].
 const INTEGER_MAX: i64 = 1 << 50;
 /// The placeholder for strings that no longer fit into the table.
-const OMITTED: &str = "… (in history.jsonl)";
+const OMITTED: &str = "… (in the history file)";
 
 #[derive(Default)]
 pub struct StringTable {

@@ -6,6 +6,7 @@ use crate::document::phases::SHRINK;
 use crate::run::Run;
 use crate::text::{self, count, counted, seconds, times, visible};
 use checker::{AnyAnalysis, Verdict};
+use std::collections::BTreeSet;
 
 /// A key figure.
 pub struct Tile {
@@ -39,7 +40,7 @@ pub fn breadcrumb(results: &Results) -> String {
             };
             format!("{} / {} / {nemesis}", run.system, run.workload)
         }
-        None => "history file".to_owned(),
+        None => visible(results.file_name.as_deref().unwrap_or("history file"), 200),
     }
 }
 
@@ -60,14 +61,12 @@ pub fn command_lines(argv: &[String]) -> Vec<String> {
 
 /// The tiles, in the order of the page.
 pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
-    let mut tiles = vec![
-        duration(results),
-        operations(results),
-        objects(data),
-        clients(data),
-    ];
+    let is_foreign = data.history.header.is_none() && results.run.is_none();
+    let mut tiles = Vec::from_iter((!is_foreign || data.history.has_times()).then(|| duration(results)));
+    tiles.extend([operations(results), objects(data), clients(data)]);
     match results.stepped_rounds.filter(|_| results.is_only_stepped()) {
         Some(rounds) => tiles.push(Tile::new("Stepped rounds", count(rounds), String::new())),
+        None if is_foreign => tiles.extend((!data.coverage.faults.is_empty()).then(|| faults(data))),
         None => tiles.extend([faults(data), no_quorum(data, results)]),
     }
     tiles.extend(data.analysis.map(check));
@@ -81,7 +80,10 @@ fn duration(results: &Results) -> Tile {
         .filter_map(note);
     Tile::new(
         "Duration",
-        format!("{:.1} s", results.tested_s()),
+        match results.tested_s() {
+            short_s @ ..0.1 if results.run.is_none() => text::stretch((short_s * 1e9).round() as u64),
+            duration_s => format!("{duration_s:.1} s"),
+        },
         notes.collect::<Vec<_>>().join(" "),
     )
 }
@@ -113,9 +115,13 @@ fn objects(data: &Run<'_>) -> Tile {
 }
 
 fn clients(data: &Run<'_>) -> Tile {
-    let header = data.history.header.as_ref();
-    let clients = header.map_or(0, |header| header.clients) as usize;
-    let nodes = data.history.nodes.len();
+    let (history, nodes) = (data.history, data.history.nodes.len());
+    let Some(header) = &history.header else {
+        let names = BTreeSet::from_iter(history.operations.iter().map(|it| history.client_name(it)));
+        let note = (nodes > 0).then(|| format!("on {}", counted(nodes, "node")));
+        return Tile::new("Clients", count(names.len()), note.unwrap_or_default());
+    };
+    let clients = header.clients as usize;
     let note = match clients.checked_div(nodes) {
         Some(per_node) if per_node > 0 && per_node * nodes == clients => format!("{per_node} per node"),
         _ => String::new(),

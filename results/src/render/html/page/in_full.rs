@@ -33,7 +33,7 @@ fn lines(member: &CoreRow) -> Option<Vec<String>> {
         _ => return None,
     };
     let more = lines.len().saturating_sub(LINES_MAX);
-    let more = (more > 0).then(|| format!("{} more in results.json", count(more)));
+    let more = (more > 0).then(|| format!("{} more in the history file", count(more)));
     let shown = lines
         .iter()
         .take(LINES_MAX)

@@ -128,7 +128,8 @@ pub fn sign(check: &Check) -> (&'static str, &'static str) {
 
 /// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
 pub fn is_verified(analysis: &AnyAnalysis) -> bool {
-    !analysis.model.has(Capability::Anomalies) || analysis.isolation.is_some()
+    let has_proofs = !analysis.model.has(Capability::Anomalies) || analysis.isolation.is_some();
+    has_proofs && analysis.violations.iter().all(|it| it.shrink.verified)
 }
 
 pub fn checker_note(analysis: &AnyAnalysis) -> String {

@@ -12,7 +12,7 @@ use crate::highlight::span::{StyledSpan, styled};
 use crate::render::counterexample::Counterexample;
 use crate::render::html::overview::whole_period;
 use crate::render::html::timeline::{self, Context, Timeline};
-use crate::render::html::{cycle, operations};
+use crate::render::html::{cycle, operations, untimed};
 use crate::run::Run;
 use crate::text::{self, count, counted, visible};
 use checker::Violation;
@@ -99,6 +99,11 @@ impl<'a> ViolationView<'a> {
         styled(sentence, spans, &self.palette, VALUE_STYLE)
     }
 
+    /// Whether the operations have positions in a history file.
+    pub fn has_positions(&self) -> bool {
+        self.layout.operations.iter().any(|it| !it.position.is_empty())
+    }
+
     /// `2 operations`
     pub fn size(&self) -> String {
         counted(self.layout.violation.core.len(), "operation")
@@ -177,10 +182,14 @@ fn contexts(
 }
 
 /// `Possible states at 0.010 s: 1; 4. Other updates under way since then: 1.`
-pub fn possible_states(possible: &PossibleStatesRow) -> String {
+pub fn possible_states(history: &History, possible: &PossibleStatesRow) -> String {
     let moment = match possible.at_s {
         Some(at_s) => format!("at {at_s:.3} s"),
-        None => format!("before event {}", count(possible.index)),
+        None => format!(
+            "before {} {}",
+            untimed::unit(history),
+            untimed::position(history, possible.index)
+        ),
     };
     let shown: Vec<String> = possible.states.iter().map(|state| visible(state, 60)).collect();
     let states = if shown.len() < possible.count {

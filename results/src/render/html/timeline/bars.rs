@@ -2,6 +2,7 @@
 
 use super::labels::{Area, Kind, Label};
 use super::{BAR, Drawing, lane_of, operation};
+use crate::document::PositionRow;
 use crate::highlight::palette::Palette;
 use crate::render::counterexample::{Counterexample, Role};
 use crate::render::html::svg::{Svg, mono_width};
@@ -58,7 +59,7 @@ impl Drawing<'_> {
             let key = names_keys.then(|| visible(&history.key_name(shown.key), 20) + ": ");
             let call = key.unwrap_or_default() + &call(history, shown);
             let (in_full, when) = match line {
-                Some(line) => (&line.call, line.when.clone()),
+                Some(line) => (&line.call, line.when_and_where()),
                 None => (&call, self.period(shown)),
             };
             let when = if when.is_empty() {
@@ -72,7 +73,7 @@ impl Drawing<'_> {
                 letter: member.map(|line| line.label.clone()),
                 role: if member.is_some() { "core" } else { "context" },
                 colour: palette.label_class(same_value.map_or("", |line| &line.label)),
-                tooltip: format!("client {}: {in_full}{when}", history.client(shown)),
+                tooltip: format!("client {}: {in_full}{when}", history.client_name(shown)),
                 call,
             }
         };
@@ -81,7 +82,9 @@ impl Drawing<'_> {
 
     fn period(&self, operation: &Operation) -> String {
         match operation.end_ns {
-            _ if !self.has_times => String::new(),
+            _ if !self.has_times => PositionRow::new(self.history, operation)
+                .map(|it| it.to_string())
+                .unwrap_or_default(),
             u64::MAX => format!("{} – no answer", moment(operation.start_ns)),
             end_ns => format!("{} – {}", moment(operation.start_ns), moment(end_ns)),
         }
@@ -89,8 +92,8 @@ impl Drawing<'_> {
 
     fn bar_area(&self, operation: &Operation) -> Area {
         let mut rows = self.lanes[lane_of(self.history, operation)].rows.iter();
-        let row = rows.find(|(client, _)| *client == self.history.client(operation));
-        let (_, y) = row.expect("each drawn operation has a row");
+        let row = rows.find(|(client, ..)| *client == self.history.client(operation));
+        let (.., y) = row.expect("each drawn operation has a row");
         let end_ns = match operation.outcome {
             Outcome::Info => u64::MAX,
             Outcome::Ok | Outcome::Fail => operation.known_end_ns(),

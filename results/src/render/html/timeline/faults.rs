@@ -14,6 +14,8 @@ use evidence::coverage::quorum::reached;
 use history::Fault;
 use history::timeline::FaultSpan;
 
+const SIDES_CHARS_MAX: usize = 70;
+
 /// Narrower partitions show their label only on hover.
 const PARTITION_LABEL_MIN: f64 = 40.0;
 
@@ -131,7 +133,11 @@ impl Drawing<'_> {
             description: coverage.names.describe(span, text::fault),
             left,
             width,
-            unconfirmed: if span.confirmed() { [""; 3] } else { marks },
+            unconfirmed: if span.confirmed() || crate::document::FaultRow::is_unmeasured(self.history, span) {
+                [""; 3]
+            } else {
+                marks
+            },
         }
     }
 
@@ -161,7 +167,7 @@ impl Drawing<'_> {
         heights.extend(
             lane.rows
                 .iter()
-                .map(|(_, y)| *y)
+                .map(|(.., y)| *y)
                 .chain([bottom - 10.0, top + 10.0]),
         );
         let mut candidates = Vec::new();
@@ -242,7 +248,8 @@ impl Drawing<'_> {
         shape: &Shape<'_>,
     ) -> Label {
         let mut text = format!("✂ {}", visible(name, 20));
-        if sides.len() < 3 {
+        // Host names would make the label wider than the drawing. The tooltip has them.
+        if sides.len() < 3 && sides.iter().map(|side| names(side).len()).sum::<usize>() <= SIDES_CHARS_MAX {
             let sides = Vec::from_iter(sides.iter().map(|side| names(side)));
             text += &format!(
                 ": {}",

@@ -36,7 +36,7 @@ impl Drawing<'_> {
         } else {
             String::new()
         };
-        let client = self.history.client(acquire.operation);
+        let client = self.history.client_name(acquire.operation);
         let title = format!("client {client} held the lock{duration}, {end}");
         let lease_ns = self.history.promises.lease_ns.filter(|lease_ns| *lease_ns > 0);
         let expiry_ns = acquire

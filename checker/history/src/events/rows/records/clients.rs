@@ -14,6 +14,7 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::sync::Arc;
 
 /// Clients keep their numbers if all are below this limit, which leaves room for further processes.
 const NUMBER_MAX: u32 = 1 << 30;
@@ -25,7 +26,7 @@ type Free = (u64, u32, Option<usize>);
 pub struct Clients {
     names: IndexSet<String, FxBuildHasher>,
     /// The same names as JSON.
-    jsons: Vec<String>,
+    jsons: Vec<Arc<str>>,
     /// For each record, the index of its client's name.
     of_records: Vec<Option<usize>>,
     /// The option for a field that may name the client.
@@ -49,7 +50,7 @@ impl Clients {
             None => self.names.insert_full(name.into_owned()).0,
         });
         if self.jsons.len() < self.names.len() {
-            self.jsons.extend(row.json(Role::Process).map(str::to_owned));
+            self.jsons.extend(row.json(Role::Process).map(Arc::from));
         }
         if index.is_none() && self.proposal.is_none() {
             let field = row.candidate(Role::Process);
@@ -65,11 +66,7 @@ impl Clients {
     pub fn assign(self, parsed: &mut Parsed, are_processes: bool) -> Vec<u64> {
         let history = &mut parsed.history;
         // The processes so far were provisional.
-        history
-            .setup
-            .client_names
-            .iter_mut()
-            .for_each(|names| names.clear());
+        history.setup.client_names.clear();
         let operations = &mut history.operations;
         let mut order: Vec<usize> = (0..operations.len()).collect();
         order.sort_by_key(|index| {
@@ -122,11 +119,10 @@ impl Clients {
                 processes.push(Reverse((free_ns, operation.process, Some(index))));
             }
         }
-        if history.has_own_model() {
-            for (index, client) in self.of_records.iter().enumerate() {
-                let name = || client.map_or_else(|| "null".to_owned(), |client| self.jsons[client].clone());
-                history.name_client(history.operations[index].process, name);
-            }
+        let nameless = Arc::from("null");
+        for (index, client) in self.of_records.iter().enumerate() {
+            let name = || Arc::clone(client.map_or(&nameless, |client| &self.jsons[client]));
+            history.name_client(history.operations[index].process, name);
         }
         if overlapping > 0 {
             history.remarks.push(format!(

@@ -1,0 +1,59 @@
+//! A history in the terms of its file: the positions of its events, and the names of its clients.
+
+use crate::syntax::json;
+use crate::text::visible;
+use crate::{History, Operation, SourceLines};
+use std::sync::Arc;
+
+/// Long enough for a UUID.
+const NAME_CHARS_MAX: usize = 40;
+
+impl History {
+    /// The positions of the events in the file. Only [`Import`](crate::Import) records them.
+    pub fn source_lines(&self) -> &SourceLines {
+        &self.setup.lines
+    }
+
+    /// Drops the positions, so that explanations do not refer to the file.
+    pub fn forget_source_lines(&mut self) {
+        self.setup.lines = SourceLines::default();
+    }
+
+    /// The printable name or number of an operation's client in the file, to follow the word "client". A record
+    /// without a client has its position instead: `of line 7`.
+    pub fn client_name(&self, operation: &Operation) -> String {
+        let (lines, name) = (&self.setup.lines, self.setup.client_names.get(&operation.process));
+        match (name.map(|name| &**name), lines.position(operation.invoke)) {
+            (Some("null"), Some(position)) => format!("of {} {position}", lines.unit()),
+            _ => self.process_name(operation.process),
+        }
+    }
+
+    /// Like [`History::client_name`], for the client that ran a process.
+    pub fn process_name(&self, process: u32) -> String {
+        match self.setup.client_names.get(&process).map(|name| &**name) {
+            None | Some("null") => self.client_of(process).to_string(),
+            Some(name) => visible(&json::text(name), NAME_CHARS_MAX),
+        }
+    }
+
+    /// Gives a new process the client of a process in the file.
+    pub(crate) fn share_client(&mut self, recorded: u32, new: u32) {
+        let name = self.setup.client_names.get(&recorded).cloned();
+        let name = name.unwrap_or_else(|| self.client_of(recorded).to_string().into());
+        self.name_client(new, || name);
+    }
+
+    /// Remembers the name of a process's client.
+    pub(crate) fn name_client(&mut self, process: u32, json: impl FnOnce() -> Arc<str>) {
+        self.setup.client_names.entry(process).or_insert_with(json);
+    }
+}
+
+impl SourceLines {
+    /// The line of an event, from 1.
+    pub fn line(&self, history: &History, event: u32) -> usize {
+        let assumed = event as usize + 1 + usize::from(history.header.is_some());
+        self.recorded_line(event).unwrap_or(assumed)
+    }
+}

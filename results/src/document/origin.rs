@@ -1,0 +1,58 @@
+//! An operation in the terms of its history file: its position, and its client.
+
+use crate::text::visible;
+use history::{History, Operation};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Where an operation is in a history file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PositionRow {
+    /// `line`, counted from 1. If the whole history is on one line, `index` of the entry, counted from 0.
+    pub unit: String,
+    /// Position of the invocation, or of the record.
+    pub invoke: usize,
+    /// Position of the completion; null for a record, and for an unknown outcome.
+    pub complete: Option<usize>,
+}
+
+impl PositionRow {
+    pub(crate) fn new(history: &History, operation: &Operation) -> Option<PositionRow> {
+        let lines = history.source_lines();
+        let invoke = lines.position(operation.invoke)?;
+        Some(PositionRow {
+            unit: lines.unit().to_owned(),
+            invoke,
+            complete: lines.position(operation.complete).filter(|it| *it != invoke),
+        })
+    }
+}
+
+/// `line 7`, `lines 2603, 2604`. The numbers have no separators, so that an editor accepts them.
+impl fmt::Display for PositionRow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (one, several) = if self.unit == "line" {
+            ("line", "lines")
+        } else {
+            ("index", "indices")
+        };
+        match self.complete {
+            Some(complete) => write!(f, "{several} {}, {complete}", self.invoke),
+            None => write!(f, "{one} {}", self.invoke),
+        }
+    }
+}
+
+/// The number of an operation's client, and its name if the file has no number.
+pub(super) fn client(history: &History, operation: &Operation) -> (u64, Option<String>) {
+    let name = history.client_name(operation);
+    match name.parse::<u64>() {
+        Ok(number) if number.to_string() == name => (number, None),
+        _ => (history.client(operation), Some(name)),
+    }
+}
+
+pub(super) fn client_text(number: u64, name: Option<&str>) -> String {
+    name.map_or_else(|| number.to_string(), |name| visible(name, 60))
+}
