@@ -1,5 +1,5 @@
 """A durable store of registers, with a journal and checkpoints. The setting `bug` plants one of five
-crash-consistency bugs; docs/reference/crash-points.md describes them.
+crash-consistency bugs; docs/reference/power-failures.md describes them.
 
 Each write is appended to `journal` and synced. Every 25 writes, `checkpoint` receives all registers and the
 journal is emptied. After a disk error the server exits, because it no longer knows what is durable.

@@ -37,7 +37,7 @@ pub use elements::missing;
 pub use finished::{RunFacts, Writer};
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
-pub use rounds::{FAILOVER_NOTE, STEPS_FIT, is_clear_stall, search_report, stepped_stall};
+pub use rounds::{STEPS_FIT, is_clear_stall, search_report, stepped_stall};
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;
 

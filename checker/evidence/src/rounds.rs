@@ -12,9 +12,6 @@ pub fn search_report(history: &History) -> Option<SearchReport> {
     notes.rfind(|note| note.kind == SearchReport::NOTE)?.value().ok()
 }
 
-/// The kind of the note with the failover time that a run has measured, in nanoseconds.
-pub const FAILOVER_NOTE: &str = "measured_failover_ns";
-
 /// Fails if the search of a replicated log has reached few of its plans.
 pub fn plans_reached(history: &History) -> Option<Rule> {
     Some(Rule::new(

@@ -48,7 +48,7 @@ choices!(LatencyDistribution {
 });
 
 choices!(StepsChoice {
-    Auto = "auto": "For a decree or a key-value store, if the faults and the time limit allow it",
+    Auto = "auto": "If the run has random partitions and enough time, and the system can be stepped",
     On = "on": "For a part of the time limit",
     Only = "only": "For the whole time limit",
     Off = "off": "Never",

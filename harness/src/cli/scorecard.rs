@@ -1,7 +1,7 @@
 //! Options of `harness scorecard`.
 
 use super::values::{Jobs, parse_concurrency, parse_duration, parse_interval, parse_jobs, parse_rate};
-use crate::plan::config::{Concurrency, Nemesis, RunConfig, parse_bug, parse_nemesis};
+use crate::plan::config::{Concurrency, Nemesis, RunConfig, StepsChoice, parse_bug, parse_nemesis};
 use crate::ui::ProgressKind;
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
@@ -181,6 +181,8 @@ impl ScorecardOptions {
         }
         config.time_limit = self.time_limit;
         config.fail_fast = true;
+        // The scorecard compares timed faults.
+        config.steps = StepsChoice::Off;
         config.node_count = self.node_count.unwrap_or(config.node_count);
         config.concurrency = self.concurrency.unwrap_or(config.concurrency);
         config.rate = self.rate.unwrap_or(config.rate);

@@ -196,7 +196,7 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 24] = [
+const CHECKS: [(&str, &str); 25] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -257,6 +257,10 @@ const CHECKS: [(&str, &str); 24] = [
     (
         "stepped writes read",
         "in a run of a store with only stepped rounds, an acknowledged write was read after a change of leader",
+    ),
+    (
+        "stepped plans reached",
+        "in a run of a store with only stepped rounds, the search reached a third of its plans",
     ),
     (
         "stepped messages held",

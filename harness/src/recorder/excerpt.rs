@@ -54,12 +54,19 @@ impl Excerpt {
     }
 
     /// The excerpt in which the completion at this position is unknown. As in a run, its client stays the same, and
-    /// goes on as a new process.
+    /// goes on as a new process. If requests contain the process, the excerpt ends before that client goes on, because
+    /// its requests would have been different.
     pub fn with_unknown_outcome(&self, position: usize) -> Excerpt {
         let (mut changed, clients) = (self.clone(), self.start.0.clients.max(1));
         let completion = &mut changed.events[position];
         (completion.kind, completion.value) = (EventType::Info, Value::Null);
         let client = completion.process % clients;
+        let next = changed.events[position + 1..]
+            .iter()
+            .position(|event| event.process % clients == client);
+        if let Some(next) = next.filter(|_| self.setup().clients_are_processes) {
+            changed.events.truncate(position + 1 + next);
+        }
         for later in changed.events[position + 1..]
             .iter_mut()
             .filter(|event| event.process % clients == client)

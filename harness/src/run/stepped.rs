@@ -52,6 +52,8 @@ const SHRINK_TIME: Duration = Duration::from_secs(25);
 const SIMPLIFICATION_SHARE: f64 = 0.4;
 /// The share that is kept for testing the late messages of the result.
 const EXPERIMENT_SHARE: f64 = 0.25;
+/// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
+const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
 /// After a stall or a crash, the search looks for a wrong answer for this long, or with `--fail-fast` for this long.
 const FURTHER_TIME: Duration = Duration::from_secs(30);
 const FURTHER_TIME_TO_FAIL_FAST: Duration = Duration::from_secs(3);
@@ -212,10 +214,11 @@ impl SteppedRounds<'_> {
         // A short run may take longer for its first plans, so that a busy machine does not change its verdict.
         let mut goes_on = true;
         if self.stepping.is_store && self.stepping.is_whole_run {
-            stepper.set_deadline(start + duration + search::LAST_ROUND_TIME);
+            stepper.set_deadline(start + duration + FIRST_PLANS_OVERTIME);
             hunt.play_rounds(stepper, |search, rounds| {
                 goes_on = !is_over(search, rounds);
-                search.report().few_plans().is_none()
+                let report = search.report();
+                report.few_plans().is_none() || report.plans_not_played.is_empty()
             });
         }
         if goes_on && hunt.finding() != Some(Finding::Violation) {

@@ -259,8 +259,10 @@ impl Testbed {
             log::println(&format!("note: {note}"));
         }
         if let Some(failover) = paced.as_ref().and_then(|paced| paced.system.failover) {
-            self.recorder
-                .note_extension(evidence::FAILOVER_NOTE, &(failover.0.as_nanos() as u64));
+            self.recorder.note_extension(
+                evidence::coverage::Failover::NOTE,
+                &(failover.0.as_nanos() as u64),
+            );
         }
         Ok(paced)
     }

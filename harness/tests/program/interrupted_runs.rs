@@ -18,6 +18,8 @@ fn start_run(place: &Place, more: &[&str]) -> Child {
         "60",
         "--nemesis",
         "partition,kill",
+        "--steps",
+        "off",
         "--rate",
         LIGHT,
     ]);

@@ -145,7 +145,7 @@ fn the_step_file_of_the_tutorial_fails_until_the_fix() {
         for part in [
             "step 17  n1 becomes the leader, with n3",
             "★ becomes the leader",
-            "19–20  2 routine steps",
+            "19  n3 gets Append",
         ] {
             assert_eq!(text.contains(part), code == 1, "{part}: {text}");
         }

@@ -76,6 +76,12 @@ impl Place {
 
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(HARNESS);
+        let (arguments, passed_on) = arguments.split_at(
+            arguments
+                .iter()
+                .position(|it| *it == "--")
+                .unwrap_or(arguments.len()),
+        );
         command.args(arguments).env("PATH", &*PATH);
         isolate(&mut command);
         if !arguments.iter().any(|it| {
@@ -93,7 +99,7 @@ impl Place {
         }) {
             command.arg("--store").arg(self.store());
         }
-        command.stdin(Stdio::null());
+        command.args(passed_on).stdin(Stdio::null());
         command
     }
 

@@ -212,7 +212,7 @@ fn a_list_of_faults_gets_only_these_faults() {
     assert!(verbs(&place).contains(&"crash".to_owned()));
     place.expect(
         1,
-        &format!("test --bug {CERTAIN_BUG} --nemesis partition --fail-fast"),
+        &format!("test --bug {CERTAIN_BUG} --nemesis pause --fail-fast"),
     );
     assert_eq!(place.history().setup.first_stepped_key, None);
 }

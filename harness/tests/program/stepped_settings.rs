@@ -91,11 +91,15 @@ fn nodes_with_a_start_order_hooks_files_and_companions_are_valid_either_way() {
     let place = Place::new();
     // A node exits unless its start is as the descriptor says. The arguments after the seventh are for this script.
     let script = r#"grep -q $NODE $DATA/name; [ "$COLOUR" = red ] && [ -t 0 ] || exit 3
-        case "$*" in *initial*) mkdir $NODE ;; *) [ -d $NODE ] ;; esac
-        case "$*" in *join*) [ -d n1 ] ;; esac
+        case "$*" in *initial*) mkdir $DATA/own ;; *) [ -d $DATA/own ] ;; esac
+        case "$*" in *join*) [ -d $DATA/../../n1/data/own ] ;; esac
         set -- "$1" "$2" "$3" "$4" "$5" "$6" "$7""#;
     let tables = "[[node.file]]\npath = '{data}/name'\ntext = '{node}'\n[[node.also]]\nname = 'side'\ncommand = ['sleep', '9999999']\n";
-    let test = system(&place, script, &(hook("setup", "command", "mkdir once") + tables));
+    let test = system(
+        &place,
+        script,
+        &(hook("setup", "command", "mkdir {data}/once") + tables),
+    );
     let keys = "[node]\nterminal = true\nenv = { COLOUR = 'red' }\ninitial_args = ['initial']\n\
                 first = { args = ['found'] }\nothers = { args = ['join'] }\n";
     edit(

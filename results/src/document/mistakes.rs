@@ -18,8 +18,8 @@ impl Results {
             .filter(|run| run.text("system").is_some_and(|it| it.ends_with(".toml")))?;
         let violation = self.violations.first()?;
         let mut operations = violation.core.iter().chain(&violation.sources);
-        if let Some(failed) =
-            operations.find(|it| it.kind == "fail" && violation.code.ends_with(".aborted-effect"))
+        if let Some(failed) = operations
+            .find(|it| it.kind == "fail" && checker::is_same_bug(&violation.code, "register.aborted-effect"))
         {
             let response = failed
                 .error

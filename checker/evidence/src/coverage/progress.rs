@@ -83,13 +83,16 @@ pub struct Failover {
 }
 
 impl Failover {
+    /// The kind of the note with the failover time that a run has measured, in nanoseconds.
+    pub const NOTE: &str = "measured_failover_ns";
+
     fn from_header(history: &History) -> Option<Failover> {
         let header = history.header.as_ref()?;
         let measured = || {
             history
                 .extension_notes()
                 .iter()
-                .rfind(|note| note.kind == crate::FAILOVER_NOTE)?
+                .rfind(|note| note.kind == Failover::NOTE)?
                 .value()
                 .ok()
         };

@@ -334,7 +334,7 @@ impl<'a> Nodes<'a> {
         self.cluster.check_recording()?;
         for (node, name) in self.cluster.nodes().iter().enumerate() {
             if let Some(source) = self.clocks.unserved_source(node) {
-                bail!("{name} uses {source}, whose time cannot be stopped (`harness docs stopped-clocks`)");
+                bail!("{name} uses {source}, whose time cannot be stopped (`harness docs rounds`)");
             }
         }
         Ok(())

@@ -19,7 +19,7 @@ const CYCLE: [Kind; 10] = {
         Plan,
         Contest,
         Contest,
-        Series,
+        Contest,
         Contest,
         Unstructured,
     ]

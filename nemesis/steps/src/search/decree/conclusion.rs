@@ -15,16 +15,19 @@ const CALLS_MAX: usize = 3;
 
 /// Performs steps without faults until two operations have returned a value and no operation is pending.
 pub(crate) fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<(), Stopped> {
-    let (mut waits, mut calls) = (0, 0);
+    let (mut waits, mut calls, start) = (0, 0, stepper.trace().steps.len());
     for _ in 0..STEPS_MAX {
         let trace = stepper.trace();
         let pending = trace.calls.iter().filter(|call| call.outcome == Outcome::Pending);
         let waiting: Vec<usize> = pending.map(|call| call.node).collect();
+        // Short back-offs may use up the waits before a lease has ended.
+        let elapsed_ms: u64 = trace.steps[start..].iter().map(|step| step.elapsed_ms).sum();
+        let awaits_lease = trace.results() == 0 && elapsed_ms < WAIT_MS;
         let action = if trace.has_finding() {
             break;
         } else if let Some(message) = trace.ready().next() {
             Action::Deliver { message }
-        } else if !waiting.is_empty() && waits < WAITS_MAX {
+        } else if !waiting.is_empty() && (waits < WAITS_MAX || awaits_lease) {
             waits += 1;
             Action::Wait {
                 node: waiting[waits % waiting.len()],
