@@ -35,7 +35,7 @@ const NAME_CHARS_MAX: usize = 24;
 /// Matches the date and time at the start of a log line. The step number says when the line was written.
 static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
     let pattern =
-        r"^(time=)?\[?(\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:?\d\d)?\]?\s+";
+        r"^(time=)?\[?(\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:?\d\d)?\]?:?\s+(- )?";
     Regex::new(pattern).expect("the pattern is valid")
 });
 

@@ -75,7 +75,16 @@ fn victory(trace: &Trace, leader: usize, before: usize) -> Option<usize> {
     let since_restart = (0..=before)
         .rev()
         .take_while(|step| !(is_own(step) && trace.is_restart(*step)));
-    let last = since_restart.filter(is_relay).find(is_campaign)?;
+    // A late response can wake a leader whose heartbeat is overdue. That broadcast only repeats the answered request.
+    let is_repetition = |step: &usize| {
+        let answered = trace.lineage(*step).nth(1).and_then(|step| trace.delivered(step));
+        let kind = |message: &Message| Content::of(message).type_hash();
+        answered.map(|index| kind(&trace.messages[index])) == sent_by(trace, leader, *step).last().map(kind)
+    };
+    let last = since_restart
+        .filter(is_relay)
+        .filter(is_campaign)
+        .min_by_key(is_repetition)?;
     // Pre-votes precede the victory, and news of the first commit can follow it. An earlier broadcast was already a
     // leader's only if it has the words that tell a leader's requests from the campaign.
     let request = |step: usize| sent_by(trace, leader, step).last().map(Content::of);

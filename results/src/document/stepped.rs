@@ -74,12 +74,14 @@ impl Results {
 
     /// Puts the step and the node's message into the headline of a crash.
     fn describe_exit(&mut self) {
-        let (Some(Finding::Crash), Some(trace), Some(row)) =
-            (self.stepped_finding(), &self.steps, self.crashes.first())
-        else {
+        let (Some(Finding::Crash), Some(trace)) = (self.stepped_finding(), &self.steps) else {
             return;
         };
         let (Some(exit), step) = (&trace.exit, trace.steps.len()) else {
+            return;
+        };
+        // Other nodes may have crashed earlier, before the steps began.
+        let Some(row) = self.crashes.iter().find(|row| row.node == trace.nodes[exit.node]) else {
             return;
         };
         let event = if trace.progress_check.is_some() {

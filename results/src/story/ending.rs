@@ -57,7 +57,7 @@ impl Story<'_> {
         open.map(|call| {
             (
                 call.node,
-                format!("never completes the call of step {}", call.started + 1),
+                format!("never serves the call of step {}", call.started + 1),
             )
         })
         .collect()

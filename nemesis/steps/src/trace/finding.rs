@@ -109,6 +109,27 @@ impl Trace {
             && members(self) == members(other)
             && self.violated_key == other.violated_key
             && (self.is_violation || self.exit == other.exit)
+            && (self.is_stall_after_forming() || !other.is_stall_after_forming())
+    }
+
+    /// Whether a store stalls after its silent nodes have helped with its first success. A smaller round without that
+    /// help could stall for another reason: a correct cluster may need all nodes to form.
+    fn is_stall_after_forming(&self) -> bool {
+        let first = self
+            .calls
+            .iter()
+            .filter(|call| call.is_ok())
+            .filter_map(|call| call.ended)
+            .min();
+        let check = self
+            .progress_check
+            .as_ref()
+            .filter(|check| check.is_stall && self.has_keys());
+        check.zip(first).is_some_and(|(check, first)| {
+            (0..=first)
+                .filter_map(|step| self.actor(step))
+                .any(|node| !check.nodes.contains(&node))
+        })
     }
 
     /// Whether the round ends with a node that exits when it is restarted.

@@ -62,7 +62,7 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 17] = {
+static PLANS: [Plan; 18] = {
     use Need::{Crashes, FiveNodes, VisibleVictory};
     use situations::*;
     [
@@ -87,6 +87,12 @@ static PLANS: [Plan; 17] = {
         plan("hearsay", 2, &[], hearsay),
         plan("backlog", 1, &[], backlog),
         plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
+        plan(
+            "interrupted-campaign",
+            1,
+            &[Crashes, VisibleVictory],
+            interrupted_campaign,
+        ),
         plan("random-reigns", 1, &[], reigns::play),
     ]
 };

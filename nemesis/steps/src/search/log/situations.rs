@@ -516,3 +516,19 @@ pub(super) fn hearsay(round: &mut Round<'_>) -> Played {
     nodes.sort_by_key(|&node| node != pivot);
     round.audit_successor(nodes, 2)
 }
+
+/// A node restarts after each broadcast of its campaign, and gets the responses in its next life.
+pub(super) fn interrupted_campaign(round: &mut Round<'_>) -> Played {
+    let ((a, b, _), broadcasts) = (round.sides(), round.profile.broadcasts().unwrap_or(1));
+    for stage in 0..=broadcasts {
+        round.make(Move::Campaign(a.leader))?;
+        round.continues(a.group(), stage)?;
+        if stage == broadcasts {
+            round.write(a.leader)?;
+        }
+        round.crash(a.leader)?;
+        round.is_reached = true;
+        round.talk(a.leader, a.peers(), Until::Silence)?;
+    }
+    round.audit_successor(b.nodes, 1)
+}
