@@ -9,6 +9,8 @@ use crate::stepper::Options;
 
 /// A plan that has missed its situation gets this many turns before the weights apply.
 const TRIES: usize = 3;
+/// For each such part of its weight, a plan gets another turn in the first pass.
+const HEAVY: usize = 7;
 
 /// The first surveys are each followed by a round of progress checks, with this many writes for each majority.
 const SERVICE_WRITES: [usize; 2] = [1, 6];
@@ -70,6 +72,7 @@ static PLANS: [Plan; 18] = {
         plan("deposed-leader", 2, &[], deposed_leader),
         plan("forgotten-write", 6, &[Crashes], forgotten_write),
         plan("tie", 3, &[VisibleVictory], tie),
+        plan("comeback", 14, &[FiveNodes], comeback),
         plan("overwritten", 6, &[], overwritten),
         plan("straggler", 6, &[], straggler),
         plan("figure-8", 2, &[VisibleVictory], figure_8),
@@ -82,7 +85,6 @@ static PLANS: [Plan; 18] = {
         plan("disorder", 1, &[], disorder::play),
         plan("late-votes", 4, &[VisibleVictory], late_votes),
         plan("forgotten-vote", 1, &[Crashes, VisibleVictory], forgotten_vote),
-        plan("comeback", 12, &[FiveNodes], comeback),
         plan("bystander", 3, &[FiveNodes], bystander),
         plan("hearsay", 2, &[], hearsay),
         plan("backlog", 1, &[], backlog),
@@ -144,9 +146,10 @@ impl Agenda {
             .zip(self.results)
             .filter(|(plan, _)| plan.obstacle(options, profile).is_none());
         let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
+            let turns = turns.saturating_sub(plan.weight / HEAVY);
             (
                 turns > 0,
-                is_reached || turns >= TRIES,
+                turns > 0 && is_reached || turns >= TRIES,
                 1000 * turns / plan.weight,
             )
         };

@@ -247,17 +247,11 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Old responses may renew the node's lease before the read, or confirm its lead afterwards.
+    /// Old responses may confirm the node's lead for the first read, or renew its lease for the second.
     pub(super) fn read_at_former_leader(&mut self, node: usize, key: u64) -> Played {
-        let is_before = self.chance(0.4);
-        if is_before {
-            self.make(Move::LateResponses(node))?;
-        }
         self.read(node, key)?;
-        if !is_before {
-            self.make(Move::LateResponses(node))?;
-        }
-        Ok(())
+        self.make(Move::LateResponses(node))?;
+        self.read(node, key)
     }
 
     /// Leaves responses to a heartbeat in the network.

@@ -400,19 +400,23 @@ pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
         return Ok(());
     };
     round.talk(a.leader, &a.voters, Until::Silence)?;
-    let is_leader = round.chance(0.25);
+    let cuts_power = round.options.may_cut_power && round.chance(0.35) && round.take_crash(pivot);
+    let is_leader = !cuts_power && round.chance(0.25);
     // The pivot may take a snapshot when it hears that many writes are committed.
-    let has_burst = !is_leader && round.chance(0.6);
+    let has_burst = !is_leader && !cuts_power && round.chance(0.65);
     if has_burst {
         round.write_some(a.leader, &[7, 8, 9, 10])?;
         round.talk(a.leader, &a.voters, Until::Responses)?;
     }
-    round.write_some(a.leader, if has_burst { &[1] } else { &[1, 1, 2] })?;
-    let cuts_power = !is_leader
-        && !has_burst
-        && round.options.may_cut_power
-        && round.chance(0.7)
-        && round.take_crash(pivot);
+    round.write_some(a.leader, if has_burst || cuts_power { &[1] } else { &[1, 1, 2] })?;
+    // The pivot gets the heartbeat for a read before the leader has heard of the write.
+    if !cuts_power && !has_burst && round.chance(0.7) {
+        round.read(a.leader, round.player.trace().unused_key())?;
+        round.make(Move::Withhold {
+            leader: a.leader,
+            peer: pivot,
+        })?;
+    }
     let voters = Vec::from_iter(a.voters.iter().rev().copied());
     round.make(Move::Talk(Talk {
         cuts_power,
