@@ -71,7 +71,7 @@ impl<'a> Story<'a> {
         check(trace).ok()?;
         let mut labels = Labels::new(trace);
         for text in &mut labels.texts {
-            *text = keys::shorten(trace, text, |offset| offset);
+            *text = keys::shorten(trace, text);
         }
         let mut broadcasts: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let mut loopbacks: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
@@ -263,11 +263,7 @@ impl<'a> Story<'a> {
 
     /// A log line without its timestamp.
     pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
-        let text = keys::shorten(
-            self.trace,
-            &values::one_line(&without_timestamp(text)),
-            |offset| offset,
-        );
+        let text = keys::shorten(self.trace, &values::one_line(&without_timestamp(text)));
         values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
     }
 

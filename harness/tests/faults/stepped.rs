@@ -186,9 +186,8 @@ fn run_and_measure(command: &mut Command) -> (ExitStatus, u64) {
     }
 }
 
-#[test]
-#[ignore = "needs namespaces"]
-fn a_node_that_spins_ends_only_its_round() {
+/// Searches the Paxos in C, whose nodes first run a script. `$STARTS` is a file that outlives the rounds.
+fn search_with_script(script: &str, options: &str) -> Run {
     require(&[NAMESPACES]);
     let place = Place::new();
     let subject = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/subjects/c/paxos");
@@ -198,18 +197,36 @@ fn a_node_that_spins_ends_only_its_round() {
         .args([&format!("{subject}.c"), "-o", &program])
         .status();
     assert!(compiled.unwrap().success());
-    // The third start of one node spins. The first comes before the stepped rounds.
-    let script = format!(
-        r#"case $1$2 in acceptor1) echo >>{starts}; [ $(wc -l <{starts}) = 3 ] && while :; do :; done & esac; exec "$0" "$@""#
-    );
+    let script = format!(r#"STARTS={starts}; {script}; exec "$0" "$@""#);
     let descriptor = std::fs::read_to_string(format!("{subject}.toml")).unwrap();
     let descriptor = descriptor.replace("command = [", &format!(r#"command = ["sh", "-c", '{script}', "#));
     let options = format!(
-        "{} --set build={} --set bug=promise-not-stored --steps only --time-limit 3m --no-shrink --seed 1",
+        "{} --set build={} {options} --steps only --no-shrink --seed 1",
         place.write("paxos.toml", &descriptor),
         program.trim_end_matches("/paxos")
     );
-    let run = place.run(&Vec::from_iter(options.split(' ')));
+    place.run(&Vec::from_iter(options.split(' ')))
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_node_that_spins_affects_only_its_round() {
+    // The third start of one node spins. The first comes before the stepped rounds.
+    let script =
+        "case $1$2 in acceptor1) echo >>$STARTS; [ $(wc -l <$STARTS) = 3 ] && while :; do :; done & esac";
+    let run = search_with_script(script, "--set bug=promise-not-stored --time-limit 3m");
     assert_eq!(run.code, Some(1), "{}", run.text);
+    assert!(
+        run.text.contains("acceptor1 spins") && !run.text.contains("A node that spins"),
+        "{}",
+        run.text
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_node_that_hangs_at_its_restart_ends_only_its_round() {
+    let run = search_with_script("mkdir started || exec sleep infinity", "--time-limit 10");
+    assert_eq!(run.code, Some(0), "{}", run.text);
     assert!(run.text.contains("ended early"), "{}", run.text);
 }

@@ -255,11 +255,17 @@ fn timed_faults_get_the_time_back_if_the_leader_cannot_change_and_no_probe_is_a_
     place.expect(0, &format!("{test} --schedule {file}"));
     assert!(place.read("trace.json").contains("READ") && !place.read("trace.json").contains("PROBE"));
 
-    let command = format!("{test} --nemesis partition --steps on --time-limit 20 --evidence off");
+    let command =
+        format!("{test} --nemesis partition --steps on --time-limit 240 --op-limit 50 --evidence off");
     let output = place.run(&Vec::from_iter(command.split(' ')));
     let text = err(&output) + &out(&output);
     assert!(text.contains("continues with timed faults, because"), "{text}");
     let results = place.results();
     assert_eq!(results["search"]["log"]["leader_changes"], 0);
-    assert!(results["duration_s"].as_f64().unwrap() > 11.0, "{text}");
+    // Without the unused time of the steps, the timed faults would get a third of the limit.
+    let seconds = regex::Regex::new(r"(?m)^run, (\d+) s")
+        .unwrap()
+        .captures(&text)
+        .expect(&text);
+    assert!(seconds[1].parse::<u64>().unwrap() > 80, "{text}");
 }

@@ -67,7 +67,7 @@ impl Results {
                 .chain(&mut self.reason.detail)
                 .chain(first)
             {
-                *text = story::keys::shorten(trace, text, |_| trace.violated_key);
+                *text = story::keys::shorten(trace, text);
             }
         }
     }

@@ -24,8 +24,8 @@ pub fn name(trace: &Trace, offset: u64) -> String {
     }
 }
 
-/// Replaces each key of the round by the name of the offset that `offset_of` gives for its own offset.
-pub fn shorten(trace: &Trace, text: &str, offset_of: impl Fn(u64) -> u64) -> String {
+/// Replaces each key of the round by its name.
+pub fn shorten(trace: &Trace, text: &str) -> String {
     let replace = |found: &Captures<'_>| {
         let whole = found.get_match();
         let offset = found[1]
@@ -39,7 +39,7 @@ pub fn shorten(trace: &Trace, text: &str, offset_of: impl Fn(u64) -> u64) -> Str
         };
         offset
             .filter(is_key)
-            .map_or(whole.as_str().to_owned(), |offset| name(trace, offset_of(offset)))
+            .map_or(whole.as_str().to_owned(), |offset| name(trace, offset))
     };
     NUMBER.replace_all(text, replace).into_owned()
 }
@@ -52,4 +52,10 @@ pub fn note(trace: &Trace) -> Option<String> {
             trace.key.saturating_add(1)
         )
     })
+}
+
+/// The true key of the violation, with which a reader can search the history and the logs.
+pub fn of_violation(trace: &Trace) -> Option<String> {
+    let offset = trace.violated_key;
+    are_shortened(trace).then(|| format!(" (k{offset} is {})", trace.key.saturating_add(offset)))
 }

@@ -1,7 +1,7 @@
 //! The main events in the story of a replicated log, and the steps between them that can be folded.
 
 use super::values::{Span, Style};
-use super::{Story, wording};
+use super::{Story, keys, wording};
 use crate::text::{counted, listed};
 use std::collections::BTreeSet;
 use steps::{Action, Call, Outcome, Reign};
@@ -56,6 +56,9 @@ impl Story<'_> {
                     vec![Span::new(format!("{} restarts", self.node(node)), Style::Fault)],
                 ));
             }
+        }
+        if let Some((_, last)) = events.last_mut() {
+            last.extend(keys::of_violation(trace).map(|text| Span::new(text, Style::Quiet)));
         }
         let digits = trace.steps.len().to_string().len();
         let line = |(step, event): (usize, Vec<Span>)| {

@@ -1,5 +1,7 @@
 //! The nodes during stepped rounds: their processes, held messages, stopped clocks and output.
 
+mod wait;
+
 use super::content::Contents;
 use super::spinning::Spinners;
 use crate::client::Framing;
@@ -18,8 +20,6 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 /// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
-const SPINNING_TICK: Duration = Duration::from_millis(6);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
 /// The range of the pause between two checks for idle nodes.
@@ -27,7 +27,7 @@ const POLL_PAUSES: (Duration, Duration) = (Duration::from_micros(150), Duration:
 /// The time that a readiness probe may be late.
 const START_MARGIN: Duration = Duration::from_millis(20);
 /// On a busy machine, one readiness probe follows another, and the harness is never idle. A start then counts as stuck
-/// once the nodes alone have been idle for this many periods between probes.
+/// once the nodes alone have been idle after this many periods between probes.
 const STUCK_PERIODS: u32 = 10;
 /// The periods between readiness probes for which a cold start holds the messages.
 const HELD_START_PERIODS: u32 = 2;
@@ -38,8 +38,6 @@ const WARM_UP_PERIODS: u32 = 10;
 const WARM_UP_MIN: Duration = Duration::from_secs(1);
 /// The most exchanges of messages in one period.
 const WARM_UP_EXCHANGES_MAX: usize = 20;
-/// In a wait of several nodes, a timer is late by at most this part of the limit.
-const FAIR_PAUSES_MIN: u32 = 50;
 /// The most lines of output that a step keeps.
 const LOG_LINES_MAX: usize = 20;
 
@@ -268,8 +266,7 @@ impl<'a> Nodes<'a> {
                         .clone()
                         .all(|node| self.cluster.is_idle(node) || self.is_up(node));
                     self.check_sources()?;
-                    (last_check, idle_periods) =
-                        (Instant::now(), if are_idle { idle_periods + 1 } else { 0 });
+                    (last_check, idle_periods) = (Instant::now(), idle_periods + u32::from(are_idle));
                 }
                 if idle > period || idle_periods == STUCK_PERIODS {
                     let timer = starting
@@ -359,80 +356,6 @@ impl<'a> Nodes<'a> {
     pub fn skip_time(&mut self, time: Duration) -> Result<()> {
         self.clocks.advance(time);
         self.settle()
-    }
-
-    /// Lets time pass and fires the timers of some nodes, until one of them sends a message or `has_responded`. Returns the
-    /// node that was woken last, when all nodes are idle.
-    pub fn wait(
-        &mut self,
-        nodes: &[usize],
-        limit: Duration,
-        has_responded: impl Fn() -> bool,
-    ) -> Result<usize> {
-        let (mut passed, mut woken, mut is_settled) = (Duration::ZERO, nodes[0], false);
-        let running = |it: &Self| nodes.iter().filter(|&&node| it.is_up(node)).count();
-        let running_before = running(self);
-        let sender = |it: &Self| nodes.iter().copied().find(|&node| it.network.has_sent(node));
-        let is_over = |it: &Self| sender(it).is_some() || has_responded() || running(it) < running_before;
-        let lateness_max = if nodes.len() > 1 {
-            limit / FAIR_PAUSES_MIN
-        } else {
-            limit
-        };
-        while !is_over(self) {
-            let mut timers = Vec::from_iter(
-                nodes
-                    .iter()
-                    .map(|&node| (self.clocks.next_timer(node).unwrap_or(limit), node)),
-            );
-            timers.sort_by_key(|(left, _)| *left);
-            // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
-            // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
-            let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
-            let spins = nodes.iter().any(|&node| self.is_paused(node));
-            let pause = timers[0]
-                .0
-                .min(if spins {
-                    SPINNING_TICK
-                        .max(passed / 3)
-                        .max((limit / 20).min(8 * SPINNING_TICK))
-                } else {
-                    limit
-                })
-                .max(pause_min)
-                .max(Duration::from_micros(100))
-                .min(limit - passed);
-            let mut is_busy = self.advance(pause);
-            for (position, (_, node)) in timers.into_iter().enumerate() {
-                if position == 0 || !is_over(self) {
-                    if self.resume(node) {
-                        self.settle_with(|| {
-                            // A paused node has left its waits, and enters them again only while it runs.
-                            if self.clocks.next_timer(node) == Some(Duration::ZERO) {
-                                self.clocks.fire_timers(node)?;
-                            }
-                            Ok(())
-                        })?;
-                        (is_settled, woken) = (true, node);
-                    } else if self.clocks.next_timer(node) == Some(Duration::ZERO) {
-                        self.clocks.fire_timers(node)?;
-                        (is_busy, woken) = (true, node);
-                    }
-                }
-                if std::mem::take(&mut is_busy) {
-                    self.settle()?;
-                    is_settled = true;
-                }
-            }
-            passed += pause;
-            if passed >= limit {
-                break;
-            }
-        }
-        if !is_settled {
-            self.settle()?;
-        }
-        Ok(sender(self).unwrap_or(woken))
     }
 
     /// Freezes a node's disk before its next sync, until the result is dropped.

@@ -1,0 +1,86 @@
+//! The step in which time passes, and the timers of some nodes fire.
+
+use super::Nodes;
+use anyhow::Result;
+use std::time::Duration;
+
+/// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
+const SPINNING_TICK: Duration = Duration::from_millis(6);
+/// In a wait of several nodes, a timer is late by at most this part of the limit.
+const FAIR_PAUSES_MIN: u32 = 50;
+
+impl Nodes<'_> {
+    /// Lets time pass and fires the timers of some nodes, until one of them sends a message or `has_responded`. Returns the
+    /// node that was woken last, when all nodes are idle.
+    pub fn wait(
+        &mut self,
+        nodes: &[usize],
+        limit: Duration,
+        has_responded: impl Fn() -> bool,
+    ) -> Result<usize> {
+        let (mut passed, mut woken, mut is_settled) = (Duration::ZERO, nodes[0], false);
+        let running = |it: &Self| nodes.iter().filter(|&&node| it.is_up(node)).count();
+        let running_before = running(self);
+        let sender = |it: &Self| nodes.iter().copied().find(|&node| it.network.has_sent(node));
+        let is_over = |it: &Self| sender(it).is_some() || has_responded() || running(it) < running_before;
+        let lateness_max = if nodes.len() > 1 {
+            limit / FAIR_PAUSES_MIN
+        } else {
+            limit
+        };
+        while !is_over(self) {
+            let mut timers = Vec::from_iter(
+                nodes
+                    .iter()
+                    .map(|&node| (self.clocks.next_timer(node).unwrap_or(limit), node)),
+            );
+            timers.sort_by_key(|(left, _)| *left);
+            // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
+            // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
+            let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
+            let spins = nodes.iter().any(|&node| self.is_paused(node));
+            let pause = timers[0]
+                .0
+                .min(if spins {
+                    SPINNING_TICK
+                        .max(passed / 3)
+                        .max((limit / 20).min(8 * SPINNING_TICK))
+                } else {
+                    limit
+                })
+                .max(pause_min)
+                .max(Duration::from_micros(100))
+                .min(limit - passed);
+            let mut is_busy = self.advance(pause);
+            for (position, (_, node)) in timers.into_iter().enumerate() {
+                if position == 0 || !is_over(self) {
+                    if self.resume(node) {
+                        self.settle_with(|| {
+                            // A paused node has left its waits, and enters them again only while it runs.
+                            if self.clocks.next_timer(node) == Some(Duration::ZERO) {
+                                self.clocks.fire_timers(node)?;
+                            }
+                            Ok(())
+                        })?;
+                        (is_settled, woken) = (true, node);
+                    } else if self.clocks.next_timer(node) == Some(Duration::ZERO) {
+                        self.clocks.fire_timers(node)?;
+                        (is_busy, woken) = (true, node);
+                    }
+                }
+                if std::mem::take(&mut is_busy) {
+                    self.settle()?;
+                    is_settled = true;
+                }
+            }
+            passed += pause;
+            if passed >= limit {
+                break;
+            }
+        }
+        if !is_settled {
+            self.settle()?;
+        }
+        Ok(sender(self).unwrap_or(woken))
+    }
+}
