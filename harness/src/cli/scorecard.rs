@@ -232,7 +232,7 @@ mod tests {
         let argv = |name| options.run_config(name).command_line(&nodes, 7).join(" ");
         assert_eq!(
             argv(ScheduleName::Classic),
-            "test --nemesis partition:random-halves --rate 50 --time-limit 9s --nemesis-interval 10s --seed 7 --fail-fast"
+            "test --nemesis partition:random-halves --rate 50 --time-limit 9s --nemesis-interval 10s --steps off --seed 7 --fail-fast"
         );
         assert!(argv(ScheduleName::None).contains("--nemesis none"));
         assert!(argv(ScheduleName::Own).contains("--nemesis kill"));
