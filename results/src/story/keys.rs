@@ -1,4 +1,4 @@
-//! Short names for the keys of a stepped round. The true keys are large, so that they differ from those of timed faults.
+//! Short names for the keys of a stepped round. The true keys are large, so that the timed part never uses them.
 
 use super::values::is_whole;
 use regex::{Captures, Regex};

@@ -1,6 +1,6 @@
 //! Reads of registers with `reads_may_lag`, which nodes serve from their own state.
 //!
-//! The client first writes a new *marker* to a key of its own, and reads that key until the node shows the marker. A
+//! The client first writes a new *marker* to a separate key, and reads that key until the node shows the marker. A
 //! node applies one log in order, so it then has every write that was acknowledged before. If the read that follows
 //! misses such a write, the write is lost. The history has only that read.
 
