@@ -86,7 +86,7 @@ SUBJECTS = {
         ),
         descriptor="raft.toml",
         other_files=("*.go", "go.mod"),
-        build_simulation="go build -ldflags=-w -o simulation simulation.go raft.go log.go bugs.go transport.go",
+        build_simulation="go build -ldflags=-w -tags simulation -o simulation .",
     ),
 }
 

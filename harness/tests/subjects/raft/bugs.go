@@ -18,7 +18,9 @@ const knownBugs = `none
 	index-without-term fail-on-step-down
 	snapshot-not-applied snapshot-clears-log snapshot-without-term snapshot-not-stored compaction-loses-tail
 	vote-not-stored term-not-stored leader-log-not-stored replay-keeps-conflicts
-	no-sync no-vote-sync reply-before-sync no-snapshot-sync no-directory-sync`
+	no-sync no-vote-sync reply-before-sync no-snapshot-sync no-directory-sync
+	snapshot-without-sessions uncommitted-duplicate lease-during-transfer endless-transfer
+	overlapping-changes snapshot-without-members`
 
 // checkBug rejects an unknown name, and enables leases for the bugs that need them.
 func checkBug() {

@@ -1,3 +1,5 @@
+//go:build !simulation
+
 // A key-value server on Raft, with pre-vote, snapshots and optional leader leases. This file has the flags and the
 // event loop; raft.go has the protocol.
 package main
@@ -20,7 +22,15 @@ var (
 	snapshotEvery = flag.Int("snapshot-every", 8, "applied entries between two snapshots; 0 disables snapshots")
 	maxEntries    = flag.Int("max-entries", 4, "maximum number of entries in one append request")
 	readMode      = flag.String("reads", "index", "how the leader confirms a read: index or lease")
+	joins         = flag.Int("joins", 0, "how often this node has joined as a new member; if not 0, -peers is ignored")
+	listenAddr    = flag.String("listen", "", "address for the other nodes; only with -joins")
 )
+
+var started = time.Now()
+
+func uptime() time.Duration {
+	return time.Since(started)
+}
 
 func check(err error) {
 	if err != nil {
@@ -28,11 +38,13 @@ func check(err error) {
 	}
 }
 
-func parseFlags() (addresses []string) {
+func parseFlags() (self member, initial members) {
 	flag.Parse()
-	addresses = strings.Split(*peerList, ",")
+	addresses := strings.Split(*peerList, ",")
 	switch {
-	case *peerList == "" || *id < 1 || *id > len(addresses):
+	case *joins < 0 || (*joins > 0) != (*listenAddr != ""):
+		log.Fatal("a new member needs both -listen and a positive -joins")
+	case *id < 1 || *id >= idsPerJoin || *joins == 0 && (*peerList == "" || *id > len(addresses)):
 		log.Fatal("-id must be a position in -peers")
 	case *readMode != "index" && *readMode != "lease":
 		log.Fatal("-reads must be index or lease")
@@ -40,7 +52,11 @@ func parseFlags() (addresses []string) {
 		log.Fatal("-max-entries must be at least 1, and -snapshot-every at least 0")
 	}
 	checkBug()
-	return addresses
+	if *joins > 0 {
+		return member{*joins*idsPerJoin + *id, *listenAddr}, nil
+	}
+	initial = numbered(addresses)
+	return initial[*id-1], initial
 }
 
 // flush releases the output of one event, after the state that the output depends on is durable.
@@ -54,6 +70,7 @@ func flush(n *node, network *transport) {
 }
 
 func release(n *node, network *transport) {
+	network.register(n.members...)
 	for _, m := range n.messages {
 		network.send(m)
 	}
@@ -65,10 +82,11 @@ func release(n *node, network *transport) {
 
 func main() {
 	log.SetFlags(log.Lmicroseconds)
-	addresses := parseFlags()
+	self, initial := parseFlags()
 	rand.Seed(time.Now().UnixNano() + int64(*id))
-	n := newNode(*id, len(addresses), *dataDir)
-	network := listen(*id, addresses)
+	n := newNode(self.ID, initial, *dataDir)
+	network := listen(self.Address)
+	network.register(initial...)
 	requests := make(chan request)
 	go serveClients(*httpAddr, requests)
 	ticker := time.NewTicker(tickInterval)
@@ -77,12 +95,13 @@ func main() {
 		case <-ticker.C:
 			n.tick()
 		case m := <-network.inbox:
-			n.receive(m)
+			if network.accepts(m, n.id) {
+				n.receive(m)
+			}
 		case r := <-requests:
-			n.submit(r)
+			n.serve(r)
 		}
-		n.apply()
-		n.serveReads()
+		n.finishEvent()
 		flush(n, network)
 	}
 }

@@ -56,7 +56,7 @@ type node struct {
 	id, quorum int
 	peers      []*peer
 	storage    *storage
-	started    time.Time
+	membership
 
 	term, vote int
 	log        raftLog
@@ -69,23 +69,20 @@ type node struct {
 
 	commit, applied int
 	data            registers
+	sessions        sessions
 
 	termStart int // The index of the leader's empty entry.
 	round     int
 	writes    map[int]pendingWrite // By log index.
 	reads     []pendingRead
+	transfer  transfer
 
 	messages  []message
 	responses []response
 }
 
-func newNode(id, size int, dir string) *node {
-	n := &node{id: id, quorum: size/2 + 1, started: time.Now(), writes: map[int]pendingWrite{}}
-	for other := 1; other <= size; other++ {
-		if other != id {
-			n.peers = append(n.peers, &peer{id: other})
-		}
-	}
+func newNode(id int, initial members, dir string) *node {
+	n := &node{id: id, membership: membership{initialMembers: initial}, writes: map[int]pendingWrite{}}
 	var state hardState
 	n.storage, state, n.log = openStorage(dir)
 	n.term = state.Term
@@ -93,6 +90,7 @@ func newNode(id, size int, dir string) *node {
 	n.commit = n.log.snapshot.Index
 	n.applied = n.log.snapshot.Index
 	n.data = n.log.snapshot.Data.clone()
+	n.restoreSessionsAndMembers()
 	// The previous process may have granted a lease just before it ended.
 	n.embargoEnd = n.now() + voteEmbargo
 	if *bug == "lease-forgotten" {
@@ -105,7 +103,7 @@ func newNode(id, size int, dir string) *node {
 
 // now reads the monotonic clock.
 func (n *node) now() time.Duration {
-	return time.Since(n.started)
+	return uptime()
 }
 
 func (n *node) hardState() hardState {
@@ -121,9 +119,9 @@ func (n *node) respond(r request, o outcome, value string) {
 	n.responses = append(n.responses, response{r.client, result{o, value}})
 }
 
-// countNodes counts this node and the peers that satisfy a condition.
+// countNodes counts the peers that satisfy a condition, and this node if it is a member.
 func (n *node) countNodes(condition func(*peer) bool) int {
-	count := 1
+	count := len(n.members) - len(n.peers)
 	for _, p := range n.peers {
 		if condition(p) {
 			count++
@@ -141,13 +139,14 @@ func (n *node) resetTimer() {
 
 func (n *node) tick() {
 	n.elapsed++
+	n.tickTransfer()
 	if n.role == leader {
 		if n.elapsed >= heartbeatTicks {
 			n.elapsed = 0
 			n.broadcast(*maxEntries)
 		}
 	} else if n.elapsed >= n.timeout && !n.isUnderEmbargo() {
-		n.startPreVote()
+		n.campaign()
 	}
 }
 
@@ -173,19 +172,22 @@ func (n *node) receive(m message) {
 	}
 	if m.Term < n.term {
 		switch m.Type {
-		case preVoteRequest, voteRequest, appendRequest, snapshotRequest:
+		case preVoteRequest, voteRequest, transferVoteRequest, appendRequest, snapshotRequest:
 			n.send(m.From, message{Type: staleResponse, Term: n.term})
 		}
 		return
 	}
 	switch m.Type {
 	case preVoteRequest:
+		n.learnTermFromNonMember(m)
 		n.handlePreVote(m)
 	case preVoteResponse:
 		if n.role == preCandidate && m.OK && m.Term == n.term+1 {
 			n.countVote(m.From)
 		}
-	case voteRequest:
+	case timeoutNow:
+		n.handleTimeoutNow()
+	case voteRequest, transferVoteRequest:
 		n.handleVote(m)
 	case voteResponse:
 		if n.role == candidate && m.OK {
@@ -217,8 +219,17 @@ func (n *node) submit(r request) {
 	case r.Op == "read":
 		n.startRead(r)
 	default:
-		n.startWrite(r)
+		n.startUpdate(r)
 	}
+}
+
+// finishEvent follows each tick, message and request.
+func (n *node) finishEvent() {
+	n.apply()
+	n.updateMembers()
+	n.serveReads()
+	n.continueTransfer()
+	n.stepDownIfRemoved()
 }
 
 // Elections
@@ -271,13 +282,13 @@ func (n *node) startPreVote() {
 	n.requestVotes(preVoteRequest, n.term+1)
 }
 
-func (n *node) startElection() {
+func (n *node) startElection(kind string) {
 	n.role = candidate
 	n.term++
 	n.vote = n.id
 	n.storage.saveState(n.hardState())
 	log.Printf("candidate in term %d", n.term)
-	n.requestVotes(voteRequest, n.term)
+	n.requestVotes(kind, n.term)
 }
 
 func (n *node) requestVotes(kind string, term int) {
@@ -291,11 +302,11 @@ func (n *node) requestVotes(kind string, term int) {
 
 func (n *node) countVote(from int) {
 	n.votes[from] = true
-	if len(n.votes) < n.quorum {
+	if n.members.count(n.votes) < n.quorum {
 		return
 	}
 	if n.role == preCandidate {
-		n.startElection()
+		n.startElection(voteRequest)
 	} else {
 		n.becomeLeader()
 	}
@@ -371,6 +382,7 @@ func (n *node) becomeLeader() {
 func (n *node) propose(c command) {
 	e := entry{n.log.lastIndex() + 1, n.term, c}
 	n.log.put(e)
+	n.updateMembers()
 	n.broadcast(*maxEntries)
 	n.advanceCommit()
 	if *bug == "leader-log-not-stored" {
@@ -526,6 +538,7 @@ func (n *node) handleSnapshot(m message) {
 		data = n.data
 	}
 	n.data = data
+	n.restoreSessionsAndMembers()
 	for index, w := range n.writes {
 		if index <= s.Index {
 			n.respond(w.request, unknown, "")
@@ -563,7 +576,8 @@ func (n *node) apply() {
 	for n.applied < min(n.commit, n.log.lastIndex()) {
 		n.applied++
 		e := n.log.at(n.applied)
-		outcome := n.data.execute(e.command)
+		n.applyMembers(e.command)
+		outcome := n.sessions.executeOnce(e.command, n.data)
 		if w, ok := n.writes[e.Index]; ok {
 			if *bug == "index-without-term" {
 				w.term = e.Term
@@ -575,7 +589,7 @@ func (n *node) apply() {
 			delete(n.writes, e.Index)
 		}
 		if *snapshotEvery > 0 && n.applied-n.log.snapshot.Index >= *snapshotEvery {
-			n.compact(snapshot{e.Index, e.Term, n.data.clone()})
+			n.compact(n.newSnapshot())
 			n.storage.saveAll(n.hardState(), n.log)
 		}
 	}
@@ -583,7 +597,8 @@ func (n *node) apply() {
 
 func (n *node) hasLease() bool {
 	now := n.now()
-	return *readMode == "lease" && n.countNodes(func(p *peer) bool { return now < p.leaseEnd }) >= n.quorum
+	grants := n.countNodes(func(p *peer) bool { return now < p.leaseEnd })
+	return *readMode == "lease" && n.mayUseLease() && grants >= n.quorum
 }
 
 func (n *node) startRead(r request) {

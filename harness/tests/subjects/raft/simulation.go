@@ -1,13 +1,14 @@
-//go:build ignore
+//go:build simulation
 
-// A deterministic simulation of three nodes with the default settings, which classifies a mutant without the harness.
+// A deterministic simulation of a cluster, which classifies a mutant or a planted bug without the harness.
 // It replaces main.go, http.go and storage.go, and prints how many trials showed each class of ../README.md:
 //
-//	go run simulation.go raft.go log.go bugs.go transport.go
+//	go run -tags simulation .
 package main
 
 import (
 	"encoding/json"
+	"flag"
 	"io"
 	"log"
 	"math"
@@ -18,18 +19,26 @@ import (
 )
 
 const (
-	size         = 3
+	sizeMax      = 5
 	tickMs       = 20
 	tickInterval = tickMs * time.Millisecond
 	fairMs       = 60_000
 	retryMs      = 200
-	// No trial begins after this many events. An event counts several times if it is slow.
-	eventBudget = 1_000_000
 )
 
-func pointer[T any](value T) *T { return &value }
+var (
+	snapshotEvery = flag.Int("snapshot-every", 8, "as in the server")
+	maxEntries    = flag.Int("max-entries", 4, "as in the server")
+	readMode      = flag.String("reads", "index", "as in the server")
+	isOperated    = flag.Bool("operated", false, "add retries, transfers, requested snapshots and membership changes")
+	reorders      = flag.Bool("reorder", false, "reorder and duplicate messages, and keep them across restarts")
+	// An event counts several times if it is slow.
+	eventBudget = flag.Int("events", 1_000_000, "begin no trial after this many events")
+)
 
-var snapshotEvery, maxEntries, readMode = pointer(8), pointer(4), pointer("index")
+var size, nowMs int
+
+func uptime() time.Duration { return time.Duration(nowMs) * time.Millisecond }
 
 func check(error) {}
 
@@ -89,10 +98,11 @@ type result struct {
 type request struct {
 	command
 	client chan result // Only identifies the call.
+	member member
 }
 
 type call struct {
-	command
+	request
 	start int
 }
 
@@ -119,24 +129,38 @@ func isLinearizable(zones map[string]*zone) bool {
 
 // Trials
 
-// A link keeps the order of its messages, and delivers at most one in a millisecond.
+// A link delivers at most one message in a millisecond.
 type link struct {
 	queue       []message
 	lossPercent int
 	isHeld      bool
 	delayMaxMs  int
 	nextMs      int
+	late        []message
 }
 
+// reorder shuffles the queue, and exchanges messages with a pool of copies from any earlier time.
+func (l *link) reorder() {
+	l.late = append(l.late, l.queue...)
+	for left := min(len(l.late), 3); left > 0; left-- {
+		l.queue = append(l.queue, l.late[rand.Intn(len(l.late))])
+	}
+	rand.Shuffle(len(l.queue), func(i, j int) { l.queue[i], l.queue[j] = l.queue[j], l.queue[i] })
+}
+
+// The arrays of a trial are indexed by position, which is also the ID of a node until it rejoins.
 type trial struct {
-	nowMs    int
-	nodes    [size + 1]*node // A killed node is nil.
-	isPaused [size + 1]bool
-	links    [size + 1][size + 1]link
+	operator
+	clients  [4]client
+	nodes    [sizeMax + 1]*node // A killed node is nil.
+	isPaused [sizeMax + 1]bool
+	links    [sizeMax + 1][sizeMax + 1]link
 	calls    map[chan result]call
 	zones    []map[string]*zone // By key and value.
 	// The start of the latest call that has succeeded.
 	lastSuccess int
+	hasWrongCas bool
+	isFair      bool // The faults have ended.
 }
 
 var events int
@@ -147,13 +171,20 @@ func (t *trial) runs(id int) bool { return t.nodes[id] != nil && !t.isPaused[id]
 
 func (t *trial) start(id int) {
 	if t.nodes[id] == nil {
-		t.nodes[id] = newNode(id, size, strconv.Itoa(id))
+		var initial members
+		if t.joins[id] == 0 {
+			initial = numbered(make([]string, size))
+		}
+		t.nodes[id] = newNode(t.memberID(id), initial, strconv.Itoa(t.memberID(id)))
 	}
 	t.isPaused[id] = false
 }
 
 func (t *trial) kill(id int) {
 	t.nodes[id] = nil
+	if *reorders {
+		return
+	}
 	for from := range t.links {
 		t.links[from][id].queue = nil
 	}
@@ -163,21 +194,32 @@ func (t *trial) kill(id int) {
 func (t *trial) finishEvent(n *node) {
 	// A node scans its backlog in most events.
 	events += 1 + (len(n.reads)+len(n.log.entries))/16
-	n.apply()
-	n.serveReads()
+	n.finishEvent()
+	t.observeMembers(n)
 	for _, m := range n.messages {
-		l := &t.links[n.id][m.To]
-		if t.nodes[m.To] != nil && len(l.queue) < queueLength && rand.Intn(100) >= l.lossPercent {
+		l := &t.links[position(n.id)][position(m.To)]
+		if t.nodes[position(m.To)] != nil && len(l.queue) < queueLength && rand.Intn(100) >= l.lossPercent {
 			l.queue = append(l.queue, m)
 		}
 	}
 	for _, r := range n.responses {
 		if c, ok := t.calls[r.client]; ok {
 			delete(t.calls, r.client)
-			t.record(c, r.result)
+			t.complete(c, r.result)
 		}
 	}
 	n.messages, n.responses = n.messages[:0], n.responses[:0]
+}
+
+func (t *trial) complete(c call, r result) {
+	switch {
+	case c.Client != "":
+		t.completeAttempt(c, r)
+	case c.Op == "read" || c.Op == "write":
+		t.record(c, r)
+	case c.Op == "remove" && r.outcome == succeeded:
+		t.removed = append(t.removed, c.member)
+	}
 }
 
 func (t *trial) record(c call, r result) {
@@ -200,34 +242,45 @@ func (t *trial) record(c call, r result) {
 }
 
 func (t *trial) submit(id int, op string, key int) {
-	if !t.runs(id) {
-		return
+	if t.runs(id) {
+		t.send(id, t.newCall(op, key))
 	}
+}
+
+func (t *trial) newCall(op string, key int) call {
 	events++
-	r := request{command{Op: op, Key: strconv.Itoa(key)}, make(chan result)}
+	r := request{command: command{Op: op, Key: strconv.Itoa(key)}}
 	if op == "write" {
 		r.Value = strconv.Itoa(events)
 		t.zones[key][r.Value] = &zone{firstEnd: math.MaxInt, lastStart: events}
 	}
-	t.calls[r.client] = call{r.command, events}
-	t.nodes[id].submit(r)
+	return call{r, events}
+}
+
+func (t *trial) send(id int, c call) {
+	c.client = make(chan result)
+	t.calls[c.client] = c
+	t.nodes[id].serve(c.request)
 	t.finishEvent(t.nodes[id])
 }
 
 func (t *trial) passMillisecond() {
-	t.nowMs++
+	nowMs++
 	for id, n := range t.nodes {
 		if !t.runs(id) {
 			continue
 		}
-		if (t.nowMs+7*id)%tickMs == 0 {
+		if (nowMs+7*id)%tickMs == 0 {
 			n.tick()
 			t.finishEvent(n)
 		}
 		for from := 1; from <= size; from++ {
-			if l := &t.links[from][id]; len(l.queue) > 0 && !l.isHeld && t.nowMs >= l.nextMs {
-				n.receive(l.queue[0])
-				l.queue, l.nextMs = l.queue[1:], t.nowMs+rand.Intn(l.delayMaxMs+1)
+			if l := &t.links[from][id]; len(l.queue) > 0 && !l.isHeld && nowMs >= l.nextMs {
+				if l.queue[0].To == n.id {
+					t.disturbTransfer(l.queue[0])
+					n.receive(l.queue[0])
+				}
+				l.queue, l.nextMs = l.queue[1:], nowMs+rand.Intn(l.delayMaxMs+1)
 				t.finishEvent(n)
 			}
 		}
@@ -255,9 +308,12 @@ func (t *trial) disturb() {
 	for from := 1; from <= size; from++ {
 		for to := 1; to <= size; to++ {
 			l := &t.links[from][to]
-			*l = link{queue: l.queue, lossPercent: choose(0, 0, 0, 30), delayMaxMs: choose(2, 2, 20, 100)}
+			*l = link{queue: l.queue, late: l.late, lossPercent: choose(0, 0, 0, 30), delayMaxMs: choose(2, 2, 20, 100)}
 			if from == isolated || to == isolated || rand.Intn(8) == 0 {
 				l.isHeld, l.lossPercent = true, choose(0, 100)
+			}
+			if *reorders {
+				l.reorder()
 			}
 			if rand.Intn(6) == 0 {
 				l.queue = l.queue[:rand.Intn(len(l.queue)+1)]
@@ -272,6 +328,10 @@ func (t *trial) disturb() {
 		if rand.Intn(callEveryMs) == 0 {
 			t.submit(1+rand.Intn(size), []string{"read", "write"}[rand.Intn(2)], rand.Intn(len(t.zones)))
 		}
+		if *isOperated {
+			t.runClients()
+			t.operate()
+		}
 		t.passMillisecond()
 	}
 }
@@ -285,19 +345,19 @@ func (t *trial) count(r role) (count int) {
 	return count
 }
 
-// silence pauses one node, and gives the other nodes a fair network.
-func (t *trial) silence(silent int) {
+// silence pauses some nodes, and gives the other nodes a fair network.
+func (t *trial) silence(isSilent [sizeMax + 1]bool) {
 	for from := 1; from <= size; from++ {
 		t.start(from)
 		for to := 1; to <= size; to++ {
 			l := &t.links[from][to]
 			*l = link{queue: l.queue, delayMaxMs: 2}
-			if from == silent || to == silent {
+			if isSilent[from] || isSilent[to] {
 				l.isHeld, l.lossPercent = true, 100
 			}
 		}
 	}
-	t.isPaused[silent] = true
+	t.isPaused, t.isFair = isSilent, true
 }
 
 // serves retries a call at every running node, and says whether one attempt succeeded within the fair period.
@@ -315,10 +375,16 @@ func (t *trial) serves(op string, key int) bool {
 func runTrial(counts map[string]int) {
 	disks = map[string]*storage{}
 	t := trial{calls: map[chan result]call{}}
+	nowMs = 0
+	t.operator = newOperator()
 	for keys := choose(2, 4, 12); keys > 0; keys-- {
 		t.zones = append(t.zones, map[string]*zone{"null": {}})
 	}
 	defer func() {
+		t.countReplacements(counts)
+		if t.hasWrongCas {
+			counts["wrong-cas"]++
+		}
 		if recover() != nil {
 			counts["crash"]++
 		}
@@ -332,8 +398,8 @@ func runTrial(counts map[string]int) {
 	for left := rand.Intn(30); left > 0; left-- {
 		t.disturb()
 	}
-	for _, silent := range rand.Perm(size) {
-		t.silence(silent + 1)
+	for _, first := range rand.Perm(size) {
+		t.silence(t.minority(first))
 		if !t.serves("write", 0) {
 			counts["stall"]++
 			return
@@ -348,11 +414,17 @@ func runTrial(counts map[string]int) {
 }
 
 func main() {
+	flag.IntVar(&size, "nodes", 3, "number of nodes, from 3 to 5")
+	flag.Parse()
+	checkBug()
+	if size < 3 || size > sizeMax {
+		log.Fatal("-nodes must be from 3 to 5")
+	}
 	log.SetOutput(io.Discard)
 	rand.Seed(1)
 	counts := map[string]int{}
 	// A hundred finds are enough for a frequency.
-	for events < eventBudget && counts["crash"]+counts["stall"]+counts["read-stall"] < 100 {
+	for events < *eventBudget && counts["crash"]+counts["stall"]+counts["read-stall"] < 100 {
 		counts["trials"]++
 		runTrial(counts)
 	}
