@@ -47,14 +47,14 @@ use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
 use crate::network::Network;
 use crate::threads::lock;
-use descriptor::{MemberChange, NodeInfo, ReadyProbe, System};
+use descriptor::{NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
 use node::Node;
 
 use crate::machine::{NodeClock, NodeDisk};
 use crate::site::Site;
 use regex::bytes::Regex as LinePattern;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -353,27 +353,6 @@ impl Cluster {
         }
     }
 
-    /// Queries the node `asked` for the members of the system. Returns a map from node name to the
-    /// system's ID for that member.
-    ///
-    /// # Errors
-    /// If the node is not up or returns no member list, or if the descriptor has no
-    /// `[node.member]`.
-    pub async fn members(&self, asked: &str) -> Result<BTreeMap<String, String>, Error> {
-        self.shared.members(self.known_index(asked)?).await
-    }
-
-    /// Asks the node `asked` to remove `node`, which has the member ID `id`. Success only means that the
-    /// request was accepted. Poll [`Cluster::members`] to see the change take effect.
-    ///
-    /// # Errors
-    /// As [`Cluster::members`]. The removal may take effect despite an error.
-    pub async fn remove_member(&self, asked: &str, node: &str, id: &str) -> Result<(), Error> {
-        let (asked, node) = (self.known_index(asked)?, self.known_index(node)?);
-        let change = MemberChange::Remove(id);
-        self.shared.change_members(asked, node, change).await
-    }
-
     /// The version that a node runs, or will run at its next start. `None` if the descriptor has no versions
     /// or there is no such node.
     pub fn version(&self, node: &str) -> Option<String> {
@@ -418,48 +397,6 @@ impl Cluster {
         let index = self.index_to_start(node)?;
         let shared = Arc::clone(&self.shared);
         run_to_completion(async move { shared.start_and_kill(index, after).await }).await
-    }
-
-    /// Asks the node `asked` to add `node` as a member.
-    ///
-    /// # Errors
-    /// As [`Cluster::remove_member`].
-    pub async fn add_member(&self, asked: &str, node: &str) -> Result<(), Error> {
-        let (asked, node) = (self.known_index(asked)?, self.known_index(node)?);
-        self.shared.change_members(asked, node, MemberChange::Add).await
-    }
-
-    /// Increments a node's `{joins}` counter. Call this before adding the node as a new member, so that
-    /// a lagging node does not mistake it for the removed member.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn count_join(&self, node: &str) {
-        self.node(node).count_join();
-    }
-
-    /// Sets whether a node may exit by itself without being reported by [`Cluster::exits`]. Some systems
-    /// exit when they learn that they are no longer a member.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn allow_exit(&self, node: &str, is_allowed: bool) {
-        self.node(node).lock().may_exit = is_allowed;
-    }
-
-    /// Deletes a node's data. From now on the node starts as a new member of a cluster that consists of
-    /// `members`, which includes the node itself.
-    ///
-    /// # Errors
-    /// If the node is not down, or its data cannot be deleted.
-    pub async fn reset_as_new_member(&self, node: &str, members: Vec<String>) -> Result<(), Error> {
-        let index = self.known_index(node)?;
-        let state = self.state(node);
-        if state != NodeState::Down {
-            return Err(failure!("{node} is {state}"));
-        }
-        let reset = self.shared.reset_as_new_member(index, members).await;
-        reset.context(format_args!("{node}"))
     }
 
     /// Returns the channel on which unexpected exits are reported.

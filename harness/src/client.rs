@@ -7,6 +7,7 @@
 //!
 //! Read next: `protocol` for the wire protocols, `workload` for the behaviour that depends on the workload, and
 //! `faults` for clients that are paused or killed. `subscription` has the clients that only receive events.
+//! `retries` and `operator` are for descriptors with these keys.
 
 mod connection;
 mod earlier_runs;
@@ -14,8 +15,10 @@ mod exchange;
 mod failure;
 mod faults;
 mod numbers;
+mod operator;
 mod outcome;
 mod protocol;
+mod retries;
 mod spec;
 mod stepped;
 mod subscription;
@@ -25,10 +28,12 @@ pub use earlier_runs::KeyShift;
 pub use exchange::Exchange;
 pub use failure::Failure;
 pub use faults::FaultControls;
+pub use operator::operate;
 pub use protocol::program::ClientProgram;
 pub use protocol::shell_command;
 pub use protocol::stream::Ended;
 pub use protocol::text::Framing;
+pub use retries::{Retries, RetryControl};
 pub use spec::ClientSpec;
 pub use stepped::StepSignal;
 pub use subscription::{Subscription, SubscriptionSource};
@@ -68,6 +73,8 @@ pub struct Client {
     ends: u64,
     /// Ends the next operation early; see [`Client::perform_until`].
     give_up: Option<tokio::sync::oneshot::Receiver<()>>,
+    /// When the client sends an update again, if the descriptor allows that.
+    pub retries: Retries,
 }
 
 impl Client {
@@ -95,6 +102,7 @@ impl Client {
             fault_control,
             ends: 0,
             give_up: None,
+            retries: Retries::Never,
         })
     }
 

@@ -23,6 +23,7 @@ mod load_average;
 mod observations;
 mod old_state;
 pub mod open_files;
+mod operator;
 mod primary_monitor;
 mod program;
 mod rounds;

@@ -4,14 +4,15 @@
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
 //! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours,
-//! `keys` for the names of keys, `text`
-//! for the numbered list, `ending` for stalls and crashes. `render::html::stepped` draws the diagram.
+//! `keys` for the names of keys, `text` for the numbered list, `operator` for its requests, `ending` for stalls and
+//! crashes. `render::html::stepped` draws the diagram.
 
 mod check;
 mod ending;
 mod json;
 pub mod keys;
 mod labels;
+mod operator;
 mod outline;
 mod text;
 mod values;
@@ -26,7 +27,7 @@ use labels::Labels;
 use regex::Regex;
 use std::collections::HashMap;
 use std::sync::LazyLock;
-use steps::{Action, Anomaly, Call, Crash, Fate, LogLine, Message, Outcome, Reign, Trace};
+use steps::{Action, Anomaly, Attempt, Call, Crash, Fate, LogLine, Message, Outcome, Reign, Trace};
 use values::Values;
 
 /// Maximum length of the name of a node or a function.
@@ -47,8 +48,6 @@ pub struct Story<'a> {
     /// The late messages and duplicates of a violation, whether or not they were tested.
     anomalies: Vec<Anomaly>,
     reigns: Vec<Reign>,
-    /// For each step, whether it is folded.
-    folds: Vec<bool>,
     /// How many log lines have each [`wording`].
     log_wordings: HashMap<String, usize>,
     /// For each step, the messages that nodes sent in it.
@@ -69,10 +68,7 @@ impl<'a> Story<'a> {
     /// `None` if the trace is damaged. Values that are also in `headline` get their colours in that order.
     pub fn new(trace: &'a Trace, headline: &[&serde_json::Value]) -> Option<Story<'a>> {
         check(trace).ok()?;
-        let mut labels = Labels::new(trace);
-        for text in &mut labels.texts {
-            *text = keys::shorten(trace, text);
-        }
+        let labels = Labels::new(trace);
         let mut broadcasts: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let mut loopbacks: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let content = |index: usize| &labels.texts[index];
@@ -102,9 +98,9 @@ impl<'a> Story<'a> {
         for line in trace.steps.iter().flat_map(|step| &step.log) {
             *log_wordings.entry(wording(&line.text)).or_default() += 1;
         }
-        let mut story = Story {
+        Some(Story {
             reigns: steps::reigns(trace),
-            folds: Vec::new(),
+
             log_wordings,
             trace,
             labels,
@@ -116,9 +112,7 @@ impl<'a> Story<'a> {
             },
             broadcasts,
             loopbacks,
-        };
-        story.folds = story.find_folds();
-        Some(story)
+        })
     }
 
     /// `14 steps, 12 messages delivered`. Loopback messages are not counted.
@@ -141,8 +135,6 @@ impl<'a> Story<'a> {
             .iter()
             .any(|it| it.is_needed.is_none())
             .then(|| untested.to_owned());
-        let folded = "Routine steps, such as heartbeats, carry no marked value and end no call. The report's text has \
-                      them in full.";
         let unfinished =
             "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it.";
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
@@ -152,7 +144,6 @@ impl<'a> Story<'a> {
             .chain((!self.trace.spinning.is_empty()).then(|| spinning.to_owned()))
             .chain(keys::note(self.trace))
             .chain(untested)
-            .chain(self.folds.contains(&true).then(|| folded.to_owned()))
             .chain(self.labels.notes.clone())
             .collect()
     }
@@ -271,6 +262,11 @@ impl<'a> Story<'a> {
     pub fn request(&self, step: usize) -> Vec<Span> {
         let call = self.trace.calls.iter().find(|call| call.started == step);
         match (call, self.trace.steps[step].action) {
+            (_, Action::Fill { count, .. }) => vec![Span::plain(counted(count, "write"))],
+            (_, Action::Operate { .. }) => vec![Span::plain(self.operator_request(step))],
+            (Some(call), _) if call.attempt == Attempt::Retry => {
+                [self.invocation_of(call), vec![Span::new(" again", Style::Fault)]].concat()
+            }
             (Some(call), _) => self.invocation_of(call),
             (None, Action::Propose { value, .. }) => self.invocation("propose", None, Some(&value.into())),
             (None, _) => self.invocation("read", None, None),
@@ -303,6 +299,25 @@ impl<'a> Story<'a> {
         calls.filter(move |call| call.ended == Some(step) && call.outcome != Outcome::Pending)
     }
 
+    /// The responses to clients and to the operator in a step, each with its node.
+    pub fn responses(&self, step: usize) -> Vec<(usize, Vec<Span>)> {
+        let to_clients = self
+            .ended_calls(step)
+            .map(|call| (call.node, self.response(call)));
+        let to_operator = self.operator_responses(step).into_iter();
+        to_clients
+            .chain(to_operator.map(|(node, text)| (node, vec![Span::plain(text)])))
+            .collect()
+    }
+
+    /// Says which nodes take part in a fill.
+    pub fn fill_note(&self, step: usize) -> String {
+        format!(
+            "{} exchange all messages",
+            self.names(self.trace.steps[step].waiting.iter().copied())
+        )
+    }
+
     /// `propose(135) returns 139`
     pub fn response(&self, call: &Call) -> Vec<Span> {
         let mut spans = self.invocation_of(call);
@@ -315,6 +330,7 @@ impl<'a> Story<'a> {
             Outcome::Ok(_) if call.argument.is_some() => " succeeds",
             Outcome::Ok(_) => " returns no value",
             Outcome::Fail => " fails",
+            Outcome::Info if call.attempt == Attempt::ResponseLost => " loses its response",
             Outcome::Info | Outcome::Pending => " ends, outcome unknown",
         }));
         if let Outcome::Ok(value) = &call.outcome

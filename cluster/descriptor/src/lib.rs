@@ -25,6 +25,7 @@ mod node_info;
 mod node_names;
 mod one_or_list;
 mod operations;
+mod operator;
 mod pattern;
 mod peer_list;
 mod placeholders;
@@ -65,6 +66,7 @@ pub use node::{CommandLine, NodeRecipe, NodeVariables, PORTS_MAX, TLS_DIRECTORY}
 pub use node_info::NodeInfo;
 pub use node_names::{NODES_MAX, NodeNames, ROLE_NAMES, check_node_name};
 pub use operations::Operations;
+pub use operator::OperatorRequest;
 pub use pattern::compile_pattern;
 pub use peer_list::PeerList;
 pub use protocols::connector::HttpRequest;
@@ -160,6 +162,13 @@ pub struct System {
     /// Workloads by name. Each has an operation for every function, or a client program.
     #[serde(default, rename = "workload")]
     pub workloads: BTreeMap<String, WorkloadRecipe>,
+    /// Requests of an operator by name, such as a transfer of the leadership or a snapshot. Any node may get them at any
+    /// time. {member} {member_index} {member_index0} {member_ip} {member_joins} stand for another node.
+    #[serde(default)]
+    pub operator: BTreeMap<String, Operation>,
+    /// The same requests, ready to be sent.
+    #[serde(skip)]
+    pub operator_requests: Vec<OperatorRequest>,
     /// Directory of the descriptor, for `{dir}`. Empty if the descriptor is not a file.
     #[serde(skip)]
     pub dir: String,
@@ -227,10 +236,12 @@ impl System {
             .workloads
             .values()
             .flat_map(|workload| workload.operations.values());
-        operations.filter_map(|operation| match operation {
-            Operation::Text(operation) => Some(operation),
-            _ => None,
-        })
+        operations
+            .chain(self.operator.values())
+            .filter_map(|operation| match operation {
+                Operation::Text(operation) => Some(operation),
+                _ => None,
+            })
     }
 
     /// The system's guarantees for the objects of a workload. A variant inherits the guarantees that it does
@@ -258,11 +269,7 @@ impl System {
             return Ok(Some(Operations::Program(client.clone())));
         }
         let operations = Operations::new(recipe.operations.clone(), self.node.database.as_ref())?;
-        if operations.need_port() && !self.node.has_ports() {
-            return Err(invalid!(
-                "a request goes to {{port}}, the first of `ports` in [node], which is missing"
-            ));
-        }
+        self.check_port(&operations)?;
         let has_list = operations.uses(RequestVariable::Peers) || operations.uses(RequestVariable::Others);
         if has_list && self.peer_format(workload).needs_port() && !self.node.has_ports() {
             return Err(invalid!(
@@ -270,6 +277,15 @@ impl System {
             ));
         }
         Ok(Some(operations))
+    }
+
+    fn check_port(&self, operations: &Operations) -> Result<(), Invalid> {
+        if operations.need_port() && !self.node.has_ports() {
+            return Err(invalid!(
+                "a request goes to {{port}}, the first of `ports` in [node], which is missing"
+            ));
+        }
+        Ok(())
     }
 }
 
@@ -346,9 +362,11 @@ impl System {
         let secrets = when::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         captured::check(document.get_ref()).map_err(|(offset, reason)| at(offset, reason))?;
         let needed_values = captured::needed_values(document.get_ref());
+        let at_field = |(offset, field, reason)| error_at(position(&filled, offset), field, reason);
+        let operator_tables = operator::complete(document.get_mut()).map_err(at_field)?;
         plain_text::check(document.get_ref())
             .and_then(|()| workload::calls::check(document.get_ref()))
-            .map_err(|(offset, field, reason)| error_at(position(&filled, offset), field, reason))?;
+            .map_err(at_field)?;
         let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
         let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
         let nodes_offset = roles
@@ -375,6 +393,13 @@ impl System {
         system
             .join_roles()
             .map_err(|reason| at(nodes_offset, reason.to_string()))?;
+        for table in operator_tables {
+            let locate =
+                |reason: Invalid| at_field((table.offset, format!("operator.{}", table.name), reason.0));
+            system
+                .operator_requests
+                .push(table.request(&system).map_err(locate)?);
+        }
         Ok(System {
             text: text.to_owned(),
             secrets,

@@ -68,6 +68,12 @@ places! {
         Member = "member", MemberIndex = "member_index", MemberIp = "member_ip", MemberJoins = "member_joins",
         Id = "id",
     }
+    /// The requests of `[operator]`.
+    OperatorVariable {
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port", Dir = "dir",
+        Member = "member", MemberIndex = "member_index", MemberIndex0 = "member_index0", MemberIp = "member_ip",
+        MemberJoins = "member_joins", Request = "request", Peers = "peers", Harness = "harness", Brace = "brace",
+    }
     /// The expected values in an element of the member list.
     ElementVariable {
         Member = "member", MemberIndex = "member_index", MemberIp = "member_ip", MemberJoins = "member_joins",

@@ -104,7 +104,7 @@ impl Supported {
 }
 
 /// The names in braces, each with the offset of its opening brace.
-fn names_in(text: &str) -> impl Iterator<Item = (usize, &str)> {
+pub(crate) fn names_in(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let braces = text.match_indices('{').map(|(start, _)| start);
     let unescaped = braces.filter(|start| !text[..*start].ends_with('\\'));
     unescaped.filter_map(|start| Some((start, variable_name(&text[start..])?)))

@@ -85,6 +85,8 @@ pub struct WorkloadRecipe {
     pub values: Values,
     /// For decrees and registers: whether a read returns a node's own view, which may lag behind.
     pub reads_may_lag: bool,
+    /// Whether the system recognises a repeated update by its `{request}`, so that clients may retry.
+    pub retries: bool,
     /// For decrees: whether the nodes choose values that no client has proposed.
     pub own_values: bool,
     /// The format of `{peers}` in requests, if it differs from the format for the nodes.
@@ -92,6 +94,38 @@ pub struct WorkloadRecipe {
 }
 
 impl WorkloadRecipe {
+    /// The functions that a client may send again.
+    pub fn retried_functions(&self) -> Vec<String> {
+        let names_request = |operation: &Operation| match operation {
+            Operation::Http(operation) => operation.uses(RequestVariable::Request),
+            Operation::Resp(operation) => operation.uses(RequestVariable::Request),
+            Operation::Sql(operation) => operation.uses(RequestVariable::Request),
+            Operation::Text(operation) => operation.uses(RequestVariable::Request),
+        };
+        let retried = self
+            .operations
+            .iter()
+            .filter(|(f, it)| self.retries && *f != "read" && names_request(it));
+        retried.map(|(f, _)| f.clone()).collect()
+    }
+
+    fn check_retries(&self) -> Result<(), Invalid> {
+        let problem = if self.client.is_some() {
+            "is not for a `client` program, which can retry by itself"
+        } else if self.custom.is_none() && self.operations.contains_key("propose") {
+            "is not for decrees, where a second proposal does no harm"
+        } else if self.retried_functions().is_empty() {
+            "needs {request} in the requests of updates, so that the system can recognise them"
+        } else {
+            return Ok(());
+        };
+        if self.retries {
+            Err(invalid!("`retries` {problem}"))
+        } else {
+            Ok(())
+        }
+    }
+
     /// Refuses the outcome `mismatch` where no model would check it.
     fn check_mismatches(&self) -> Result<(), Invalid> {
         for (function, operation) in &self.operations {
@@ -252,6 +286,11 @@ impl JsonSchema for WorkloadRecipe {
                     "description": "For decrees and registers: whether a read returns a node's own view, which may lag behind.",
                     "type": "boolean",
                 },
+                "retries": {
+                    "description": "Whether the system applies an update only once if it gets the same {client} and {request} \
+                                    again, at any node. Clients then retry updates with an unknown outcome. Default: false.",
+                    "type": "boolean",
+                },
                 "own_values": {
                     "description": "For decrees: whether the nodes choose their own values, so that only agreement is checked.",
                     "type": "boolean",
@@ -338,6 +377,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "served_by" => recipe.served_by = table.next_value()?,
                 "values" => recipe.values = table.next_value()?,
                 "reads_may_lag" => recipe.reads_may_lag = table.next_value()?,
+                "retries" => recipe.retries = table.next_value()?,
                 "own_values" => recipe.own_values = table.next_value()?,
                 "peers" => recipe.peers = Some(table.next_value()?),
                 "redelivery" => recipe.promises.redelivery = Some(table.next_value()?),
@@ -371,6 +411,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
         }
         recipe.check_text_operations().map_err(A::Error::custom)?;
         recipe.check_mismatches().map_err(A::Error::custom)?;
+        recipe.check_retries().map_err(A::Error::custom)?;
         recipe.values.check().map_err(A::Error::custom)?;
         let promises = &recipe.promises;
         if promises.at_most_once == Some(true)

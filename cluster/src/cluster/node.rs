@@ -299,6 +299,12 @@ impl Node {
         Ok(())
     }
 
+    /// Makes the node one of the first members again.
+    pub fn forget_joins(&self) {
+        let mut lifecycle = self.lock();
+        (lifecycle.joins, lifecycle.join_command, lifecycle.joined) = (0, None, None);
+    }
+
     /// Restores the data directory to its state before the first start. Blocks.
     pub fn restore_data(
         &self,

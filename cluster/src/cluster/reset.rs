@@ -44,6 +44,7 @@ impl Cluster {
             let shared = Arc::clone(&self.shared);
             run_blocking(move || {
                 let node = &shared.nodes[index];
+                node.forget_joins();
                 let members = Membership::all(&shared.layout);
                 node.restore_data(&shared.spec, &shared.network, &members)?;
                 if is_recording {

@@ -3,13 +3,17 @@
 use super::protocol::{Call, EXTRA_RESPONSE_WAIT};
 use super::{Client, Outcome, SECRET_IN_RESPONSE};
 use anyhow::Result;
-use descriptor::RequestVariables;
+use descriptor::{OperatorRequest, RequestVariables};
 use serde_json::Value;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Number of the last request. All clients share the counter, so that a server that deduplicates requests
 /// never mistakes a new request for a retry.
 static LAST_REQUEST: AtomicU64 = AtomicU64::new(0);
+
+pub(super) fn next_request() -> u64 {
+    LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1
+}
 
 impl Client {
     /// Whether [`Client::move_to`] has an effect.
@@ -44,6 +48,17 @@ impl Client {
     }
 
     pub(super) async fn send(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
+        self.send_as(next_request(), f, key, argument).await
+    }
+
+    /// Sends a request with this number.
+    pub(super) async fn send_as(
+        &mut self,
+        number: u64,
+        f: &'static str,
+        key: u64,
+        argument: &Value,
+    ) -> Outcome {
         let keys = self.spec.keys;
         let key = keys.key(key);
         let call = Call {
@@ -51,13 +66,15 @@ impl Client {
             key,
             variables: RequestVariables {
                 node: self.spec.info(&self.node),
-                has_bare_strings: self.spec.decrees.is_some() || self.spec.has_model_program(),
+                has_bare_strings: self.spec.decrees.is_some()
+                    || self.spec.has_model_program()
+                    || f == OperatorRequest::FUNCTION,
                 ip: &self.ip,
                 addresses: &self.spec.addresses,
                 key: &key.to_string(),
                 value: &keys.argument(argument),
                 client: self.process,
-                request: keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
+                request: keys.key(number),
             },
             spec: &self.spec,
             client: self.fault_control.number,

@@ -39,6 +39,8 @@ pub struct ClientSpec {
     pub keys: KeyShift,
     /// Whether a read of a register first waits for its node to catch up.
     pub fences_reads: bool,
+    /// The functions whose repeated requests the system recognises.
+    pub retried_functions: Vec<String>,
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
     /// In stepped rounds: changes after each step. A client then waits for that instead of a time.

@@ -75,6 +75,7 @@ impl Client {
             Some(resources) => self.work(&resources, f, key).await,
             None if f == "propose" && self.spec.decrees.is_some() => self.propose(key, argument).await,
             None if f == "read" && self.spec.fences_reads => self.read_behind_fence(key).await,
+            None if self.may_retry(f) => self.send_with_retries(request).await,
             None => self.send(f, key, argument).await,
         }
     }

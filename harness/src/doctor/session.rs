@@ -226,6 +226,7 @@ impl Session {
             workload: workload.name.clone(),
             keeps_exchanges: true,
             fences_reads: false,
+            retried_functions: Vec::new(),
             backlog: Arc::default(),
             framing: Arc::default(),
             resources: None,

@@ -1,19 +1,23 @@
-//! Whether a run has stepped rounds, how long they last, and which faults they may use.
+//! Whether a run has stepped rounds, and how long they last.
 //!
-//! Read next: `crate::run::stepped` for the rounds themselves.
+//! Read next: `options` for the faults that they may use, `demands` for step files, `crate::run::stepped` for the rounds
+//! themselves.
 
+mod demands;
+mod options;
+
+pub use options::{breaks_connections, search_options};
+
+use super::Mode;
 use super::config::{RunConfig, StepsChoice};
-use super::workload::{Argument, Chosen, PlannedOperation, numbered};
-use super::{Mode, Plan};
+use super::workload::Chosen;
 use crate::model_program;
 use anyhow::{Result, bail};
 use checker::{Consistency, Model};
 use cluster::{Capabilities, Need};
-use descriptor::{NodeInfo, System};
-use nemesis::{Package, Target};
-use serde_json::Value;
+use descriptor::System;
 use std::time::Duration;
-use steps::{KEYS_PER_ROUND, Operation, Quorums, Script, Store};
+use steps::{KEYS_PER_ROUND, Script};
 
 /// The least time that timed rounds keep by default, and that the main phase of a system with keys keeps.
 const TIMED_ROUNDS_MIN: Duration = Duration::from_secs(5);
@@ -22,9 +26,6 @@ const MAIN_PHASE_MIN: Duration = Duration::from_secs(25);
 const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
 /// The keys of stepped rounds follow this number in a run of rounds, which has fewer timed rounds.
 const KEY_BASE_OF_ROUNDS: u64 = 10_000;
-
-/// The numbers of the operations of an own workload that the search uses as its updates.
-const OWN_UPDATES: std::ops::Range<u64> = 105..305;
 
 /// The largest key that a step file can ask for.
 const KEY_MAX: u64 = 1 << 52;
@@ -105,7 +106,7 @@ impl Stepping {
             bail!("stepped rounds need {obstacle} (`harness docs stepped-rounds`)");
         }
         if let Task::Replay(script) = &task {
-            script.check_calls(|operation| call_problem(inputs.chosen, operation))?;
+            script.check_demands(|demand| demands::problem(inputs.system, inputs.chosen, &demand))?;
         }
         Ok(Ok(Stepping {
             is_whole_run: matches!(task, Task::Replay(_)) || config.steps == StepsChoice::Only,
@@ -219,34 +220,6 @@ fn exception(config: &RunConfig, inputs: &Inputs<'_>) -> Option<Unstepped> {
     obstacle(inputs).map(Unfit).or(first)
 }
 
-/// The reason why a workload cannot perform an operation of a step file.
-fn call_problem(chosen: &Chosen, operation: &Operation) -> Option<String> {
-    let (kind, function) = (chosen.kind, operation.function.as_str());
-    let functions = kind.functions.iter().chain(kind.optional).copied();
-    let functions: Vec<&str> = functions.filter(|name| chosen.operations.has(name)).collect();
-    if kind.model == Model::Decree {
-        return Some("a decree has no \"call\"; use \"propose\" or \"read\"".to_owned());
-    }
-    if !functions.contains(&function) {
-        return Some(format!(
-            "the workload {} has no function {function:?}, only {}; correct \"f\", or pass another --workload",
-            chosen.name,
-            functions.join(", ")
-        ));
-    }
-    let is_pair = |values: &Vec<Value>| values.len() == 2 && values.iter().all(Value::is_u64);
-    let (is_valid, wanted) = match function {
-        _ if model_program::is_custom(kind.model) => return None,
-        "write" => (operation.argument.is_u64(), "an \"argument\" such as 111"),
-        "cas" => (
-            operation.argument.as_array().is_some_and(is_pair),
-            "an \"argument\" such as [111, 222]",
-        ),
-        _ => (operation.argument.is_null(), "no \"argument\""),
-    };
-    (!is_valid).then(|| format!("{function:?} takes {wanted}"))
-}
-
 /// The note for a run that cannot have stepped rounds.
 pub fn fallback(reason: &str) -> String {
     format!("the test has no stepped rounds, only timed faults, because {reason}")
@@ -295,144 +268,4 @@ fn obstacle(inputs: &Inputs<'_>) -> Option<&'static str> {
     } else {
         (inputs.nodes.len() < 2).then_some("at least two nodes")
     }
-}
-
-/// The operations of a store. Starts the model program, if there is one.
-fn store(plan: &Plan) -> Result<Store> {
-    if !model_program::is_custom(plan.kind.model) {
-        let has_cas = plan
-            .kind
-            .functions
-            .iter()
-            .chain(plan.kind.optional)
-            .any(|name| *name == "cas");
-        return Ok(Store::Registers {
-            has_cas: has_cas && plan.operations.has("cas"),
-        });
-    }
-    let request = |operation: PlannedOperation| match &operation.argument {
-        Argument::Fixed(argument) | Argument::Unnumbered(argument) => {
-            Some((operation.f.to_owned(), numbered(argument)))
-        }
-        _ => None,
-    };
-    let updates = Vec::from_iter(OWN_UPDATES.filter_map(|number| request(plan.workload.update(number)?)));
-    match plan.workload.read_only(1).and_then(request) {
-        Some(read) if !updates.is_empty() => Ok(Store::Objects { read, updates }),
-        Some(_) => bail!("the workload has only reads"),
-        None => bail!("the model does not name a function in `read_only` (`harness docs own-model`)"),
-    }
-}
-
-/// Whether the requested faults end connections between the nodes. A partition alone only delays their data.
-pub fn breaks_connections(config: &RunConfig) -> bool {
-    let resets = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "reset"));
-    has_fault(config, "kill") || has_fault(config, "terminate") || config.nemesis.packages.iter().any(resets)
-}
-
-/// Whether a kind of fault is not limited to a role, or the node has that role.
-fn is_exposed(plan: &Plan, kind: &str, node: &NodeInfo) -> bool {
-    plan.config
-        .nemesis
-        .roles
-        .get(kind)
-        .is_none_or(|role| node.is_named(role))
-}
-
-fn is_fixed_primary(plan: &Plan, node: &NodeInfo) -> bool {
-    plan.system
-        .node
-        .primary
-        .as_ref()
-        .is_some_and(|primary| primary.is_fixed)
-        && node.name == plan.nodes[0]
-}
-
-fn may_kill(plan: &Plan, node: &NodeInfo) -> bool {
-    let is_hit = |target: &Target| match target {
-        Target::One | Target::Minority | Target::Majority | Target::All => true,
-        Target::Node(name) => *name == node.name,
-        // No step asks the nodes for their primary.
-        Target::Primary => is_fixed_primary(plan, node),
-    };
-    let hits = |package: &Package| {
-        let Package::Process("kill", forms) = package else {
-            return false;
-        };
-        // Beside other forms, `steady` only sets their length.
-        let mut targeted = forms
-            .iter()
-            .filter(|form| forms.len() == 1 || form.name() != nemesis::package::process::STEADY);
-        targeted.any(|form| is_hit(&form.target))
-    };
-    is_exposed(plan, "kill", node) && plan.config.nemesis.packages.iter().any(hits)
-}
-
-/// The nodes that have to make progress while a partition silences the others. Clients need all `learners`.
-fn quorums(plan: &Plan, learners: &[usize]) -> Option<Quorums> {
-    let config = &plan.config;
-    // A proposal that starts its node cannot be repeated.
-    if !has_fault(config, "partition") || !config.evidence.counts("progress") || plan.operations.start_nodes()
-    {
-        return None;
-    }
-    let (all, setup) = (|| 0..plan.nodes.len(), plan.history_setup());
-    let role = |(names, needed): (&[String], usize)| {
-        (
-            all().filter(|&node| names.contains(&plan.nodes[node])).collect(),
-            needed,
-        )
-    };
-    let is_required = |node: &usize| {
-        let info = &plan.layout[*node];
-        learners.contains(node) || is_fixed_primary(plan, info) || !is_exposed(plan, "partition", info)
-    };
-    Some(Quorums {
-        roles: setup.quorum(&plan.nodes).into_iter().map(role).collect(),
-        required: all().filter(is_required).collect(),
-        failover_ms: plan
-            .system
-            .failover
-            .map_or(0, |failover| failover.0.as_millis() as u64),
-        must_reconnect: breaks_connections(config),
-    })
-}
-
-/// What the search may do. It always delays and loses messages; all other faults must be among the requested faults.
-///
-/// # Errors
-/// If an own workload lacks a read or an update.
-pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options> {
-    let (config, layout) = (&plan.config, &plan.layout);
-    let store = stepping.is_store.then(|| store(plan)).transpose()?;
-    let (read, update) = match &store {
-        Some(Store::Objects { read, updates }) => (read.0.as_str(), updates[0].0.as_str()),
-        _ => ("read", stepping.update),
-    };
-    let duplicates = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "duplicate"));
-    let indexes = |is_selected: &dyn Fn(&NodeInfo) -> bool| -> Vec<usize> {
-        (0..layout.len())
-            .filter(|index| is_selected(&layout[*index]))
-            .collect()
-    };
-
-    let readers = indexes(&|node| plan.operations.has(read) && node.serves(read));
-    let has_learners = update == "propose"
-        && !plan.operations.returns_value(update)
-        && layout
-            .iter()
-            .any(|node| node.serves(update) && !node.serves("read"));
-    Ok(steps::Options {
-        quorums: quorums(plan, if has_learners { &readers } else { &[] }),
-        learners: if has_learners { readers.clone() } else { Vec::new() },
-        readers,
-        proposers: indexes(&|node| node.serves(update)),
-        crashable: indexes(&|node| may_kill(plan, node)),
-        proposals_start_nodes: plan.operations.start_nodes(),
-        may_reset: true,
-        may_duplicate: config.nemesis.packages.iter().any(duplicates),
-        may_kill: has_fault(config, "kill"),
-        may_cut_power: may_cut_power(config),
-        store,
-    })
 }

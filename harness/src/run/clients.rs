@@ -10,7 +10,7 @@ use crate::recorder::Recorder;
 use anyhow::{Context, Result};
 use checker::Model;
 use cluster::Cluster;
-use descriptor::{Operations, ServedBy};
+use descriptor::{Operations, ServedBy, WorkloadRecipe};
 use history::EventType;
 use nemesis::Journal;
 use std::collections::BTreeSet;
@@ -41,6 +41,10 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
         keeps_exchanges: false,
         fences_reads: plan.kind.model != Model::Decree
             && plan.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag),
+        retried_functions: plan
+            .workload_recipe()
+            .map(WorkloadRecipe::retried_functions)
+            .unwrap_or_default(),
         backlog: Arc::default(),
         framing: Arc::default(),
         resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),

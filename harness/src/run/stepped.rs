@@ -3,7 +3,8 @@
 //!
 //! The crate `steps` chooses the steps. This module performs them, and stores the shrunk round after a finding.
 //!
-//! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients,
+//! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients, `operator`
+//! for other requests,
 //! `search` for the series of rounds, `setbacks` for nodes that get stuck, `content` for the text of a message,
 //! `receipts` and `handshakes` for messages that are no steps, `oracle` for violations and crashes, `spinning` for
 //! nodes that never become idle.
@@ -12,6 +13,7 @@ mod calls;
 mod content;
 mod handshakes;
 mod nodes;
+mod operator;
 mod oracle;
 mod receipts;
 mod search;

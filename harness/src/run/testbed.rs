@@ -15,7 +15,7 @@ use super::subscribers::Subscribers;
 use super::{
     RunContext, RunOptions, clients, dead_start, final_ops, observations, primary_monitor, stderr_tail,
 };
-use crate::client::{Client, ClientSpec, FaultControls};
+use crate::client::{Client, ClientSpec, FaultControls, Retries};
 use crate::plan::{Mode, Plan, TimedPart};
 use crate::process;
 use crate::recorder::Recorder;
@@ -281,6 +281,11 @@ impl Testbed {
             self.controls.paused.subscribe(),
             self.controls.stop.clone(),
         )));
+        self.tasks.extend(super::operator::start(
+            plan,
+            &self.client_spec,
+            self.controls.heal.subscribe(),
+        ));
         match plan.mode {
             Mode::Rounds => self
                 .run_rounds(plan, duration)
@@ -376,8 +381,10 @@ impl Testbed {
         };
         // With fewer workers than nodes, some clients are only for the final operations.
         let idle = self.clients.split_off(plan.workers.min(self.clients.len()));
-        let workers = std::mem::take(&mut self.clients);
+        let mut workers = std::mem::take(&mut self.clients);
+        workers.iter_mut().for_each(|it| it.retries = Retries::Timed);
         self.clients = load::run(workers, &load).await;
+        self.clients.iter_mut().for_each(|it| it.retries = Retries::Never);
         self.clients.extend(idle);
         self.operations = pacer.operations();
     }

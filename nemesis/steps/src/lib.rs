@@ -9,6 +9,7 @@
 //! `progress`.
 
 mod content;
+mod fill;
 pub mod payload;
 mod progress;
 mod reigns;
@@ -21,11 +22,11 @@ mod trace;
 
 pub use reigns::{Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, replay};
-pub use script::{Script, ScriptError};
+pub use script::{Demand, Script, ScriptError};
 pub use search::{LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
 pub use shrink::{anomalies, confirm_stall, shrink, shrink_and_report, test_anomalies};
-pub use stepper::{Options, Quorums, Stepper, Stopped, Store};
+pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, Operation, Outcome, Step, Trace,
 };
-pub use trace::{Exit, Finding, ProgressCheck, StallNote};
+pub use trace::{Attempt, Exit, Finding, MemberStep, OperatorCall, ProgressCheck, Request, StallNote};

@@ -82,7 +82,11 @@ pub(crate) fn check(
     let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
         return Ok(Service::Undecided);
     };
-    stepper.set_progress_check(Some(check.clone()));
+    // A script may lack the steps that had made a node a member again.
+    if nodes.iter().any(|&node| trace.may_be_no_member(node)) {
+        return Ok(Service::Undecided);
+    }
+    stepper.trace_mut().progress_check = Some(check.clone());
     let mut run = FairRun {
         stepper,
         check,
@@ -104,7 +108,7 @@ pub(crate) fn check(
     };
     // The first span has only ordinary steps, so a wrong answer or a crash in it needs no check to recur.
     let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
-    run.stepper.set_progress_check(is_needed.then_some(run.check));
+    run.stepper.trace_mut().progress_check = is_needed.then_some(run.check);
     ended
 }
 
@@ -142,7 +146,7 @@ impl FairRun<'_> {
         let outage_ms: u64 = self.trace().steps.iter().map(|step| step.elapsed_ms).sum();
         self.run_for(span_ms, wait_ms)?;
         self.check.confirms_from = Some(self.trace().steps.len());
-        self.stepper.set_progress_check(Some(self.check.clone()));
+        self.stepper.trace_mut().progress_check = Some(self.check.clone());
         for span in 0..CONFIRMING_SPANS {
             self.stepper.skip_time(JUMP_MS + outage_ms).map_err(Err)?;
             // The node that acted last goes first, so that a leader keeps its followers.

@@ -10,10 +10,11 @@ mod matching;
 pub use difference::Difference;
 pub use fit::MISFIT_NOTE;
 
+use crate::fill::fill;
 use crate::progress::{self, Rigour, Service};
 use crate::script::{Handling, Instruction, Pattern, Script};
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Outcome, Trace};
+use crate::trace::{Action, Fate, Outcome, Request, Trace};
 use difference::Kind;
 
 /// The most additional waits for a message that a timer sent in the recorded round. With random back-off, other
@@ -118,6 +119,14 @@ impl Replay<'_> {
             Instruction::Propose { value, .. } => self.perform(Action::Propose { node, value }),
             Instruction::Read { .. } => self.perform(Action::Read { node }),
             Instruction::Call { ref operation, .. } => self.stepper.call(node, operation),
+            Instruction::Fill { key, count, .. } => fill(self.stepper, &nodes, key, count),
+            Instruction::Operate { ref request, .. } => {
+                let request = Request {
+                    name: request.clone(),
+                    member: nodes.get(1).copied(),
+                };
+                self.stepper.operate(node, &request)
+            }
             Instruction::Crash { kind, .. } => self.perform(Action::Crash { node, kind }),
             Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),

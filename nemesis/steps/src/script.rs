@@ -8,6 +8,7 @@ mod json;
 use serde_json::Value;
 
 use crate::content::Content;
+use crate::stepper::RequestKind;
 use crate::trace::{Action, Crash, Message, Operation, Outcome, Trace};
 
 /// The steps of a round, as in `steps.json`.
@@ -26,6 +27,17 @@ pub struct Script {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ScriptError(String);
+
+/// What a step needs from a descriptor.
+#[derive(Debug)]
+pub enum Demand<'a> {
+    /// The function of a store.
+    Call(&'a Operation),
+    /// Any update of a store.
+    Fill,
+    /// A request of the operator.
+    Request(RequestKind),
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ScriptStep {
@@ -60,6 +72,17 @@ pub(crate) enum Instruction {
     WaitTogether {
         nodes: Vec<String>,
         limit_ms: u64,
+    },
+    /// The first node gets the writes.
+    Fill {
+        nodes: Vec<String>,
+        key: u64,
+        count: usize,
+    },
+    Operate {
+        node: String,
+        request: String,
+        member: Option<String>,
     },
     /// A progress check, with its first span.
     Serve {
@@ -115,6 +138,19 @@ impl Script {
                             .expect("the step has started a call")
                             .operation(),
                     },
+                    Action::Fill { key, count, .. } => Instruction::Fill {
+                        nodes: names(&step.waiting),
+                        key,
+                        count,
+                    },
+                    Action::Operate { node } => {
+                        let call = trace.operator_call(index).expect("the step has sent a request");
+                        Instruction::Operate {
+                            node: name(node),
+                            request: call.request.name.clone(),
+                            member: call.request.member.map(name),
+                        }
+                    }
                     Action::Wait { limit_ms, .. } if !step.waiting.is_empty() => Instruction::WaitTogether {
                         nodes: names(&step.waiting),
                         limit_ms,
@@ -134,7 +170,9 @@ impl Script {
                 },
                 returns: (trace.calls.iter().filter(|call| call.ended == Some(index)))
                     .filter_map(|call| match &call.outcome {
-                        Outcome::Ok(value) => Some((call.started + 1, value.clone())),
+                        Outcome::Ok(value) if !trace.is_fill(call.started) => {
+                            Some((call.started + 1, value.clone()))
+                        }
                         _ => None,
                     })
                     .collect(),
@@ -171,12 +209,19 @@ impl Script {
         self.starts_cold
     }
 
-    /// Checks the operations of `call` steps. `problem` says why the workload cannot perform an operation.
-    pub fn check_calls(&self, problem: impl Fn(&Operation) -> Option<String>) -> Result<(), ScriptError> {
+    /// Checks the steps that need something in the descriptor. `problem` says why the system cannot meet a demand.
+    pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), ScriptError> {
         for step in &self.steps {
-            if let Instruction::Call { operation, .. } = &step.instruction
-                && let Some(problem) = problem(operation)
-            {
+            let demand = match &step.instruction {
+                Instruction::Call { operation, .. } => Demand::Call(operation),
+                Instruction::Fill { .. } => Demand::Fill,
+                Instruction::Operate { request, member, .. } => Demand::Request(RequestKind {
+                    name: request.clone(),
+                    names_member: member.is_some(),
+                }),
+                _ => continue,
+            };
+            if let Some(problem) = problem(demand) {
                 return Err(ScriptError(format!("step {}: {problem}", step.number)));
             }
         }
@@ -244,9 +289,10 @@ impl Instruction {
             | Instruction::Call { node, .. }
             | Instruction::Wait { node, .. }
             | Instruction::Crash { node, .. } => vec![node],
-            Instruction::WaitTogether { nodes, .. } | Instruction::Serve { nodes, .. } => {
-                nodes.iter().collect()
-            }
+            Instruction::WaitTogether { nodes, .. }
+            | Instruction::Serve { nodes, .. }
+            | Instruction::Fill { nodes, .. } => nodes.iter().collect(),
+            Instruction::Operate { node, member, .. } => [node].into_iter().chain(member).collect(),
             Instruction::Handle(_, pattern) => vec![&pattern.from, &pattern.to],
         }
     }

@@ -101,6 +101,10 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
                 *kind = Crash::Kill;
                 true
             }
+            (Kind::Soften, Instruction::Fill { count, .. }) => {
+                *count = cuts::SMALL_FILL;
+                true
+            }
             (Kind::Soften | Kind::Restart, Instruction::Handle(handling, _)) => {
                 *handling = Handling::Deliver;
                 true
@@ -121,15 +125,9 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
 /// The nodes that notice the cuts directly.
 fn changed_nodes(cuts: &[Cut], trace: &Trace) -> Vec<usize> {
     let nodes = |&step: &usize| match trace.steps[step].action {
-        Action::Propose { node, .. }
-        | Action::Read { node }
-        | Action::Call { node }
-        | Action::Wait { node, .. }
-        | Action::Crash { node, .. } => [node; 2],
         Action::Drop { message } => [trace.messages[message].from, trace.messages[message].to],
-        Action::Deliver { message }
-        | Action::Duplicate { message }
-        | Action::DeliverAndCutPower { message } => [trace.messages[message].to; 2],
+        Action::Duplicate { message } => [trace.messages[message].to; 2],
+        _ => [trace.actor(step).expect("in all other steps, a node acts"); 2],
     };
     cuts.iter().flat_map(|cut| &cut.steps).flat_map(nodes).collect()
 }
@@ -146,6 +144,8 @@ fn size(trace: &Trace) -> usize {
             kind: Crash::PowerFailure,
             ..
         } => 5,
+        Action::Operate { .. } => 4,
+        Action::Fill { count, .. } => 4 + count / 8,
         Action::DeliverAndCutPower { .. } => 7,
     };
     trace.steps[..trace.lead_up()]
@@ -204,7 +204,9 @@ mod tests {
             Err(Stopped)
         }
 
-        fn set_progress_check(&mut self, _: Option<crate::ProgressCheck>) {}
+        fn trace_mut(&mut self) -> &mut Trace {
+            &mut self.trace
+        }
 
         fn trace(&self) -> &Trace {
             &self.trace

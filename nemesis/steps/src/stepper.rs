@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::trace::{Action, Call, Operation, ProgressCheck, Trace};
+use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, Operation, Request, Trace};
 
 /// A system that runs one step at a time.
 pub trait Stepper {
@@ -12,7 +12,7 @@ pub trait Stepper {
     /// Performs a step, waits until the nodes are idle, and appends the step to the trace.
     ///
     /// A message in `action` must be [ready](Trace::is_ready). Messages that a node sends to itself are delivered
-    /// within the step. An [`Action::Call`] needs [`Stepper::call`].
+    /// within the step. Calls, fills and requests of the operator have their own functions.
     fn perform(&mut self, action: Action) -> Result<(), Stopped>;
 
     /// Performs an [`Action::Call`].
@@ -31,8 +31,13 @@ pub trait Stepper {
     /// Moves all clocks without a step, as if all nodes had been paused.
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped>;
 
-    /// Sets [`Trace::progress_check`].
-    fn set_progress_check(&mut self, check: Option<ProgressCheck>);
+    /// For the progress check and for fills, which consist of other steps. The messages and calls have to keep their indexes.
+    fn trace_mut(&mut self) -> &mut Trace;
+
+    /// Performs an [`Action::Operate`]. Only needed if the options have an operator.
+    fn operate(&mut self, _node: usize, _request: &Request) -> Result<(), Stopped> {
+        Err(Stopped)
+    }
 
     /// Whether a node spins, and was paused at the end of its last step. It may not have finished its work.
     fn is_paused(&self, _node: usize) -> bool {
@@ -75,6 +80,21 @@ pub struct Options {
     pub may_cut_power: bool,
     /// The sets of nodes that have to make progress. `None` if the search does not check progress.
     pub quorums: Option<Quorums>,
+    /// The requests that an operator may send.
+    pub requests: Vec<RequestKind>,
+    /// The nodes that an operator may remove from the membership, and add again.
+    pub removable: Vec<usize>,
+    /// Whether a client may send an update again.
+    pub may_retry: bool,
+}
+
+/// A request that a descriptor has for the operator.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RequestKind {
+    /// The name in the descriptor.
+    pub name: String,
+    /// Whether the request is about another node, as a transfer of the leadership is.
+    pub names_member: bool,
 }
 
 /// The promise of a system to make progress without some of its nodes.
@@ -117,6 +137,7 @@ impl Store {
             function,
             key,
             argument,
+            attempt: Attempt::First,
         }
     }
 
@@ -130,15 +151,25 @@ impl Store {
     /// An update that differs from the earlier updates of the round.
     pub(crate) fn write(&self, trace: &Trace, key: u64) -> Operation {
         let number = trace.calls.iter().filter(|call| !self.is_read(call)).count();
+        // With these last digits, a reader does not mistake a value for a ballot such as 201.
+        self.update(number, 106 + number / 4 * 10 + number % 4, key)
+    }
+
+    /// The update with this number in a fill. It does not depend on the earlier steps, which shrinking may remove.
+    pub(crate) fn filler(&self, number: usize, key: u64) -> Operation {
+        self.update(number, 2001 + number, key.min(KEYS_PER_ROUND - 1))
+    }
+
+    fn update(&self, number: usize, value: usize, key: u64) -> Operation {
         let (function, argument) = match self {
-            // With these last digits, a reader does not mistake a value for a ballot such as 201.
-            Store::Registers { .. } => ("write".to_owned(), json!(106 + number / 4 * 10 + number % 4)),
+            Store::Registers { .. } => ("write".to_owned(), json!(value)),
             Store::Objects { updates, .. } => updates[number % updates.len()].clone(),
         };
         Operation {
             function,
             key,
             argument,
+            attempt: Attempt::First,
         }
     }
 }

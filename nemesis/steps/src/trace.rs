@@ -1,6 +1,7 @@
 //! The record of a stepped round: its steps, messages and calls. Each refers to the others by index.
 
 mod finding;
+mod operator;
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use finding::{Exit, Finding, ProgressCheck, StallNote};
+pub use operator::{MemberStep, OperatorCall, Request};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,6 +31,9 @@ pub struct Trace {
     pub messages: Vec<Message>,
     /// The operations of clients, in the order in which they started.
     pub calls: Vec<Call>,
+    /// The requests of the operator, in the order in which they started.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub operator_calls: Vec<OperatorCall>,
     /// If the system does not accept numbers: the value that it got in place of each number in `calls`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<i64, String>,
@@ -79,7 +84,7 @@ pub struct Step {
     /// What the nodes logged during the step.
     pub log: Vec<LogLine>,
     /// For a wait of several nodes: these nodes, in the order in which their overdue timers fired. The action names the
-    /// node that ended the wait.
+    /// node that ended the wait. For a fill: the connected nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<usize>,
 }
@@ -102,6 +107,20 @@ pub enum Action {
     },
     /// A new client calls any function on any key of the round. `calls` has the operation.
     Call {
+        /// The node that gets the request.
+        node: usize,
+    },
+    /// Clients write many times, one after another, while the messages among some nodes arrive.
+    Fill {
+        /// The node that gets the requests.
+        node: usize,
+        /// The offset of the first key.
+        key: u64,
+        /// The number of writes.
+        count: usize,
+    },
+    /// The operator sends a request, or starts a new member. `operator_calls` has the details.
+    Operate {
         /// The node that gets the request.
         node: usize,
     },
@@ -145,6 +164,35 @@ pub enum Action {
 }
 
 impl Action {
+    /// The node that the step names. `None` if it names a message.
+    pub fn node(self) -> Option<usize> {
+        match self {
+            Action::Propose { node, .. }
+            | Action::Read { node }
+            | Action::Call { node }
+            | Action::Fill { node, .. }
+            | Action::Operate { node }
+            | Action::Wait { node, .. }
+            | Action::Crash { node, .. } => Some(node),
+            Action::Deliver { .. }
+            | Action::Duplicate { .. }
+            | Action::Drop { .. }
+            | Action::DeliverAndCutPower { .. } => None,
+        }
+    }
+
+    /// The same step for a message with another index.
+    pub(crate) fn renumbered(mut self, new_index: impl Fn(usize) -> usize) -> Action {
+        if let Action::Deliver { message }
+        | Action::Duplicate { message }
+        | Action::Drop { message }
+        | Action::DeliverAndCutPower { message } = &mut self
+        {
+            *message = new_index(*message);
+        }
+        self
+    }
+
     /// The message that the step delivers, copies or loses.
     pub fn message(self) -> Option<usize> {
         match self {
@@ -214,12 +262,35 @@ pub struct Call {
     pub key: u64,
     /// The argument, such as the proposed or written value.
     pub argument: Option<Value>,
+    /// All attempts of an update are one operation in the history.
+    #[serde(default, skip_serializing_if = "Attempt::is_first")]
+    pub attempt: Attempt,
     /// Index of the step in which the call started.
     pub started: usize,
     /// Index of the step in which the call ended.
     pub ended: Option<usize>,
     /// The outcome so far.
     pub outcome: Outcome,
+}
+
+/// Which attempt of an update a call is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "CallAttempt")]
+pub enum Attempt {
+    /// A new request.
+    #[default]
+    First,
+    /// A new request, whose success the client does not hear of.
+    ResponseLost,
+    /// The client that does not know the outcome of this update sends its request again.
+    Retry,
+}
+
+impl Attempt {
+    pub(crate) fn is_first(&self) -> bool {
+        *self == Attempt::First
+    }
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -235,6 +306,8 @@ pub struct Operation {
     pub key: u64,
     /// Null if the function has no argument.
     pub argument: Value,
+    /// Other attempts than the first need [`crate::Options::may_retry`].
+    pub attempt: Attempt,
 }
 
 /// The longest wait in which a node is to find its input.
@@ -256,12 +329,18 @@ impl Call {
         matches!(self.outcome, Outcome::Ok(_))
     }
 
+    /// Whether both calls have the same function, key and argument.
+    pub fn has_request_of(&self, other: &Call) -> bool {
+        (&self.function, self.key, &self.argument) == (&other.function, other.key, &other.argument)
+    }
+
     /// The request.
     pub fn operation(&self) -> Operation {
         Operation {
             function: self.function.clone(),
             key: self.key,
             argument: self.argument.clone().unwrap_or_default(),
+            attempt: self.attempt,
         }
     }
 }
@@ -341,14 +420,8 @@ impl Trace {
 
     /// The node that acts in a step. `None` if only the network acts.
     pub fn actor(&self, step: usize) -> Option<usize> {
-        match self.steps[step].action {
-            Action::Propose { node, .. }
-            | Action::Read { node }
-            | Action::Call { node }
-            | Action::Wait { node, .. }
-            | Action::Crash { node, .. } => Some(node),
-            _ => self.delivered(step).map(|message| self.messages[message].to),
-        }
+        let receiver = self.delivered(step).map(|message| self.messages[message].to);
+        self.steps[step].action.node().or(receiver)
     }
 
     /// The step with the input that a step has handled. That is the step itself, unless it is a short wait of a node
@@ -411,28 +484,20 @@ impl Trace {
 
     /// The node whose call, timer or crash began the chain of messages that has led to an action.
     pub fn origin(&self, mut action: Action) -> usize {
-        loop {
-            match action {
-                Action::Propose { node, .. }
-                | Action::Read { node }
-                | Action::Call { node }
-                | Action::Wait { node, .. }
-                | Action::Crash { node, .. } => return node,
-                Action::Deliver { message }
-                | Action::Duplicate { message }
-                | Action::Drop { message }
-                | Action::DeliverAndCutPower { message } => {
-                    action = self.steps[self.messages[message].sent].action
-                }
-            }
+        while let Some(message) = action.message() {
+            action = self.steps[self.messages[message].sent].action;
         }
+        action.node().expect("a step names a message or a node")
     }
 
     /// Whether the calls of the round name their keys.
     pub fn has_keys(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|step| matches!(step.action, Action::Call { .. }))
+        self.steps.iter().any(|step| {
+            matches!(
+                step.action,
+                Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. }
+            )
+        })
     }
 
     /// The number of calls that have returned a value.

@@ -39,6 +39,11 @@ static VARYING: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"0x[0-9a-fA-F]+|\b[0-9a-f]{12,}\b|[0-9]+").expect("the expression is valid")
 });
 
+/// The parts of a Rust panic that would fill a headline: the ID of the thread, and the path to a dependency.
+static RUST_NOISE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\(\d+\) (panicked)|/\S*/registry/src/[^/\s]+/").expect("the expression is valid")
+});
+
 /// A node that exited although neither a fault nor the end of the run had stopped it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CrashRow {
@@ -123,7 +128,8 @@ impl CrashRow {
         let stopped_on_purpose = self.status.is_some() || self.signal.as_deref() == Some("SIGABRT");
         let lines = fatal_lines(output, stopped_on_purpose);
         self.signature += &without_numbers(lines);
-        self.message = (!lines.is_empty()).then(|| lines.join(" ").trim().to_owned());
+        self.message =
+            (!lines.is_empty()).then(|| RUST_NOISE.replace_all(lines.join(" ").trim(), "$1").into_owned());
     }
 }
 
@@ -248,6 +254,18 @@ mod tests {
         assert_ne!(
             signature("exit status 1", &["no space"]),
             signature("exit status 1", &["no peer"])
+        );
+    }
+
+    #[test]
+    fn the_message_of_a_panic_in_a_dependency_begins_with_its_crate() {
+        let output = [
+            "thread 'w' (71) panicked at /home/a/.cargo/registry/src/x-19/log-1.0/a.rs:3:5:",
+            "no entry",
+        ];
+        assert_eq!(
+            row("exit status 101", &output).message.unwrap(),
+            "thread 'w' panicked at log-1.0/a.rs:3:5: no entry"
         );
     }
 

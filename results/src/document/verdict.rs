@@ -123,7 +123,11 @@ pub fn decide(
     if history.setup.reads_may_lag && !analysis.model.has(Capability::DecidedOnce) {
         sentence += " Each read first waited for its node to catch up.";
     }
-    if let Some(caveat) = evidence::search_report(history).and_then(|report| report.few_plans()) {
+    let few_plans = evidence::search_report(history).and_then(|report| report.few_plans());
+    for caveat in few_plans
+        .into_iter()
+        .chain(evidence::futile_operator_requests(history))
+    {
         sentence += &format!(" But {caveat}.");
     }
     (Outcome::Valid, reason("none", "", sentence, detail))

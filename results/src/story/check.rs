@@ -1,6 +1,6 @@
 //! Checks that a trace is consistent, and small enough to be shown.
 
-use steps::{Action, Fate, Trace};
+use steps::{Fate, Trace};
 
 const NODES_MAX: usize = 64;
 const STEPS_MAX: usize = 2_000;
@@ -14,6 +14,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         ("steps", steps, STEPS_MAX),
         ("messages", messages, MESSAGES_MAX),
         ("calls", trace.calls.len(), STEPS_MAX),
+        ("operator_calls", trace.operator_calls.len(), STEPS_MAX),
         ("anomalies", trace.anomalies.len(), 2 * STEPS_MAX),
     ] {
         if length > length_max {
@@ -37,24 +38,28 @@ pub fn check(trace: &Trace) -> Result<(), String> {
     for (index, step) in trace.steps.iter().enumerate() {
         let place = Place("steps", index);
         place.refers_to("node", step.log.iter().map(|line| line.node), 0..nodes)?;
-        match step.action {
-            Action::Propose { node, .. }
-            | Action::Read { node }
-            | Action::Call { node }
-            | Action::Wait { node, .. }
-            | Action::Crash { node, .. } => place.refers_to("node", [node], 0..nodes)?,
-            Action::Deliver { message }
-            | Action::DeliverAndCutPower { message }
-            | Action::Duplicate { message }
-            | Action::Drop { message } => {
-                place.refers_to("message", [message], 0..messages)?;
-                if trace.messages[message].sent >= index {
-                    return Err(format!(
-                        "steps[{index}] uses message {message} before it was sent"
-                    ));
-                }
+        place.refers_to(
+            "node",
+            step.waiting.iter().copied().chain(step.action.node()),
+            0..nodes,
+        )?;
+        if let Some(message) = step.action.message() {
+            place.refers_to("message", [message], 0..messages)?;
+            if trace.messages[message].sent >= index {
+                return Err(format!(
+                    "steps[{index}] uses message {message} before it was sent"
+                ));
             }
         }
+    }
+    for (index, call) in trace.operator_calls.iter().enumerate() {
+        let place = Place("operator_calls", index);
+        place.refers_to(
+            "node",
+            call.request.member.into_iter().chain([call.node]),
+            0..nodes,
+        )?;
+        place.refers_to("step", call.ended.into_iter().chain([call.started]), 0..steps)?;
     }
     for (index, call) in trace.calls.iter().enumerate() {
         let place = Place("calls", index);

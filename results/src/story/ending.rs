@@ -6,7 +6,7 @@ use evidence::crashes::describe;
 use history::exit::NodeExit;
 
 impl Story<'_> {
-    fn names(&self, nodes: impl Iterator<Item = usize>) -> String {
+    pub(super) fn names(&self, nodes: impl Iterator<Item = usize>) -> String {
         listed(&Vec::from_iter(nodes.map(|node| self.node(node))), "and")
     }
 

@@ -75,7 +75,13 @@ impl<'a> Parsed<'a> {
 
 impl Labels {
     pub fn new(trace: &Trace) -> Labels {
-        Labels::within(trace, SHORT_CHARS)
+        let Labels { texts, notes, .. } = Labels::within(trace, SHORT_CHARS);
+        let texts = Vec::from_iter(texts.iter().map(|text| super::keys::shorten(trace, text)));
+        Labels {
+            common_words: common_words(&texts),
+            texts,
+            notes,
+        }
     }
 
     /// Leaves out nothing while no label is longer than `chars_max`.

@@ -1,10 +1,9 @@
-//! The main events in the story of a replicated log, and the steps between them that can be folded.
+//! The main events in the story of a replicated log.
 
 use super::values::{Span, Style};
-use super::{Story, keys, wording};
-use crate::text::{counted, listed};
-use std::collections::BTreeSet;
-use steps::{Action, Call, Outcome, Reign};
+use super::{Story, keys};
+use crate::text::listed;
+use steps::{Attempt, Call, Outcome, Reign};
 
 /// The most lines of an outline. The last lines are kept.
 const LINES_MAX: usize = 12;
@@ -15,7 +14,8 @@ impl Story<'_> {
         self.reigns.iter().find(|reign| reign.step == step)
     }
 
-    /// One line for each election, restart, and response about the key of the violation. Empty for a decree.
+    /// One line for each election, restart, step of the operator, and response about the key of the violation.
+    /// Empty for a decree.
     pub fn outline(&self) -> Vec<Vec<Span>> {
         let trace = self.trace;
         if !(trace.has_keys() && trace.is_violation) {
@@ -39,14 +39,23 @@ impl Story<'_> {
                 );
                 events.push((step, vec![Span::plain(text)]));
             }
+            events.extend(
+                self.operator_event(step)
+                    .map(|text| (step, vec![Span::plain(text)])),
+            );
             for call in trace.calls.iter().filter(matters) {
                 let place = Span::plain(format!(" on {}", self.node(call.node)));
                 if call.ended == Some(step) {
                     events.push((step, [self.response(call), vec![place]].concat()));
-                } else if call.started == step && !call.is_ok() {
+                } else if call.started == step && (!call.is_ok() || call.attempt == Attempt::Retry) {
+                    let verb = if call.attempt == Attempt::Retry {
+                        " is retried"
+                    } else {
+                        " begins"
+                    };
                     events.push((
                         step,
-                        [self.request(step), vec![Span::plain(" begins"), place]].concat(),
+                        [self.invocation_of(call), vec![Span::plain(verb), place]].concat(),
                     ));
                 }
             }
@@ -72,76 +81,5 @@ impl Story<'_> {
             .drain(events.len().saturating_sub(LINES_MAX)..)
             .map(line)
             .collect()
-    }
-
-    /// For each step, whether it is part of a series of routine steps, which is shown as one line.
-    pub(super) fn find_folds(&self) -> Vec<bool> {
-        let trace = self.trace;
-        // Without readable values, any message may be the one that matters.
-        // A bug can act in any step, even in a heartbeat, so the story of a finding is whole.
-        let can_tell = trace.has_keys()
-            && !trace.has_finding()
-            && (0..trace.messages.len()).any(|message| self.has_value(message));
-        let votes = self.reigns.iter().flat_map(|reign| trace.lineage(reign.step));
-        let votes = BTreeSet::from_iter(votes);
-        let is_routine = |step: usize| {
-            let is_plain = match trace.steps[step].action {
-                Action::Deliver { message } => !self.has_value(message) && self.mark(step).is_none(),
-                Action::Wait { node, .. } => self
-                    .reigns
-                    .iter()
-                    .rfind(|it| it.step < step)
-                    .is_some_and(|it| it.leader == node),
-                Action::Drop { .. } => true,
-                _ => false,
-            };
-            let has_news = trace.steps[step]
-                .log
-                .iter()
-                .any(|line| self.log_wordings[&wording(&line.text)] == 1);
-            can_tell
-                && is_plain
-                && !has_news
-                && !votes.contains(&step)
-                && self.ended_calls(step).next().is_none()
-        };
-        let routine = Vec::from_iter((0..trace.steps.len()).map(is_routine));
-        let series = routine.chunk_by(|a, b| a == b);
-        series
-            .flat_map(|steps| vec![steps[0] && steps.len() > 1; steps.len()])
-            .collect()
-    }
-
-    /// Whether a message shows a value that has a colour.
-    fn has_value(&self, message: usize) -> bool {
-        let spans = self
-            .values
-            .mark(&self.labels.texts[message], self.origin(message), Style::Message);
-        spans.iter().any(|span| span.style != Style::Message)
-    }
-
-    /// The folded steps from this step on. Empty if the step is not folded.
-    pub fn fold(&self, step: usize) -> std::ops::Range<usize> {
-        step..step
-            + self.folds[step..]
-                .iter()
-                .take_while(|is_folded| **is_folded)
-                .count()
-    }
-
-    /// `4 routine steps of n1 and n2`
-    pub fn fold_summary(&self, steps: &[usize]) -> String {
-        let trace = self.trace;
-        let messages = steps
-            .iter()
-            .filter_map(|&step| trace.steps[step].action.message());
-        let ends = messages.flat_map(|message| [trace.messages[message].from, trace.messages[message].to]);
-        let nodes = BTreeSet::from_iter(ends.chain(steps.iter().filter_map(|&step| trace.actor(step))));
-        let names = Vec::from_iter(nodes.into_iter().map(|node| self.node(node)));
-        format!(
-            "{} of {}",
-            counted(steps.len(), "routine step"),
-            listed(&names, "and")
-        )
     }
 }

@@ -31,35 +31,20 @@ struct Entry {
 }
 
 impl Story<'_> {
-    /// The numbered steps, none of them folded.
+    /// The numbered steps.
     pub fn lines(&self) -> Vec<Line> {
-        self.rows(usize::MAX, false)
-            .into_iter()
-            .map(|(line, _)| line)
-            .collect()
+        self.rows(usize::MAX).into_iter().map(|(line, _)| line).collect()
     }
 
     /// The lines for a width, each with the indentation that its continuation needs.
-    fn rows(&self, width: usize, folds: bool) -> Vec<(Line, usize)> {
+    fn rows(&self, width: usize) -> Vec<(Line, usize)> {
         let total = self.trace.steps.len();
         let skipped = STEPS_MAX / 2..total.saturating_sub(STEPS_MAX / 2);
         let steps = (0..total).filter(|step| !skipped.contains(step));
         let steps: Vec<usize> = steps.collect();
-        let is_folded = |step: usize| folds && self.folds[step];
-        let groups = steps.chunk_by(|&step, &next| {
-            let are_losses = self.is_futile_loss(step) && self.is_loss(next);
-            step + 1 == next && is_folded(step) == is_folded(next) && (are_losses || is_folded(step))
-        });
-        let entry = |steps: &[usize]| {
-            if !is_folded(steps[0]) {
-                return self.entry(steps);
-            }
-            Entry {
-                event: vec![vec![Span::new(self.fold_summary(steps), Style::Quiet)]],
-                effects: Vec::new(),
-            }
-        };
-        let entries: Vec<(&[usize], Entry)> = groups.map(|steps| (steps, entry(steps))).collect();
+        let groups = steps
+            .chunk_by(|&step, &next| step + 1 == next && self.is_futile_loss(step) && self.is_loss(next));
+        let entries: Vec<(&[usize], Entry)> = groups.map(|steps| (steps, self.entry(steps))).collect();
         let number = |steps: &[usize]| match steps {
             [first, .., last] => format!("{}–{}", first + 1, last + 1),
             _ => (steps[0] + 1).to_string(),
@@ -88,9 +73,7 @@ impl Story<'_> {
                 lines.extend((steps[0] > 0).then(Default::default));
                 lines.push((vec![Span::new(heading, Style::Fault)], 0));
             }
-            if !is_folded(steps[0]) {
-                effects.extend(self.log_lines(steps[steps.len() - 1]));
-            }
+            effects.extend(self.log_lines(steps[steps.len() - 1]));
             let (first_row, indent) = if has_two_columns {
                 (0, left)
             } else {
@@ -134,7 +117,7 @@ impl Story<'_> {
             |(line, indent): (Line, usize)| wrap(&line.iter().map(paint).collect::<String>(), indent, width);
         let mut lines: Vec<(Line, usize)> = self.outline().into_iter().map(|line| (line, 10)).collect();
         lines.extend((!lines.is_empty()).then(Default::default));
-        lines.extend(self.rows(width, true));
+        lines.extend(self.rows(width));
         lines.into_iter().flat_map(wrapped).collect()
     }
 
@@ -183,10 +166,10 @@ impl Story<'_> {
         if let Action::DeliverAndCutPower { .. } = self.trace.steps[step].action {
             effects.push(vec![Span::new("loses power, and restarts", Style::Fault)]);
         }
-        for call in self.ended_calls(step) {
-            let mut line = [vec![Span::plain("⇒ ")], self.response(call)].concat();
-            if !self.is_actor(step, call.node) {
-                line.push(Span::plain(format!(" on {}", self.node(call.node))));
+        for (node, response) in self.responses(step) {
+            let mut line = [vec![Span::plain("⇒ ")], response].concat();
+            if !self.is_actor(step, node) {
+                line.push(Span::plain(format!(" on {}", self.node(node))));
             }
             effects.push(line);
         }
@@ -213,6 +196,18 @@ impl Story<'_> {
                 let caller = Span::plain(format!("client calls {}: ", self.node(node)));
                 vec![[vec![caller], self.request(step)].concat()]
             }
+            Action::Fill { node, .. } => vec![
+                [
+                    vec![Span::plain(format!("clients call {}: ", self.node(node)))],
+                    self.request(step),
+                ]
+                .concat(),
+                vec![Span::new(format!("  {}", self.fill_note(step)), Style::Quiet)],
+            ],
+            Action::Operate { .. } => vec![vec![Span::new(
+                self.operator_event(step).unwrap_or_default(),
+                Style::Fault,
+            )]],
             Action::Deliver { message: index } | Action::DeliverAndCutPower { message: index } => {
                 let message = &self.trace.messages[index];
                 let sender = if message.from == message.to {
@@ -286,7 +281,11 @@ impl Story<'_> {
     /// A few words for an earlier step.
     fn reminder(&self, step: usize) -> Line {
         match self.trace.steps[step].action {
-            Action::Propose { .. } | Action::Read { .. } | Action::Call { .. } => self.request(step),
+            Action::Propose { .. }
+            | Action::Read { .. }
+            | Action::Call { .. }
+            | Action::Fill { .. }
+            | Action::Operate { .. } => self.request(step),
             Action::Wait { .. } => vec![Span::plain("the timeout")],
             Action::Crash { .. } | Action::DeliverAndCutPower { .. } => vec![Span::plain("the restart")],
             Action::Deliver { message } | Action::Duplicate { message } | Action::Drop { message } => {

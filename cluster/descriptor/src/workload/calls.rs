@@ -18,7 +18,7 @@ use toml::de::{DeTable, DeValue, ValueDeserializer};
 pub(crate) const FUNCTION_PREFIX: &str = "f:";
 
 /// The keys of a workload that are no functions.
-pub(crate) const WORKLOAD_KEYS: [&str; 19] = [
+pub(crate) const WORKLOAD_KEYS: [&str; 20] = [
     "at_most_once",
     "calls",
     "client",
@@ -35,6 +35,7 @@ pub(crate) const WORKLOAD_KEYS: [&str; 19] = [
     "reads_may_lag",
     "redelivery",
     "redelivery_ms",
+    "retries",
     "rewrites",
     "served_by",
     "values",

@@ -101,7 +101,7 @@ impl Client {
     }
 
     /// The names and addresses of the nodes that serve a function.
-    fn servers_of(&self, f: &str) -> Vec<(String, String)> {
+    pub(in crate::client) fn servers_of(&self, f: &str) -> Vec<(String, String)> {
         let servers = self
             .spec
             .addresses

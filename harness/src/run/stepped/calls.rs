@@ -1,6 +1,6 @@
 //! The clients during stepped rounds. They have no timeout: an operation ends with its response, or with its round.
 
-use crate::client::{Client, ClientSpec, StepSignal};
+use crate::client::{Client, ClientSpec, Retries, RetryControl, StepSignal};
 use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
 use anyhow::{Context, Result};
@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
-use steps::{Action, Call, Operation, Outcome, Trace};
+use steps::{Action, Attempt, Call, Operation, Outcome, Trace};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -43,8 +43,14 @@ pub struct Calls<'a> {
 }
 
 struct OpenCall {
-    /// Index of the call in the trace.
+    /// Index of the last attempt in the trace.
     index: usize,
+    /// The node of the client, and of the first attempt.
+    node: usize,
+    /// Set for an update that the client may send again.
+    retries: Option<RetryControl>,
+    /// Whether the trace has the end of the last attempt, and the client waits for a retry.
+    awaits_retry: bool,
     /// Dropping it makes the client give up.
     interest: oneshot::Sender<()>,
     task: JoinHandle<(Client, EventType)>,
@@ -81,7 +87,7 @@ impl<'a> Calls<'a> {
         Ok(self.idle)
     }
 
-    fn stepped_spec(&self) -> ClientSpec {
+    pub fn stepped_spec(&self) -> ClientSpec {
         ClientSpec {
             timeout: CLIENT_TIMEOUT,
             steps: Some(Arc::clone(&self.steps)),
@@ -133,6 +139,7 @@ impl<'a> Calls<'a> {
             function: value.map_or("read", |_| self.update).to_owned(),
             key: 0,
             argument: value.into(),
+            attempt: Attempt::First,
         }
     }
 
@@ -143,28 +150,26 @@ impl<'a> Calls<'a> {
         let mut functions = kind.functions.iter().chain(kind.optional).copied();
         let f = functions.find(|f| *f == operation.function).unwrap_or_default();
         let is_served = is_possible && self.plan.operations.has(f) && self.plan.info(name).serves(f);
-        if is_served
-            && !self.idle.iter().any(|client| client.node() == name)
-            && let Some(oldest) = self
-                .open
-                .iter()
-                .position(|call| trace.calls[call.index].node == node)
-        {
-            self.end(trace, oldest);
+        if is_served && operation.attempt != Attempt::Retry {
+            self.free_client(trace, node);
         }
         let index = trace.calls.len();
         trace.calls.push(Call {
             node,
             function: operation.function.clone(),
             key: operation.key,
+            attempt: operation.attempt,
             argument: Some(operation.argument.clone()).filter(|argument| !argument.is_null()),
             started: trace.steps.len(),
             ended: None,
             outcome: Outcome::Pending,
         });
+        if is_served && operation.attempt == Attempt::Retry && self.retry(trace) {
+            return;
+        }
         let client = self.idle.iter().position(|client| client.node() == name);
-        let Some(client) = client.filter(|_| is_served) else {
-            // A step file can ask for a call that the system does not serve.
+        let Some(client) = client.filter(|_| is_served && operation.attempt != Attempt::Retry) else {
+            // A step file can ask for a call that the system does not serve, or retry an update that has ended.
             let call = &mut trace.calls[index];
             return (call.ended, call.outcome) = (Some(call.started), Outcome::Fail);
         };
@@ -173,12 +178,16 @@ impl<'a> Calls<'a> {
             argument = self.value_for(trace, number);
             decrees.will_propose(&argument);
         }
+        let loses_response = operation.attempt == Attempt::ResponseLost;
         let operation = PlannedOperation::new(trace.key + operation.key, f, Argument::Fixed(argument));
         let (mut client, (interest, give_up)) = (self.idle.remove(client), oneshot::channel());
         self.used.push(client.number());
+        let is_retried = self.spec.retried_functions.iter().any(|it| it == f);
+        let retries = is_retried.then(|| RetryControl::new(&mut client, loses_response));
         let (starting, started) = mpsc::channel::<()>();
         let task = tokio::spawn(async move {
             let outcome = client.perform_until(&operation, give_up, starting).await;
+            client.retries = Retries::Never;
             (client, outcome)
         });
         // A program that sleeps during its start looks idle, and would send its request in a later step.
@@ -187,9 +196,43 @@ impl<'a> Calls<'a> {
         }
         self.open.push(OpenCall {
             index,
+            node,
+            retries,
+            awaits_retry: false,
             interest,
             task,
         });
+    }
+
+    /// If all clients of a node are busy, the oldest gives up. A client whose response was lost on purpose is the last.
+    fn free_client(&mut self, trace: &mut Trace, node: usize) {
+        let busy = (0..self.open.len()).filter(|&position| self.open[position].node == node);
+        let oldest = busy
+            .min_by_key(|&position| trace.calls[self.open[position].index].attempt == Attempt::ResponseLost);
+        if let Some(oldest) = oldest
+            && !self
+                .idle
+                .iter()
+                .any(|client| client.node() == self.plan.nodes[node])
+        {
+            self.end(trace, oldest);
+        }
+    }
+
+    /// Makes the last call of the trace a further attempt of an open update. Returns whether there is such an update.
+    fn retry(&mut self, trace: &mut Trace) -> bool {
+        let index = trace.calls.len() - 1;
+        let is_same = |open: &&mut OpenCall| trace.calls[open.index].has_request_of(&trace.calls[index]);
+        let Some(open) = self.open.iter_mut().find(is_same) else {
+            return false;
+        };
+        let Some(retries) = &open.retries else {
+            return false;
+        };
+        retries.retry_at(trace.calls[index].node);
+        end_attempt(trace, open.index, Outcome::Info);
+        (open.index, open.awaits_retry) = (index, false);
+        true
     }
 
     /// Begins a round. With `only_value`, a system with a list of values gets only that value.
@@ -254,11 +297,17 @@ impl<'a> Calls<'a> {
     }
 
     pub fn has_response(&self) -> bool {
-        self.open.iter().any(|call| call.task.is_finished())
+        self.open
+            .iter()
+            .any(|call| call.task.is_finished() || call.has_unknown_outcome())
     }
 
     /// Records the operations that have ended.
     pub fn collect(&mut self, trace: &mut Trace) {
+        for call in self.open.iter_mut().filter(|call| call.has_unknown_outcome()) {
+            end_attempt(trace, call.index, Outcome::Info);
+            call.awaits_retry = true;
+        }
         while let Some(position) = self.open.iter().position(|call| call.task.is_finished()) {
             self.end(trace, position);
         }
@@ -276,22 +325,38 @@ impl<'a> Calls<'a> {
             index,
             interest,
             task,
+            retries,
+            ..
         } = self.open.remove(position);
-        drop(interest);
+        drop((retries, interest));
         let ended = Handle::current().block_on(task);
         let (client, outcome) = ended.expect("a client neither panics nor is aborted");
-        let call = &mut trace.calls[index];
-        call.ended = Some(trace.steps.len());
-        call.outcome = match outcome {
+        let outcome = match outcome {
             EventType::Ok => Outcome::Ok(self.number_of(client.last_result().unwrap_or(&Value::Null))),
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,
         };
+        end_attempt(trace, index, outcome);
         // Each client that a round uses has to be renewed. Only an own model can tell the clients apart.
         let takes_turns = crate::model_program::is_custom(self.plan.kind.model);
         let position = self
             .idle
             .partition_point(|other| takes_turns || other.number() < client.number());
         self.idle.insert(position, client);
+    }
+}
+
+impl OpenCall {
+    /// Whether an attempt has just ended in such a way that the client may retry.
+    fn has_unknown_outcome(&self) -> bool {
+        !self.awaits_retry && self.retries.as_ref().is_some_and(RetryControl::is_waiting)
+    }
+}
+
+/// Ends a call of the trace in the current step, unless it has ended before.
+fn end_attempt(trace: &mut Trace, index: usize, outcome: Outcome) {
+    let call = &mut trace.calls[index];
+    if call.ended.is_none() {
+        (call.ended, call.outcome) = (Some(trace.steps.len()), outcome);
     }
 }

@@ -8,7 +8,7 @@ use anyhow::{Result, bail};
 use evidence::crashes;
 use history::exit::NodeExit;
 use results::document::crash_signature;
-use steps::{Action, Exit, Fate, Outcome, Trace};
+use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
 /// A node has exited before any message could reach it. It may have given up joining its cluster.
 #[derive(Debug)]
@@ -67,14 +67,18 @@ impl<'a> Oracle<'a> {
                 .iter()
                 .position(|known| *known == name)
                 .expect("only nodes exit");
+            let is_bug = crashes::is_bug(&NodeExit::parse(&status).ending);
+            let is_leaving = trace.may_be_no_member(node) && !trace.has_attempted(MemberStep::Join, node);
+            if is_leaving && !is_bug && !errors[node].iter().any(|line| line.contains("panic")) {
+                continue;
+            }
             if self.excuses_early_exits && is_early(trace, node) {
                 bail!(EarlyExit);
             }
             if self.excuses_resets && trace.resets().any(|it| [it.from, it.to].contains(&node)) {
                 bail!(Stuck(format!("{name} exited: {status}")));
             }
-            let counts = self.plan.config.evidence.counts(crashes::RULE)
-                || crashes::is_bug(&NodeExit::parse(&status).ending);
+            let counts = self.plan.config.evidence.counts(crashes::RULE) || is_bug;
             if counts && self.reports_exits && !trace.has_finding() {
                 let signature = crash_signature(&status, &errors[node]);
                 trace.exit = Some(Exit {

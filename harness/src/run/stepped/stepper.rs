@@ -1,10 +1,13 @@
-//! Performs steps on real nodes, and records them in a trace. `start` begins a round.
+//! Performs steps on real nodes, and records them in a trace. `start` begins a round, and `operate` has the steps of
+//! the operator.
 
+mod operate;
 mod start;
 
 use super::calls::Calls;
 use super::handshakes;
 use super::nodes::{Nodes, SlowStart, Stuck};
+use super::operator::OperatorCalls;
 use super::oracle::{EarlyExit, Oracle};
 use super::receipts::Receipts;
 use super::stored::Storage;
@@ -16,7 +19,9 @@ use cluster::network::{HoldEvents, MessageId, SentMessage};
 use history::Note;
 use nemesis::Journal;
 use std::time::{Duration, Instant};
-use steps::{Action, Crash, Fate, Message, Operation, Options, ProgressCheck, Step, Stepper, Stopped, Trace};
+use steps::{
+    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Step, Stepper, Stopped, Trace,
+};
 use tokio::sync::watch;
 
 /// The most syncs that may precede the response of a node that is about to lose power.
@@ -35,6 +40,9 @@ pub struct ClusterStepper<'a> {
     stepping: &'a Stepping,
     nodes: Nodes<'a>,
     calls: Calls<'a>,
+    operator: OperatorCalls,
+    /// False once a new member has failed to start.
+    can_join: bool,
     oracle: Oracle<'a>,
     options: Options,
     storage: Storage,
@@ -85,6 +93,8 @@ impl<'a> ClusterStepper<'a> {
             starts_cold,
             may_change_start: is_search && starts_cold,
             has_served: false,
+            operator: OperatorCalls::default(),
+            can_join: true,
             last_jump: None,
             storage: Storage::new(nodes.directory(), &plan.nodes),
             plan,
@@ -180,6 +190,7 @@ impl<'a> ClusterStepper<'a> {
     /// Gives up the operations that are still open.
     pub fn end_round(&mut self) {
         self.calls.end_all(&mut self.trace);
+        self.operator.end_all();
     }
 
     pub fn into_clients(mut self) -> Result<Vec<Client>> {
@@ -221,7 +232,9 @@ impl<'a> ClusterStepper<'a> {
                 self.resume_after_input(node)?;
             }
             Action::Read { node } => return self.start_call(node, &self.calls.operation(None), action),
-            Action::Call { .. } => unreachable!("a call has its operation"),
+            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
+                unreachable!("{action:?} has its own function")
+            }
             Action::Deliver { message } => return self.deliver(message).and_then(|()| self.record(action)),
             Action::Duplicate { message } => self.duplicate(message),
             Action::Drop { message } => {
@@ -229,7 +242,7 @@ impl<'a> ClusterStepper<'a> {
                 self.nodes.resume(self.trace.messages[message].from);
             }
             Action::Wait { node, limit_ms } => {
-                let has_responded = || self.calls.has_response();
+                let has_responded = || self.calls.has_response() || self.operator.has_response();
                 self.nodes
                     .wait(&[node], Duration::from_millis(limit_ms), has_responded)?;
                 return self.record(action);
@@ -348,7 +361,8 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn restart(&mut self, node: usize) -> Result<()> {
-        if self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
+        let is_retired = self.trace.allows(MemberStep::Join, node);
+        if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
         }
         if let Some(status) = self.nodes.restart(node)? {
@@ -404,8 +418,13 @@ impl<'a> ClusterStepper<'a> {
             )
         });
         let ended = trace.calls.iter().filter(|call| call.ended == Some(step));
+        let requests = trace
+            .operator_calls
+            .iter()
+            .filter(|call| call.ended.unwrap_or(call.started) == step);
         let effects: String = sent
             .chain(ended.map(|call| format!("; {} {:?}", call.function, call.outcome)))
+            .chain(requests.map(|call| format!("; {:?} {:?}", call.request, call.outcome)))
             .collect();
         format!(
             "step {step}: {:?}, {} ms{effects}",
@@ -455,6 +474,7 @@ impl<'a> ClusterStepper<'a> {
             }
         }
         self.calls.collect(&mut self.trace);
+        self.operator.collect(&mut self.trace);
         self.trace.steps.push(Step {
             action,
             elapsed_ms: self.nodes.take_elapsed().as_millis() as u64,
@@ -494,10 +514,14 @@ impl Stepper for ClusterStepper<'_> {
         })
     }
 
+    fn operate(&mut self, node: usize, request: &Request) -> Result<(), Stopped> {
+        self.attempt(|stepper| stepper.operator_step(node, request))
+    }
+
     fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
         self.attempt(|stepper| {
             stepper.nodes.begin_step()?;
-            let has_responded = || stepper.calls.has_response();
+            let has_responded = || stepper.calls.has_response() || stepper.operator.has_response();
             let node = stepper
                 .nodes
                 .wait(nodes, Duration::from_millis(limit_ms), has_responded)?;
@@ -521,8 +545,8 @@ impl Stepper for ClusterStepper<'_> {
         })
     }
 
-    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
-        self.trace.progress_check = check;
+    fn trace_mut(&mut self) -> &mut Trace {
+        &mut self.trace
     }
 
     fn stores_state(&self, node: usize) -> bool {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::content::Content;
-use crate::trace::{Action, Call, Fate, Message, Outcome, Step, Trace};
+use crate::trace::{Action, Call, Fate, Message, OperatorCall, Outcome, Step, Trace};
 
 /// The most steps of a sample.
 const SAMPLE_MAX: usize = 14;
@@ -14,10 +14,10 @@ const SAMPLE_MAX: usize = 14;
 type Signature = (Option<usize>, Option<String>, BTreeSet<(usize, usize, u64)>);
 
 impl Trace {
-    /// The trace for a story: of its progress check, it has only a sample.
+    /// The trace for a story: of its progress check and its fills, it has only a sample.
     pub fn sampled(&self) -> Trace {
         let Some(check) = &self.progress_check else {
-            return self.clone();
+            return self.without_fillers();
         };
         // By the second half of the first span, the nodes have settled into their routine.
         let (first, end) = (check.first_step, check.confirms_from.unwrap_or(self.steps.len()));
@@ -34,6 +34,7 @@ impl Trace {
             sample = self.distinct_exchanges(first..end);
         }
         self.with_steps(&Vec::from_iter((0..first).chain(sample)))
+            .without_fillers()
     }
 
     /// The round up to its progress check.
@@ -131,20 +132,19 @@ impl Trace {
                 ..old.clone()
             })
         };
-        // Only the messages of the check move, and a sample only delivers them.
-        let step = |old: &Step| match old.action {
-            Action::Deliver { message } => Step {
-                action: Action::Deliver {
-                    message: new_message(message),
-                },
-                ..old.clone()
-            },
-            _ => old.clone(),
+        let step = |old: &Step| Step {
+            action: old.action.renumbered(new_message),
+            ..old.clone()
+        };
+        let operator_call = |old: &OperatorCall| OperatorCall {
+            ended: old.ended.and_then(new_step),
+            ..old.clone()
         };
         Trace {
             steps: kept.iter().map(|&index| step(&self.steps[index])).collect(),
             messages: self.messages.iter().filter_map(message).collect(),
             calls: self.calls.iter().filter_map(call).collect(),
+            operator_calls: self.operator_calls.iter().map(operator_call).collect(),
             ..self.clone()
         }
     }

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{Handling, Instruction, Pattern, Script, ScriptError, ScriptStep};
-use crate::trace::{Crash, KEYS_PER_ROUND, Operation};
+use crate::fill;
+use crate::trace::{Attempt, Crash, KEYS_PER_ROUND, Operation};
 
 const VERSION: u64 = 1;
 /// The limit of a wait that names none.
@@ -47,6 +48,8 @@ enum Verb {
     Propose,
     Read,
     Call,
+    Fill,
+    Operate,
     Deliver,
     Duplicate,
     Drop,
@@ -79,6 +82,14 @@ struct Line {
     key: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     argument: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attempt: Option<Attempt>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    count: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    member: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     limit_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -290,7 +301,24 @@ impl Line {
                 f: Some(operation.function),
                 key: Some(operation.key),
                 argument: Some(operation.argument).filter(|argument| !argument.is_null()),
+                attempt: Some(operation.attempt).filter(|attempt| !attempt.is_first()),
                 ..at(Verb::Call, node)
+            },
+            Instruction::Fill { nodes, key, count } => Line {
+                verb: Verb::Fill,
+                nodes: Some(nodes),
+                key: Some(key),
+                count: Some(count),
+                ..Line::default()
+            },
+            Instruction::Operate {
+                node,
+                request,
+                member,
+            } => Line {
+                request: Some(request),
+                member,
+                ..at(Verb::Operate, node)
             },
             Instruction::Wait { node, limit_ms } => Line {
                 limit_ms: Some(limit_ms),
@@ -378,18 +406,24 @@ impl Line {
         Ok(nodes)
     }
 
-    fn take_operation(&mut self) -> Result<Operation, String> {
+    fn take_key(&mut self) -> Result<u64, String> {
         let key = self.key.take().unwrap_or(0);
         if key >= KEYS_PER_ROUND {
             return Err(format!(
                 "\"key\" is {key}; it is added to the key of the round, so use a number below {KEYS_PER_ROUND}"
             ));
         }
+        Ok(key)
+    }
+
+    fn take_operation(&mut self) -> Result<Operation, String> {
+        let key = self.take_key()?;
         Ok(Operation {
             function: (self.f.take())
                 .ok_or("a call needs \"f\", the name of a function such as \"write\"")?,
             key,
             argument: self.argument.take().unwrap_or_default(),
+            attempt: self.attempt.take().unwrap_or_default(),
         })
     }
 
@@ -418,6 +452,25 @@ impl Line {
                 return Ok(Instruction::Call {
                     operation: self.take_operation()?,
                     node: name(&mut self.node, "node")?,
+                });
+            }
+            Verb::Fill => {
+                let count = self
+                    .count
+                    .take()
+                    .filter(|count| (1..=fill::COUNT_MAX).contains(count));
+                return Ok(Instruction::Fill {
+                    nodes: self.take_nodes()?,
+                    key: self.take_key()?,
+                    count: count.ok_or(format!("a fill needs a \"count\" from 1 to {}", fill::COUNT_MAX))?,
+                });
+            }
+            Verb::Operate => {
+                return Ok(Instruction::Operate {
+                    node: name(&mut self.node, "node")?,
+                    request: (self.request.take())
+                        .ok_or("\"request\" is missing; add a name from [operator]")?,
+                    member: self.member.take(),
                 });
             }
             Verb::Serve => {

@@ -5,6 +5,8 @@
 //!
 //! - A `round` plays a plan of the `agenda`: random `reigns`, `disorder`, or one of the `situations` that these seldom
 //!   reach. It ends with the progress checks of `service`.
+//! - Further plans are about `snapshots`, and, if the descriptor allows them, about the requests of an `operator`, the
+//!   `membership` and `retries`. Most plans divide the nodes into two `sides`.
 //! - `duties` are the work of one leader, and the `ledger` chooses the keys to write and to read.
 //! - The `player` carries out the `moves`, with the help of `delivery` and `election`. It draws nothing, so `simplify`
 //!   can play a round again with fewer moves.
@@ -18,16 +20,21 @@ mod disorder;
 mod duties;
 mod election;
 mod ledger;
+mod membership;
 mod moves;
+mod operator;
 mod pace;
 mod player;
 mod polling;
 mod profile;
 mod reigns;
+mod retries;
 mod round;
 mod service;
+mod sides;
 mod simplify;
 mod situations;
+mod snapshots;
 
 use rand_chacha::ChaCha8Rng;
 

@@ -1,7 +1,8 @@
 //! Chooses the bare majorities whose progress a round checks, and counts the results.
 //!
-//! A check leaves out what a correct system need not survive: a majority with a restarted node that stores nothing, a
-//! reset connection if no requested fault breaks connections, and a cluster that may not have formed yet.
+//! A check leaves out what a correct system need not survive: a majority with a restarted node that stores nothing or
+//! with a node that may have been removed, a reset connection if no requested fault breaks connections, and a cluster that
+//! may not have formed yet.
 
 use super::ProgressReport;
 use crate::progress::Service;
@@ -100,4 +101,5 @@ impl Quorums {
 
 fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
     !stepper.stores_state(node) && stepper.trace().has_restarted(node)
+        || stepper.trace().may_be_no_member(node)
 }

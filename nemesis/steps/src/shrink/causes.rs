@@ -1,6 +1,6 @@
 //! The causal relations between the steps of a trace.
 
-use crate::trace::{Action, Call, Fate, Outcome, Trace};
+use crate::trace::{Action, Call, Fate, MemberStep, Outcome, Trace};
 
 /// Which step of a trace has caused which.
 pub(super) struct Causes<'a> {
@@ -171,20 +171,16 @@ impl<'a> Causes<'a> {
     /// The nodes whose state a step can change.
     fn nodes_of(&self, step: usize) -> Vec<usize> {
         let messages = &self.trace.messages;
-        let mut nodes = match self.trace.steps[step].action {
-            Action::Propose { node, .. }
-            | Action::Read { node }
-            | Action::Call { node }
-            | Action::Wait { node, .. }
-            | Action::Crash { node, .. } => {
-                vec![node]
-            }
-            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
-                vec![messages[message].to]
-            }
-            Action::Duplicate { .. } | Action::Drop { .. } => Vec::new(),
-        };
+        let mut nodes = Vec::from_iter(self.trace.actor(step));
         nodes.extend(&self.trace.steps[step].waiting);
+        // The operator acts on what all nodes list as their members.
+        if self
+            .trace
+            .operator_call(step)
+            .is_some_and(|call| MemberStep::named(&call.request.name).is_some())
+        {
+            nodes.extend(0..self.trace.nodes.len());
+        }
         // Both ends notice the reset of a connection.
         let reset = messages
             .iter()

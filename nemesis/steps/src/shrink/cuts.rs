@@ -3,6 +3,9 @@
 use super::causes::Causes;
 use crate::trace::{Action, Call, Crash, Outcome, Trace};
 
+/// The writes of a softened fill. Its replay takes a tenth of the time.
+pub(super) const SMALL_FILL: usize = 12;
+
 /// A change to a trace.
 #[derive(Debug, Clone)]
 pub(crate) struct Cut {
@@ -28,7 +31,7 @@ pub(crate) enum Kind {
     Effects,
     /// Removes the subject alone. Later steps use similar messages in place of the subject's messages.
     Step,
-    /// Replaces a power failure with a kill, or with the delivery alone.
+    /// Replaces a power failure with a kill, or with the delivery alone. Makes a fill small.
     Soften,
     /// Removes a crash with the steps in which the nodes connect again. Without the crash, a wait for such a
     /// connection would last until a timeout, and change the round.
@@ -95,6 +98,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             | Action::DeliverAndCutPower { .. } => {
                 add(Kind::Soften, step, vec![step], 0.7);
             }
+            Action::Fill { count, .. } if count > 2 * SMALL_FILL => add(Kind::Soften, step, vec![step], 0.7),
             Action::Wait { .. } if chain.len() > 1 && !is_forced(&chain) => {
                 add(Kind::Step, step, vec![step], 0.25)
             }
@@ -106,6 +110,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
                 continue;
             }
             (_, Some(call)) if causes.is_witness(call) => continue,
+            (Action::Fill { .. } | Action::Operate { .. }, _) => 0.3,
             (_, Some(call)) => chance_without_call(call),
             (Action::Deliver { .. } | Action::DeliverAndCutPower { .. }, _) => {
                 chance_without_delivery(&chain, &causes)

@@ -4,10 +4,7 @@ use std::fmt::Debug;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use steps::{
-    Action, Call, Crash, Fate, Message, Operation, Options, Outcome, ProgressCheck, Step, Stepper, Stopped,
-    Trace,
-};
+use steps::{Action, Call, Crash, Fate, Message, Operation, Options, Outcome, Step, Stepper, Stopped, Trace};
 
 use super::registers::{Command, is_linearizable};
 use super::styles::{Habit, Setup, Timers, Transport};
@@ -333,7 +330,7 @@ impl<R: Replica> Stepper for Cluster<R> {
                 let disk = self.replicas[node].0.disks()[usize::from(kind == Crash::PowerFailure)];
                 self.restart(node, disk.clone());
             }
-            Action::Propose { .. } | Action::Read { .. } | Action::Call { .. } => panic!("{action:?}"),
+            _ => panic!("{action:?}"),
         }
         self.record(action, start_ms);
         Ok(())
@@ -346,6 +343,7 @@ impl<R: Replica> Stepper for Cluster<R> {
             node,
             function: operation.function.clone(),
             key: operation.key,
+            attempt: operation.attempt,
             argument: Some(operation.argument.clone()).filter(|argument| !argument.is_null()),
             started: self.trace.steps.len(),
             ended: None,
@@ -366,8 +364,8 @@ impl<R: Replica> Stepper for Cluster<R> {
         Ok(())
     }
 
-    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
-        self.trace.progress_check = check;
+    fn trace_mut(&mut self) -> &mut Trace {
+        &mut self.trace
     }
 
     fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {

@@ -4,9 +4,7 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
-use steps::{
-    Action, Call, Fate, Message, Options, Outcome, ProgressCheck, Quorums, Step, Stepper, Stopped, Trace,
-};
+use steps::{Action, Call, Fate, Message, Options, Outcome, Quorums, Step, Stepper, Stopped, Trace};
 
 use super::node::{Node, Output, Timer};
 use super::style::{Bug, Habit, Learning, Style, Transport};
@@ -443,8 +441,8 @@ impl Stepper for Cluster {
         Ok(())
     }
 
-    fn set_progress_check(&mut self, check: Option<ProgressCheck>) {
-        self.trace.progress_check = check;
+    fn trace_mut(&mut self) -> &mut Trace {
+        &mut self.trace
     }
 
     fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {

@@ -3,7 +3,7 @@
 use super::moves::Sign;
 use super::profile::Profile;
 use super::round::Round;
-use super::{disorder, reigns, situations};
+use super::{disorder, membership, operator, reigns, retries, situations, snapshots};
 use crate::search::{Played, SearchReport};
 use crate::stepper::Options;
 
@@ -47,6 +47,9 @@ enum Need {
     Crashes,
     /// An election has to end before the new leader has replicated anything.
     VisibleVictory,
+    Transfers,
+    Members,
+    Retries,
 }
 
 const fn plan(
@@ -64,12 +67,18 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 18] = {
-    use Need::{Crashes, FiveNodes, VisibleVictory};
+static PLANS: [Plan; 26] = {
+    use Need::{Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
     use situations::*;
     [
         plan("longer-log", 1, &[], longer_log),
         plan("deposed-leader", 2, &[], deposed_leader),
+        plan("retry", 6, &[Retries], retries::play),
+        plan("transfer", 6, &[Transfers], operator::transfer),
+        plan("rival-removals", 10, &[Members], membership::rival_removals),
+        plan("late-transfer", 5, &[Transfers], operator::late_transfer),
+        plan("replaced-member", 6, &[Members], membership::replaced_member),
+        plan("removed-voters", 5, &[Members], membership::removed_voters),
         plan("forgotten-write", 6, &[Crashes], forgotten_write),
         plan("tie", 3, &[VisibleVictory], tie),
         plan("comeback", 14, &[FiveNodes], comeback),
@@ -87,6 +96,7 @@ static PLANS: [Plan; 18] = {
         plan("forgotten-vote", 1, &[Crashes, VisibleVictory], forgotten_vote),
         plan("bystander", 3, &[FiveNodes], bystander),
         plan("hearsay", 2, &[], hearsay),
+        plan("snapshot", 4, &[], snapshots::play),
         plan("backlog", 1, &[], backlog),
         plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
         plan(
@@ -95,6 +105,7 @@ static PLANS: [Plan; 18] = {
             &[Crashes, VisibleVictory],
             interrupted_campaign,
         ),
+        plan("compacted-follower", 1, &[], snapshots::compacted_follower),
         plan("random-reigns", 1, &[], reigns::play),
     ]
 };
@@ -105,6 +116,13 @@ impl Plan {
         self.needs.iter().find_map(|need| match need {
             Need::FiveNodes => (profile.nodes < 5).then_some("it needs five nodes"),
             Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
+            Need::Transfers => (!options.requests.iter().any(|it| it.names_member))
+                .then_some("no request in [operator] has {member}"),
+            Need::Members => options
+                .removable
+                .is_empty()
+                .then_some("it needs [node.member], and `member` in --nemesis"),
+            Need::Retries => (!options.may_retry).then_some("it needs `retries = true` in the workload"),
             Need::VisibleVictory => {
                 (profile.is_known() && profile.broadcasts().is_none() && profile.untried_sign().is_none())
                     .then_some("only a write shows that a node has won an election")

@@ -2,6 +2,7 @@
 
 use super::moves::{Talk, Until};
 use super::player::{Player, Standing};
+use crate::content::Content;
 use crate::search::Played;
 use crate::trace::{Action, Call, Fate, Message};
 
@@ -165,9 +166,32 @@ impl Player<'_> {
             Until::FirstResponse => {
                 (start..self.now()).any(|step| self.trace().actor(step) == Some(talk.leader))
             }
+            Until::NewRequest => self
+                .next_fresh(talk.leader, &talk.peers, false)
+                .is_some_and(|next| self.is_new_request(next, talk.leader)),
+            Until::Campaign => talk
+                .peers
+                .iter()
+                .any(|&peer| self.has_addressed_others(peer, talk.leader, start)),
             Until::FirstSuccess => calls.any(|call| call.is_ok() && call.ended >= Some(start)),
             Until::Responses => !calls.any(is_awaited),
         }
+    }
+
+    fn is_new_request(&self, index: usize, leader: usize) -> bool {
+        let messages = &self.trace().messages;
+        let kind = Content::of(&messages[index]).type_hash();
+        let is_like = |other: &Message| {
+            matches!(other.fate, Fate::Delivered(_)) && Content::of(other).type_hash() == kind
+        };
+        messages[index].from == leader && !messages.iter().any(is_like)
+    }
+
+    /// Whether a node has sent something to another peer than its leader, from a step on.
+    pub(super) fn has_addressed_others(&self, node: usize, leader: usize, step: usize) -> bool {
+        !self
+            .held(|_, it| it.sent >= step && it.from == node && it.to != leader)
+            .is_empty()
     }
 
     pub(super) fn withhold(&mut self, leader: usize, peer: usize) -> Played {

@@ -6,6 +6,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use super::moves::{Move, Talk, Until};
 use super::round::Round;
 use crate::search::Played;
+use crate::trace::Attempt;
 
 /// The kind of a reign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,11 +50,14 @@ impl Round<'_> {
     pub(super) fn write(&mut self, node: usize) -> Played {
         let trace = self.player.trace();
         let promised = self.ledger.promised_since(trace, 0);
-        let operation = match promised[..promised.len().min(3)].choose(self.rng) {
+        let mut operation = match promised[..promised.len().min(3)].choose(self.rng) {
             Some(&key) if self.rng.random_bool(0.08) => self.ledger.replace(trace, key),
             Some(&key) if self.rng.random_bool(0.08) => self.ledger.write(trace, key),
             _ => self.ledger.new_write(trace),
         };
+        if self.faults.retries && self.chance(0.2) {
+            operation.attempt = Attempt::ResponseLost;
+        }
         self.make(Move::Call(node, operation))
     }
 
@@ -106,6 +110,9 @@ impl Round<'_> {
         let mut calls = self.player.trace().calls.iter();
         if calls.any(|call| call.started >= start && call.is_ok()) {
             self.audited = start;
+            if self.faults.retries {
+                self.retry_one(leader, voters)?;
+            }
         }
         Ok(())
     }

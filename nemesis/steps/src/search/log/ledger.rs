@@ -60,7 +60,7 @@ impl<'a> Ledger<'a> {
             (Store::Registers { has_cas: true }, Some(old)) => Operation {
                 function: "cas".to_owned(),
                 argument: json!([old, write.argument]),
-                key,
+                ..write
             },
             _ => write,
         }

@@ -2,7 +2,7 @@
 //!
 //! A message is *fresh* if it belongs to the current reign or campaign of a node. All other held messages are *old*.
 
-use crate::trace::{Crash, Operation};
+use crate::trace::{Crash, Operation, Request};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Move {
@@ -14,6 +14,13 @@ pub(super) enum Move {
     /// The timers of a node run for at most this many milliseconds.
     Wait(usize, u64),
     Call(usize, Operation),
+    /// The first of these nodes gets `count` writes, to the keys from `key` on.
+    Fill {
+        nodes: Vec<usize>,
+        key: u64,
+        count: usize,
+    },
+    Operate(usize, Request),
     Talk(Talk),
     /// A peer gets the fresh messages of a leader, and its responses stay held.
     Withhold {
@@ -105,6 +112,10 @@ pub(super) enum Until {
     Silence,
     /// The leader has got one response.
     FirstResponse,
+    /// The next request is of a type that no node has got before, as a snapshot is.
+    NewRequest,
+    /// A peer has addressed a third node, as a candidate does.
+    Campaign,
     /// Any call has succeeded, or no fresh message is left.
     FirstSuccess,
     /// The calls of this reign have ended. The leader's timers fire if that needs them.

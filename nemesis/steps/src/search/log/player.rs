@@ -4,6 +4,7 @@ use super::election::Victory;
 use super::moves::Move;
 use super::pace::Pace;
 use super::simplify::PlayedMove;
+use crate::fill::fill;
 use crate::progress::{self, Rigour, Service};
 use crate::search::{End, Played};
 use crate::stepper::Stepper;
@@ -76,6 +77,18 @@ impl<'a> Player<'a> {
             }
             Move::Wait(node, limit_ms) => self.wait(node, limit_ms)?,
             Move::Call(node, operation) => self.call(node, &operation)?,
+            Move::Fill { nodes, key, count } => {
+                self.check()?;
+                fill(self.stepper, &nodes, key, count)?;
+                for &peer in &nodes[1..] {
+                    self.standings[peer] = Standing::Following;
+                }
+            }
+            Move::Operate(node, request) => {
+                self.check()?;
+                self.stepper.operate(node, &request)?;
+                self.let_poll(node)?;
+            }
             Move::Talk(talk) => self.talk(&talk)?,
             Move::Withhold { leader, peer } => self.withhold(leader, peer)?,
             Move::Abandon(leader) => self.began[leader] = self.now(),
@@ -169,6 +182,7 @@ impl<'a> Player<'a> {
         // Messages from the start of the nodes count as sent in the first step.
         sent.any(|message| Some(message.from) == actor)
             || trace.calls.iter().any(|call| call.ended == Some(step))
+            || trace.operator_calls.iter().any(|call| call.ended == Some(step))
     }
 
     pub(super) fn wait(&mut self, node: usize, limit_ms: u64) -> Played {

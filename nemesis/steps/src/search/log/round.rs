@@ -29,6 +29,8 @@ pub(super) struct Round<'a> {
     pub(super) majorities: &'a mut Majorities,
     /// Whether the situation of the round's plan has happened.
     pub(super) is_reached: bool,
+    /// Whether the plan aims at stalls, so that progress checks follow it at once.
+    pub(super) needs_checks: bool,
     pub(super) rng: &'a mut ChaCha8Rng,
     pub(super) faults: Faults,
     /// The step before which all acknowledged writes have been read again.
@@ -48,6 +50,10 @@ pub(super) struct Faults {
     pub(super) resets: bool,
     /// Whether some reigns have so many writes that the nodes may take snapshots.
     pub(super) long_logs: bool,
+    /// Whether the operator may act before any move.
+    pub(super) operator: bool,
+    /// Whether some responses are lost, and clients retry at later leaders.
+    pub(super) retries: bool,
 }
 
 impl<'a> Round<'a> {
@@ -65,6 +71,7 @@ impl<'a> Round<'a> {
             crashes: 0,
             plan: "",
             is_reached: false,
+            needs_checks: false,
             majorities,
             player,
             options,
@@ -90,7 +97,8 @@ impl<'a> Round<'a> {
             Err(End::Over) if !self.player.trace().has_finding() => self.player.steps_max *= 2,
             played => played?,
         }
-        if self.majorities.are_due() {
+        self.faults.operator = false;
+        if self.needs_checks || self.majorities.are_due() {
             self.check_majorities(1)
         } else {
             Ok(())
@@ -105,8 +113,14 @@ impl<'a> Round<'a> {
             duplicates: self.options.may_duplicate && self.chance(0.25),
             resets: self.options.may_reset && self.chance(self.profile.reset_share()),
             long_logs: self.chance(0.3),
+            operator: !(self.options.requests.is_empty() && self.options.removable.is_empty())
+                && self.chance(0.3),
+            retries: self.options.may_retry && self.chance(0.5),
         };
         (plan.play)(self)?;
+        if self.needs_checks {
+            return Ok(());
+        }
         let reigns = usize::from(self.chance(0.15));
         self.play_reigns(reigns)
     }
@@ -185,6 +199,7 @@ impl<'a> Round<'a> {
     }
 
     pub(super) fn make(&mut self, next: Move) -> Played {
+        self.interfere()?;
         self.player.play(next).map(drop)
     }
 
@@ -236,6 +251,11 @@ impl<'a> Round<'a> {
     /// another member of that majority.
     pub(super) fn elect(&mut self, nodes: &[usize]) -> Played<Option<usize>> {
         let (group, outsiders) = nodes.split_at(self.majority());
+        self.elect_within(group, outsiders)
+    }
+
+    /// Tries to elect the first of a group of any size.
+    pub(super) fn elect_within(&mut self, group: &[usize], outsiders: &[usize]) -> Played<Option<usize>> {
         if self.faults.resets && self.chance(0.9) {
             self.make(Move::Disconnect(group.to_vec()))?;
         }

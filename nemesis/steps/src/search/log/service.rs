@@ -7,6 +7,7 @@ use super::moves::{Move, Until};
 use super::round::{Round, others};
 use crate::progress::Service;
 use crate::search::{End, Played};
+use crate::stepper::Quorums;
 
 /// The first span of a check lasts for this many election timeouts.
 const TIMEOUTS_PER_SPAN: u64 = 8;
@@ -21,8 +22,7 @@ impl Round<'_> {
         let Some(quorums) = self.options.quorums.as_ref() else {
             return Ok(());
         };
-        let span_ms = quorums
-            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.response_ms()));
+        let span_ms = self.span_ms(quorums);
         let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
         nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
         if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {
@@ -62,6 +62,21 @@ impl Round<'_> {
                 }
                 checked.push(members);
             }
+        }
+        Ok(())
+    }
+
+    fn span_ms(&self, quorums: &Quorums) -> u64 {
+        quorums
+            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.response_ms()))
+    }
+
+    /// Checks the majority that prefers the first of `nodes`, in a cluster that has formed.
+    pub(super) fn check_majority(&mut self, nodes: &[usize]) -> Played {
+        if let Some(quorums) = &self.options.quorums
+            && let Some(members) = quorums.majority(nodes, self.player.stepper())
+        {
+            self.serve_within(&members, self.span_ms(quorums))?;
         }
         Ok(())
     }

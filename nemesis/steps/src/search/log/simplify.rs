@@ -110,11 +110,12 @@ fn propose(moves: &[PlayedMove], trace: &Trace) -> Vec<(Cut, Range<usize>)> {
     for (index, (_, it)) in moves.iter().enumerate() {
         let chance = match it {
             Move::Elect(_) => continue,
-            Move::Call(..) | Move::Serve(..) if is_witness(index) => 0.1,
+            Move::Call(..) | Move::Fill { .. } | Move::Serve(..) if is_witness(index) => 0.1,
             Move::Call(_, operation) if operation.argument.is_null() => 0.9,
             Move::Call(..) | Move::LateRequests(_) | Move::LateResponses(_) | Move::Heartbeat(_) => 0.7,
             Move::Talk(talk) if talk.until == Until::Responses => 0.15,
             Move::Disconnect(_) | Move::Campaign(_) => 0.2,
+            Move::Fill { .. } | Move::Operate(..) => 0.3,
             _ => 0.55,
         };
         add(Kind::Step, index, index..index + 1, chance);

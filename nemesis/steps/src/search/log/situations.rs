@@ -10,85 +10,6 @@ use super::moves::{Method, Move, Talk, Until};
 use super::round::{Round, others};
 use crate::search::Played;
 
-/// A rival with all nodes, beginning with its majority.
-struct Side {
-    leader: usize,
-    nodes: Vec<usize>,
-    /// The other members of the majority. The last is the pivot.
-    voters: Vec<usize>,
-}
-
-impl Side {
-    fn peers(&self) -> &[usize] {
-        &self.nodes[1..]
-    }
-
-    fn group(&self) -> &[usize] {
-        &self.nodes[..=self.voters.len()]
-    }
-}
-
-impl Round<'_> {
-    /// The two sides and the pivot. With an even number of nodes, the majorities share a second node.
-    fn sides(&mut self) -> (Side, Side, usize) {
-        let (mut nodes, size) = (self.shuffled_nodes(), self.majority());
-        nodes.sort_by_key(|&node| Some(node) != self.ledger.leader());
-        let side = |nodes: Vec<usize>| Side {
-            leader: nodes[0],
-            voters: nodes[1..size].to_vec(),
-            nodes,
-        };
-        (
-            side(nodes.clone()),
-            side(nodes.iter().rev().copied().collect()),
-            nodes[size - 1],
-        )
-    }
-
-    /// Elects any leader, which becomes `a`.
-    fn begin_with_leader(&mut self) -> Played<Option<(Side, Side, usize)>> {
-        let nodes = self.shuffled_nodes();
-        Ok(self.elect(&nodes)?.map(|_| self.sides()))
-    }
-
-    fn elects(&mut self, side: &Side) -> Played<bool> {
-        Ok(self.elect(&side.nodes)? == Some(side.leader))
-    }
-
-    /// Continues a campaign that has begun, until the candidate has broadcast this often.
-    fn continues(&mut self, group: &[usize], broadcasts: usize) -> Played<bool> {
-        let election = self.election(group, vec![Method::Held], Some(broadcasts));
-        if Some(broadcasts) == self.profile.broadcasts() {
-            return Ok(self.hold(election)?.is_some());
-        }
-        self.make(Move::Elect(election)).map(|()| false)
-    }
-
-    /// Writes a new key, and returns it.
-    fn commit(&mut self, side: &Side) -> Played<u64> {
-        let write = self.ledger.new_write(self.player.trace());
-        let key = write.key;
-        self.make(Move::Call(side.leader, write))?;
-        self.talk(side.leader, &side.voters, Until::Responses)
-            .map(|()| key)
-    }
-
-    /// Elects the first of `nodes`, or else another member of its majority, and reads some keys there.
-    fn audit_successor(&mut self, nodes: Vec<usize>, keys: usize) -> Played {
-        match self.elect_any(nodes)? {
-            Some((leader, peers)) => self.audit(leader, &peers[..self.majority() - 1], keys),
-            None => Ok(()),
-        }
-    }
-
-    /// One leader commits a write, and its rival is asked for it.
-    fn compare(&mut self, writer: &Side, reader: &Side) -> Played {
-        let key = self.commit(writer)?;
-        self.read(reader.leader, key)?;
-        self.talk(reader.leader, &reader.voters, Until::Responses)
-    }
-}
-
 /// `a` does not know that `b` has taken over, and gets a read and old responses.
 pub(super) fn deposed_leader(round: &mut Round<'_>) -> Played {
     let Some((a, b, _)) = round.begin_with_leader()? else {
@@ -262,14 +183,10 @@ pub(super) fn backlog(round: &mut Round<'_>) -> Played {
     if !round.elects(&a)? {
         return Ok(());
     }
-    for _ in 0..round.rng.random_range(22..=40) {
-        round.commit(&a)?;
-    }
+    let count = round.rng.random_range(22..=40);
+    round.fill(a.group(), count)?;
     let stragglers = &b.nodes[..a.voters.len()];
-    round.make(Move::Abandon(a.leader))?;
-    if round.options.may_reset {
-        round.make(Move::Disconnect([&[a.leader], stragglers].concat()))?;
-    }
+    round.lose_backlog(a.leader, stragglers)?;
     round.make(Move::Heartbeat(a.leader))?;
     round.talk(a.leader, stragglers, Until::Silence)?;
     round.is_reached = true;

@@ -49,8 +49,7 @@ pub fn slices(diagram: &Diagram, story: &Story<'_>) -> Vec<String> {
         draw(diagram, steps.start, rows).finish("step-slice", &title, &sentences.join(" "))
     };
     let slices = diagram.rows.chunks(SLICE_STEPS).enumerate();
-    let is_visible = |(_, rows): &(usize, &[Row])| rows.iter().any(|row| row.bottom > row.top);
-    slices.filter(is_visible).map(slice).collect()
+    slices.map(slice).collect()
 }
 
 /// Draws consecutive rows, and the parts of later arrows that cross them.
@@ -65,7 +64,7 @@ fn draw(diagram: &Diagram, first: usize, rows: &[Row]) -> Svg {
     };
     let mut svg = Svg::new(WIDTH, bottom - top);
     svg.shifted_up(top, |svg| {
-        for (step, row) in (first..).zip(rows).filter(|(_, row)| row.bottom > row.top) {
+        for (step, row) in (first..).zip(rows) {
             svg.rect(band(step), [0.0, row.top, WIDTH, row.bottom - row.top], "");
             svg.text(
                 "step-number",

@@ -46,10 +46,6 @@ pub fn diagram(story: &Story<'_>) -> Diagram {
         rows: Vec::new(),
     };
     for (step, log) in logs.into_iter().enumerate() {
-        if !story.fold(step).is_empty() {
-            diagram.rows.push(folded_row(story, &diagram, step));
-            continue;
-        }
         let (top, heading) = (
             diagram.rows.last().map_or(0.0, |row| row.bottom),
             story.heading(step),
@@ -91,26 +87,9 @@ fn active_nodes(trace: &Trace) -> Vec<usize> {
     let nodes = actors
         .chain(senders)
         .chain(trace.exit.iter().map(|exit| exit.node))
-        .chain(trace.calls.iter().map(|call| call.node));
+        .chain(trace.calls.iter().map(|call| call.node))
+        .chain(trace.operator_calls.iter().map(|call| call.node));
     Vec::from_iter(std::collections::BTreeSet::from_iter(nodes))
-}
-
-/// The first of several folded steps has their summary, and the others have no height.
-fn folded_row(story: &Story<'_>, diagram: &Diagram, step: usize) -> Row {
-    let previous = diagram.rows.last();
-    let top = previous.map_or(0.0, |row| row.bottom);
-    if let Some(first) = previous.filter(|_| !story.fold(step - 1).is_empty()) {
-        return Row::new(top, first.y, top);
-    }
-    let (mut row, steps) = (
-        Row::new(top, top + 13.0, top + 26.0),
-        Vec::from_iter(story.fold(step)),
-    );
-    let summary = vec![Span::new(story.fold_summary(&steps), Style::Quiet)];
-    let sentences: Vec<String> = steps.iter().map(|step| story.sentence(*step)).collect();
-    let label = Label::new(Kind::Message, summary, row.y, sentences.join("\n"));
-    row.labels.push(diagram.place(label, GUTTER + 8.0, 1.0));
-    row
 }
 
 fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row {
@@ -133,6 +112,15 @@ fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row
         Action::Propose { node, .. } | Action::Read { node } | Action::Call { node } => {
             (node, Kind::Request, story.request(step))
         }
+        Action::Fill { node, .. } => {
+            let note = Span::plain(format!("; {}", story.fill_note(step)));
+            (node, Kind::Request, [story.request(step), vec![note]].concat())
+        }
+        Action::Operate { node } => (
+            node,
+            Kind::Request,
+            vec![Span::plain(story.operator_event(step).unwrap_or_default())],
+        ),
         Action::Wait { node, .. } => (
             node,
             Kind::Wait,
@@ -177,8 +165,10 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
         .actor(step)
         .filter(|_| matches!(action, Action::DeliverAndCutPower { .. }));
     let crash = crash.map(|node| (node, Kind::Crash, crash_text(Crash::PowerFailure)));
-    let responses = story.ended_calls(step);
-    let responses = responses.map(|call| (call.node, Kind::Response, story.response(call)));
+    let responses = story
+        .responses(step)
+        .into_iter()
+        .map(|(node, spans)| (node, Kind::Response, spans));
     let reign =
         (story.reign(step)).map(|reign| (reign.leader, Kind::Reign, vec![Span::plain("becomes the leader")]));
     let endings = story

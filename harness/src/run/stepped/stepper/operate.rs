@@ -1,0 +1,163 @@
+//! The steps of the operator: a request of `[operator]`, or a part of the replacement of a member.
+//!
+//! Each part checks for itself that it is safe, and otherwise fails without an effect. So no step file, and no shrinking,
+//! can delete the data of a node that is still a member.
+
+use super::ClusterStepper;
+use crate::client::operate;
+use crate::run::stepped::nodes::Stuck;
+use anyhow::{Context, Result, bail};
+use cluster::Cluster;
+use descriptor::MemberChange;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
+use history::EventType;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use steps::{Action, Crash, Fate, MemberStep, Outcome, Request};
+use tokio::runtime::Handle;
+
+const SUCCESS: Outcome = Outcome::Ok(Value::Null);
+
+type Response = BoxFuture<'static, Outcome>;
+/// The ID of each member, by the name of its node.
+type MemberList = BTreeMap<String, String>;
+
+impl ClusterStepper<'_> {
+    pub(super) fn operator_step(&mut self, node: usize, request: &Request) -> Result<()> {
+        self.nodes.begin_step()?;
+        let member = request.member.unwrap_or(node);
+        let response = match MemberStep::named(&request.name) {
+            None => Some(self.send_request(node, &request.name, member)?),
+            Some(step) if !self.trace.allows(step, member) => None,
+            Some(MemberStep::Remove) => self.remove(node, member)?,
+            Some(MemberStep::Add) => self.add(node, member)?,
+            Some(MemberStep::Join) => self.join(member)?.then(|| ready(SUCCESS).boxed()),
+            Some(MemberStep::Confirm) => self.all_agree(member, true)?.then(|| ready(SUCCESS).boxed()),
+        };
+        let response = response.unwrap_or_else(|| ready(Outcome::Fail).boxed());
+        self.operator.start(&mut self.trace, node, request, response);
+        self.resume_after_input(node)?;
+        self.nodes.settle()?;
+        self.record(Action::Operate { node })
+    }
+
+    fn cluster(&self) -> Arc<Cluster> {
+        self.calls
+            .spec()
+            .cluster
+            .upgrade()
+            .expect("the cluster outlives its steps")
+    }
+
+    fn send_request(&self, node: usize, name: &str, member: usize) -> Result<Response> {
+        let mut requests = self.plan.system.operator_requests.iter();
+        let request = requests
+            .find(|it| it.name == name)
+            .context("the operator lacks a request")?
+            .clone();
+        let spec = self.calls.stepped_spec();
+        Ok(Box::pin(async move {
+            match operate(&spec, &request, node, member).await.0 {
+                EventType::Ok => SUCCESS,
+                EventType::Fail => Outcome::Fail,
+                EventType::Info | EventType::Invoke => Outcome::Info,
+            }
+        }))
+    }
+
+    /// Asks a node to remove the member with an ID, or else to add a member.
+    fn send_change(&self, node: usize, member: usize, id: Option<String>) -> Response {
+        let (cluster, timeout) = (self.cluster(), self.calls.stepped_spec().timeout);
+        Box::pin(async move {
+            let change = id.as_deref().map_or(MemberChange::Add, MemberChange::Remove);
+            let changed = cluster.change_members(node, member, change, timeout).await;
+            changed
+                .inspect_err(|error| tracing::debug!("{change:?}: {error}"))
+                .map_or(Outcome::Info, |()| SUCCESS)
+        })
+    }
+
+    /// `None` unless the node responds without its peers and its timers.
+    fn member_list(&self, node: usize) -> Result<Option<MemberList>> {
+        let (cluster, name) = (self.cluster(), self.plan.nodes[node].clone());
+        let task = tokio::spawn(async move { cluster.members(&name).await.ok() });
+        let settled = self.resume_after_input(node).and_then(|()| self.nodes.settle());
+        task.abort();
+        settled.map(|()| Handle::current().block_on(task).ok().flatten())
+    }
+
+    /// Whether all members list a node, or all other members do not.
+    fn all_agree(&self, member: usize, is_listed: bool) -> Result<bool> {
+        for node in (0..self.plan.nodes.len()).filter(|&node| is_listed || node != member) {
+            if self
+                .member_list(node)?
+                .map(|it| it.contains_key(&self.plan.nodes[member]))
+                != Some(is_listed)
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn remove(&self, node: usize, member: usize) -> Result<Option<Response>> {
+        let id = self
+            .member_list(node)?
+            .and_then(|mut list| list.remove(&self.plan.nodes[member]));
+        Ok(id.map(|id| self.send_change(node, member, Some(id))))
+    }
+
+    fn add(&mut self, node: usize, member: usize) -> Result<Option<Response>> {
+        if !self.trace.has_attempted(MemberStep::Add, member) {
+            if !self.all_agree(member, false)? {
+                return Ok(None);
+            }
+            self.retire(member)?;
+        }
+        Ok(Some(self.send_change(node, member, None)))
+    }
+
+    /// Kills a removed node. Its messages are lost, because the new member has the same address.
+    fn retire(&mut self, member: usize) -> Result<()> {
+        self.nodes.crash(member, Crash::Kill)?;
+        for (message, id) in self.trace.messages.iter().zip(&self.ids) {
+            if message.fate == Fate::Held && [message.from, message.to].contains(&member) {
+                self.nodes.network.lose(*id);
+            }
+        }
+        self.cluster().count_join(&self.plan.nodes[member]);
+        self.nodes.settle()
+    }
+
+    /// Starts a node without data, if another node lists it. Returns whether it did.
+    fn join(&mut self, member: usize) -> Result<bool> {
+        let name = &self.plan.nodes[member];
+        for node in (0..self.plan.nodes.len()).filter(|&node| node != member && self.can_join) {
+            if let Some(list) = self.member_list(node)?.filter(|list| list.contains_key(name)) {
+                Handle::current().block_on(
+                    self.cluster()
+                        .reset_as_new_member(name, list.into_keys().collect()),
+                )?;
+                return self.start_new_member(member).map(|()| true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// A new member may need its peers to start, so its exit is no finding.
+    fn start_new_member(&mut self, member: usize) -> Result<()> {
+        match self.nodes.restart(member) {
+            Ok(None) => Ok(()),
+            Err(error) if !error.is::<Stuck>() => Err(error),
+            _ => {
+                (self.can_join, self.has_broken_connection) = (false, false);
+                let name = &self.plan.nodes[member];
+                bail!(Stuck(format!(
+                    "{name} does not start as a new member while its messages are held"
+                )))
+            }
+        }
+    }
+}

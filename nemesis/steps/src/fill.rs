@@ -1,0 +1,131 @@
+//! Fills the log: many writes in one step, so that the nodes take snapshots and a silent node falls behind.
+//!
+//! The writes and their messages are ordinary steps, which are then *folded* into one. So a script, shrinking and a
+//! story each handle one step in place of hundreds.
+
+use crate::stepper::{Stepper, Stopped};
+use crate::trace::{Action, Fate, Message, Step, Trace};
+
+/// The most writes of a fill.
+pub(crate) const COUNT_MAX: usize = 1000;
+/// The first keys end up in a snapshot, and the last keys in the entries after it.
+const WRITES_PER_KEY: usize = 4;
+/// A fill ends with a write that has no response after this many steps or waits.
+const STEPS_PER_WRITE_MAX: usize = 200;
+const WAITS_PER_WRITE_MAX: usize = 12;
+const WAIT_MS: u64 = 2000;
+/// A folded step keeps this many of the last log lines.
+const LOG_LINES_MAX: usize = 20;
+
+/// Writes `count` times at the first of `nodes`, to the keys from `key` on. Ends early if a write does not succeed.
+pub(crate) fn fill(
+    stepper: &mut dyn Stepper,
+    nodes: &[usize],
+    key: u64,
+    count: usize,
+) -> Result<(), Stopped> {
+    let Some(store) = stepper.options().store.clone() else {
+        return Ok(());
+    };
+    let (first_step, mut written) = (stepper.trace().steps.len(), 0);
+    while written < count {
+        stepper.call(
+            nodes[0],
+            &store.filler(written, key + (written / WRITES_PER_KEY) as u64),
+        )?;
+        written += 1;
+        if !complete_write(stepper, nodes, first_step)? {
+            break;
+        }
+    }
+    let action = Action::Fill {
+        node: nodes[0],
+        key,
+        count: written,
+    };
+    stepper.trace_mut().fold(first_step, action, nodes);
+    Ok(())
+}
+
+/// Returns whether the last call has succeeded without a finding.
+fn complete_write(stepper: &mut dyn Stepper, nodes: &[usize], first_step: usize) -> Result<bool, Stopped> {
+    let is_due = |message: &Message| {
+        message.fate == Fate::Held
+            && nodes.contains(&message.from)
+            && nodes.contains(&message.to)
+            && (message.connection.is_some() || message.sent >= first_step)
+    };
+    let mut waits = 0..WAITS_PER_WRITE_MAX;
+    for _ in 0..STEPS_PER_WRITE_MAX {
+        let trace = stepper.trace();
+        let call = trace.calls.last().expect("a write has begun");
+        if trace.has_finding() || call.ended.is_some() {
+            return Ok(call.is_ok() && !trace.has_finding());
+        }
+        match trace.messages.iter().position(is_due) {
+            Some(message) => stepper.perform(Action::Deliver { message })?,
+            None if waits.next().is_some() => stepper.wait_together(nodes, WAIT_MS)?,
+            None => break,
+        }
+    }
+    Ok(false)
+}
+
+impl Trace {
+    /// Whether a step is a fill.
+    pub fn is_fill(&self, step: usize) -> bool {
+        matches!(self.steps[step].action, Action::Fill { .. })
+    }
+
+    /// Replaces the steps from `first` on by one step.
+    fn fold(&mut self, first: usize, action: Action, nodes: &[usize]) {
+        let folded = self.steps.split_off(first);
+        let elapsed_ms = folded.iter().map(|step| step.elapsed_ms).sum();
+        let mut log = Vec::from_iter(folded.into_iter().flat_map(|step| step.log));
+        log.drain(..log.len().saturating_sub(LOG_LINES_MAX));
+        self.steps.push(Step {
+            action,
+            elapsed_ms,
+            log,
+            waiting: nodes.to_vec(),
+        });
+        let limit = |step: &mut usize| *step = first.min(*step);
+        for message in &mut self.messages {
+            limit(&mut message.sent);
+            if let Fate::Delivered(step) | Fate::Lost(step) = &mut message.fate {
+                limit(step);
+            }
+        }
+        for call in &mut self.calls {
+            call.ended.iter_mut().chain([&mut call.started]).for_each(limit);
+        }
+        self.operator_calls
+            .iter_mut()
+            .flat_map(|call| &mut call.ended)
+            .for_each(limit);
+    }
+
+    /// The trace for a story. Of its fills, it has only the messages that later steps handle, and the writes to the key
+    /// of the violation.
+    pub(crate) fn without_fillers(&self) -> Trace {
+        let handled = Vec::from_iter(self.steps.iter().filter_map(|step| step.action.message()));
+        let is_kept = |index: &usize| !self.is_fill(self.messages[*index].sent) || handled.contains(index);
+        let kept = Vec::from_iter((0..self.messages.len()).filter(is_kept));
+        let new_index = |index: usize| kept.partition_point(|&old| old < index);
+        let message = |&index: &usize| Message {
+            copy_of: self.messages[index].copy_of.map(new_index),
+            ..self.messages[index].clone()
+        };
+        let mut trace = Trace {
+            messages: kept.iter().map(message).collect(),
+            ..self.clone()
+        };
+        for step in &mut trace.steps {
+            step.action = step.action.renumbered(new_index);
+        }
+        trace
+            .calls
+            .retain(|call| !self.is_fill(call.started) || self.is_violation && call.key == self.violated_key);
+        trace
+    }
+}

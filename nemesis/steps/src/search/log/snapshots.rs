@@ -1,0 +1,162 @@
+//! A node falls so far behind that it needs a snapshot, which is late, interrupted, or followed by restarts.
+//!
+//! The search does not know the threshold for snapshots, or which message is one. It writes more than [`LONG_FILL`]
+//! entries, and disturbs the first request of a new type.
+
+use rand::RngExt;
+
+use super::moves::{Move, Talk, Until};
+use super::round::{Round, others};
+use crate::search::Played;
+
+/// Enough writes for a snapshot every 100 entries, and for a snapshot on request.
+const LONG_FILL: usize = 104;
+const SHORT_FILL: usize = 3;
+
+impl Round<'_> {
+    /// The first of these nodes gets many writes. Returns whether all have succeeded.
+    pub(super) fn fill(&mut self, nodes: &[usize], count: usize) -> Played<bool> {
+        let key = self.player.trace().unused_key();
+        self.make(Move::Fill {
+            nodes: nodes.to_vec(),
+            key,
+            count,
+        })?;
+        Ok(self.player.trace().calls.last().is_some_and(|call| call.is_ok()))
+    }
+
+    /// Makes a group, whose first node leads, compact its logs. Returns whether the writes for that have succeeded.
+    pub(super) fn compact(&mut self, group: &[usize]) -> Played<bool> {
+        let can_ask = self.options.requests.iter().any(|it| !it.names_member);
+        let asks = can_ask && self.chance(0.75);
+        let count = self.rng.random_range(0..10) + if asks { SHORT_FILL } else { LONG_FILL };
+        let is_filled = self.fill(group, count)?;
+        self.update_all(group[0], &group[1..])?;
+        for &node in group.iter().filter(|_| asks) {
+            self.maintain(node)?;
+        }
+        Ok(is_filled)
+    }
+
+    /// Some peers never get what a leader has sent so far.
+    pub(super) fn lose_backlog(&mut self, leader: usize, peers: &[usize]) -> Played {
+        self.make(Move::Abandon(leader))?;
+        if self.options.may_reset {
+            self.make(Move::Disconnect([&[leader], peers].concat()))?;
+        }
+        Ok(())
+    }
+
+    /// Brings peers up to date that have missed a compaction.
+    pub(super) fn repair(&mut self, leader: usize, peers: &[usize]) -> Played {
+        self.update_all(leader, peers)?;
+        self.update_all(leader, peers)
+    }
+
+    /// Lets a peer catch up until the leader has probably just sent a snapshot.
+    fn approach_snapshot(&mut self, leader: usize, peer: usize) -> Played {
+        for _ in 0..3 {
+            self.make(Move::Heartbeat(leader))?;
+            self.make(Move::Talk(Talk {
+                is_open: true,
+                ..Talk::new(leader, &[peer], Until::NewRequest)
+            }))?;
+            if self.player.next_fresh(leader, &[peer], false).is_some() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// `a` keeps writes that `b` replaces and compacts. `a` catches up under disturbances, and takes over.
+pub(super) fn play(round: &mut Round<'_>) -> Played {
+    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    let peer = a.leader;
+    // The conflicting entries may end before or after the snapshot.
+    round.write_some(peer, &[0, 1, 3, 12, 12])?;
+    round.lose_backlog(peer, a.peers())?;
+    let Some((mut leader, _)) = round.elect_any(b.nodes.clone())? else {
+        return Ok(());
+    };
+    if !round.compact(&[vec![leader], others(b.group(), leader)].concat())? {
+        return Ok(());
+    }
+    (round.is_reached, round.needs_checks) = (true, true);
+    round.lose_backlog(leader, &others(a.group(), leader))?;
+    round.approach_snapshot(leader, peer)?;
+    if round.chance(0.4) {
+        leader = delay(round, leader, &b.nodes)?;
+    } else if round.chance(0.6) {
+        interrupt(round, leader, peer)?;
+    }
+    let voters = others(a.group(), leader)[..a.voters.len()].to_vec();
+    round.repair(leader, &voters)?;
+    if round.chance(0.75) {
+        round.commit_with(leader, &voters)?;
+    }
+    round.make(Move::LateRequests(peer))?;
+    round.make(Move::LateResponses(leader))?;
+    if round.chance(0.55) {
+        round.crash(peer)?;
+    }
+    // An election would cure a leader that cannot repair the peer.
+    if round.chance(0.35) {
+        round.check_majority(&[vec![leader], others(&a.nodes, leader)].concat())?;
+    }
+    round.audit_successor([others(&a.nodes, leader), vec![leader]].concat(), 4)
+}
+
+/// The snapshot stays in the network, while its sender or a successor goes on. Returns that leader.
+fn delay(round: &mut Round<'_>, leader: usize, nodes: &[usize]) -> Played<usize> {
+    round.make(Move::Abandon(leader))?;
+    // On the same TCP connection, no later request can overtake the snapshot.
+    let has_datagrams = round
+        .player
+        .trace()
+        .messages
+        .iter()
+        .any(|it| it.connection.is_none() && it.from != it.to);
+    if has_datagrams || round.chance(0.3) {
+        return Ok(leader);
+    }
+    let mut nodes = others(nodes, leader);
+    nodes.insert(round.majority(), leader);
+    Ok(round.elect(&nodes)?.unwrap_or(leader))
+}
+
+/// The peer gets the snapshot, or its first part, and restarts or times out before the leader hears of that.
+fn interrupt(round: &mut Round<'_>, leader: usize, peer: usize) -> Played {
+    if round.options.may_cut_power && round.chance(0.4) && round.take_crash(peer) {
+        return round.make(Move::Talk(Talk {
+            cuts_power: true,
+            ..Talk::new(leader, &[peer], Until::FirstResponse)
+        }));
+    }
+    if round.chance(0.7) {
+        round.make(Move::Withhold { leader, peer })?;
+    }
+    round.make(Move::Abandon(leader))?;
+    if round.options.may_crash() && round.chance(0.7) {
+        round.crash(peer)
+    } else {
+        round.make(Move::Campaign(peer))
+    }
+}
+
+/// A follower compacts entries that the leader believes it to lack, because its responses were lost.
+pub(super) fn compacted_follower(round: &mut Round<'_>) -> Played {
+    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    let (leader, peer) = (a.leader, b.leader);
+    let count = SHORT_FILL + round.rng.random_range(0..10);
+    round.is_reached = round.fill(a.group(), count)?;
+    round.make(Move::Heartbeat(leader))?;
+    round.make(Move::Withhold { leader, peer })?;
+    round.maintain(peer)?;
+    round.lose_backlog(leader, &[peer])?;
+    round.check_majority(&[vec![leader], others(&b.nodes, leader)].concat())
+}
