@@ -19,6 +19,7 @@ mod lag;
 mod members;
 mod missing_rules;
 mod operations;
+mod operator;
 mod oracle;
 mod report;
 mod script;
@@ -242,6 +243,7 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
             {
                 members::check(&mut testbed, report).await;
             }
+            operator::check(&target.system, &session.spec, report).await;
         }
         None => report.note("skipped, because no workload passed"),
     }

@@ -53,7 +53,7 @@ pub struct Session {
     /// Index of the home node, which serves all operations that do not target a specific node.
     pub home: usize,
     clients: Vec<Client>,
-    spec: ClientSpec,
+    pub spec: ClientSpec,
     history: PathBuf,
     logs: PathBuf,
     nodes: Vec<String>,

@@ -81,7 +81,12 @@ fn a_console_at_the_end_of_its_input_is_stepped_or_gets_advice() {
     );
     let exits = format!("    input()\n{MAIN}");
     for (console, code) in [(spins, 1), (exits, 255)] {
-        let test = raft(&place, example("raft.py"), &[(MAIN, &console)], &[]);
+        // The steps of a node that spins vary, so the bug is one that most plans find.
+        let changes = [
+            (MAIN, console.as_str()),
+            ("last_index >= self.last_index", "True"),
+        ];
+        let test = raft(&place, example("raft.py"), &changes, &[]);
         let text = place.expect_words(code, &format!("{test} {SEARCH}"));
         assert!(text.contains("`terminal = true`"), "{text}");
     }

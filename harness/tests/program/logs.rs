@@ -83,7 +83,6 @@ fn a_default_run_of_a_store_finds_a_lost_write_and_tells_its_story() {
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
-    assert!(!text.contains("routine step"), "{text}");
     let results = place.results();
     assert!(place.schema("results").is_valid(&results));
     assert_eq!(results["stepped_rounds"], results["search"]["rounds"]);

@@ -54,6 +54,7 @@ mod mariadb;
 mod mosquitto;
 mod nats;
 mod objects;
+mod operators;
 mod own_models;
 mod own_responses;
 mod patroni;

@@ -57,7 +57,7 @@ pub enum MemberChange<'a> {
 /// may contain only letters, digits, `-` and `_`.
 const ID_BYTES_MAX: usize = 100;
 
-/// How to query and change the membership. Requests go to a node other than the member being changed.
+/// How to query and change the membership.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Member")]

@@ -13,6 +13,7 @@ mod logins;
 mod mysql;
 mod nodes;
 mod objects;
+mod operator;
 mod placeholders;
 mod primary;
 mod programs;

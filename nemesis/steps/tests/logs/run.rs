@@ -40,6 +40,7 @@ pub fn options(setup: Setup) -> Options {
         may_duplicate: true,
         may_kill: true,
         may_cut_power: setup.bug.contains("sync"),
+        ..Options::default()
     }
 }
 

@@ -207,3 +207,31 @@ fn the_report_has_the_pace_of_the_program() {
     );
     assert!((400..=600).contains(&sleeps.response_time_ms), "{sleeps:?}");
 }
+
+#[test]
+fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
+    let json = r#"{"steps": [{"do": "wait", "node": "n1"}, {"do": "serve", "nodes": ["n1", "n2"]},
+        {"do": "fill", "nodes": ["n1", "n2"], "key": 5, "count": 110}, {"do": "call", "node": "n1", "f": "read", "key": 5}]}"#;
+    let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
+    cluster.is_repeating = true;
+    steps::replay(&Script::from_json(json).unwrap(), &mut cluster).unwrap();
+    let trace = cluster.trace().clone();
+    let (fill, story) = (trace.steps.len() - 2, trace.sampled());
+    assert!(trace.is_fill(fill));
+    assert_eq!(
+        trace
+            .calls
+            .iter()
+            .filter(|call| call.ended == Some(fill) && call.is_ok())
+            .count(),
+        110
+    );
+    assert!((0..trace.messages.len()).any(|it| trace.is_ready(it) && trace.messages[it].to == 2));
+    assert_eq!(
+        (story.calls.len(), story.sent_in(fill).count()),
+        (trace.calls.len() - 110, 0)
+    );
+    let script = Script::from_json(&Script::from_trace(&trace).to_json()).unwrap();
+    steps::replay(&script, &mut cluster).unwrap();
+    assert_eq!(*cluster.trace(), trace);
+}

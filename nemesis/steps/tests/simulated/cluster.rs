@@ -85,6 +85,7 @@ impl Cluster {
             may_duplicate: true,
             may_kill: true,
             may_cut_power,
+            ..Options::default()
         }
     }
 
@@ -210,6 +211,7 @@ impl Cluster {
         assert!(self.style.proposer_nodes().contains(&node));
         let function = if argument.is_some() { "propose" } else { "read" }.to_owned();
         let call = Call {
+            attempt: steps::Attempt::First,
             node,
             function,
             key: 0,
@@ -388,7 +390,9 @@ impl Stepper for Cluster {
                     Outcome::Ok(self.nodes[node].decision.map_or(Value::Null, Value::from)),
                 );
             }
-            Action::Call { .. } => panic!("a decree has only proposals and reads"),
+            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
+                panic!("a decree has only proposals and reads")
+            }
             Action::Deliver { message } => self.deliver(message),
             Action::Duplicate { message } => {
                 let original = self.trace.messages[message].clone();

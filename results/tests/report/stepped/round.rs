@@ -235,6 +235,7 @@ impl Round {
     fn call(&mut self, node: usize, function: &str, argument: Option<i64>) {
         self.responses.push(Default::default());
         self.trace.calls.push(Call {
+            attempt: steps::Attempt::First,
             node,
             function: function.to_owned(),
             key: 0,

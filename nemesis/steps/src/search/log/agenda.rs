@@ -67,22 +67,28 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 26] = {
+static PLANS: [Plan; 27] = {
     use Need::{Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
     use situations::*;
     [
         plan("longer-log", 1, &[], longer_log),
         plan("deposed-leader", 2, &[], deposed_leader),
-        plan("retry", 6, &[Retries], retries::play),
+        plan("retry", 8, &[Retries], retries::play),
         plan("transfer", 6, &[Transfers], operator::transfer),
         plan("rival-removals", 10, &[Members], membership::rival_removals),
-        plan("late-transfer", 5, &[Transfers], operator::late_transfer),
+        plan("late-transfer", 2, &[Transfers], operator::late_transfer),
         plan("replaced-member", 6, &[Members], membership::replaced_member),
         plan("removed-voters", 5, &[Members], membership::removed_voters),
         plan("forgotten-write", 6, &[Crashes], forgotten_write),
         plan("tie", 3, &[VisibleVictory], tie),
         plan("comeback", 14, &[FiveNodes], comeback),
         plan("overwritten", 6, &[], overwritten),
+        plan(
+            "abandoned-transfer",
+            6,
+            &[Transfers],
+            operator::abandoned_transfer,
+        ),
         plan("straggler", 6, &[], straggler),
         plan("figure-8", 2, &[VisibleVictory], figure_8),
         plan(

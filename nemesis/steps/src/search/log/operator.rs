@@ -168,16 +168,29 @@ pub(super) fn late_transfer(round: &mut Round<'_>) -> Played {
     let Some((a, b, _)) = round.begin_with_all_nodes()? else {
         return Ok(());
     };
-    if round.chance(0.35) {
+    round.faults.operator = false;
+    round.request_transfer(a.leader, b.leader)?;
+    round.is_reached = true;
+    round.check_majority(&a.nodes)?;
+    round.make(Move::Abandon(a.leader))?;
+    round.hand_over(a.leader, &b).map(drop)
+}
+
+/// As `late_transfer`, but `b` lags, or `a` is deposed, or `a` writes nothing so that `b` can still win.
+pub(super) fn abandoned_transfer(round: &mut Round<'_>) -> Played {
+    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    let lags = round.chance(0.55);
+    if lags {
         round.commit(&a)?;
     }
     round.request_transfer(a.leader, b.leader)?;
     round.is_reached = true;
-    if round.chance(0.25) {
+    if round.chance(if lags { 0.55 } else { 0.2 }) {
         return return_to_office(round, &a);
     }
-    // After a write, the log of `b` is too short for a correct election.
-    if round.chance(0.6) {
+    if lags {
         round.check_majority(&a.nodes)?;
     } else {
         round.outlast_transfer(&a)?;

@@ -14,6 +14,7 @@ use crate::trace::{Action, Operation, Trace};
 const STEPS_MAX: usize = 900;
 /// A wait that gives a node one more turn. Python's threads take turns after 5 ms.
 const TURN_MS: u64 = 6;
+const SPINNING_TURNS: u64 = 3;
 
 pub(super) struct Player<'a> {
     stepper: &'a mut dyn Stepper,
@@ -157,10 +158,11 @@ impl<'a> Player<'a> {
             } else {
                 self.pace.polling.record_miss();
             }
-        } else if self.stepper.is_paused(node)
-            || (0..self.now() - 1).all(|step| self.trace().actor(step) != Some(node))
-        {
-            // The node may have been paused too early, or may still sleep after its start.
+        } else if self.stepper.is_paused(node) {
+            // The thread that spins may win the race for a lock several times, before another thread finds the input.
+            self.wait(node, SPINNING_TURNS * TURN_MS)?;
+        } else if (0..self.now() - 1).all(|step| self.trace().actor(step) != Some(node)) {
+            // The node may still sleep after its start.
             self.wait(node, TURN_MS)?;
         }
         Ok(())

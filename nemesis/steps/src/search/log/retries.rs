@@ -68,7 +68,7 @@ fn retry_of(operation: Operation) -> Operation {
 /// Retries reach the same leader, a successor that may have only a snapshot, and a node that has restarted or has lost
 /// the first attempt.
 pub(super) fn play(round: &mut Round<'_>) -> Played {
-    round.faults.retries = false;
+    (round.faults.retries, round.faults.operator) = (false, false);
     let Some((a, b, _)) = round.begin_with_all_nodes()? else {
         return Ok(());
     };
