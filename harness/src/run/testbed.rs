@@ -1,21 +1,19 @@
 //! The running parts of a test (nodes, network, clients, recorder, display), and one method for each phase of
-//! the run.
+//! the run. The main phase is in `main_phase`.
 //!
 //! Read next: `clients`, `stepped`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
 //! `fail_fast` for `--fail-fast`.
 
+mod main_phase;
+
 use super::data_files::DataFiles;
-use super::fail_fast::ViolationMonitor;
 use super::files::RunFiles;
 use super::key_handler::KeyHandler;
-use super::load::{self, Load, Pacer, PrimaryView, Rereads};
-use super::rounds::Rounds;
+use super::load::PrimaryView;
 use super::stepped::SteppedRounds;
 use super::subscribers::Subscribers;
-use super::{
-    RunContext, RunOptions, clients, dead_start, final_ops, observations, primary_monitor, stderr_tail,
-};
-use crate::client::{Client, ClientSpec, FaultControls, Retries};
+use super::{RunContext, RunOptions, clients, final_ops, observations, primary_monitor, stderr_tail};
+use crate::client::{Client, ClientSpec};
 use crate::plan::{Mode, Plan, TimedPart};
 use crate::process;
 use crate::recorder::Recorder;
@@ -28,7 +26,7 @@ use cluster::network::Capture;
 use cluster::{Cluster, ClusterSpec, NodeState, Site};
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
-use nemesis::{Execution, Journal};
+use nemesis::Journal;
 use results::RunDir;
 use results::observations::Observations;
 use std::collections::BTreeSet;
@@ -265,128 +263,6 @@ impl Testbed {
             );
         }
         Ok(paced)
-    }
-
-    /// Runs the main phase: clients work while faults are injected and healed. Returns the executed schedule,
-    /// which also records which node was the primary when each fault began.
-    pub async fn run_load_and_faults(&mut self, plan: &Plan, timed: &TimedPart) -> Result<Execution> {
-        let duration = timed.duration;
-        self.enter(Phase::Run, Some(duration));
-        if plan.config.fail_fast {
-            self.fail_fast_task = Some(tokio::spawn(self.violation_monitor(plan).run()));
-        }
-        self.tasks.push(tokio::spawn(dead_start::monitor(
-            dead_start::grace_period(plan),
-            Arc::clone(&self.recorder),
-            self.controls.paused.subscribe(),
-            self.controls.stop.clone(),
-        )));
-        self.tasks.extend(super::operator::start(
-            plan,
-            &self.client_spec,
-            self.controls.heal.subscribe(),
-        ));
-        match plan.mode {
-            Mode::Rounds => self
-                .run_rounds(plan, duration)
-                .await
-                .map(|()| Execution::as_planned(&plan.schedule)),
-            Mode::Keys | Mode::SingleObject => Ok(self.run_without_rounds(plan, timed).await),
-        }
-    }
-
-    async fn run_rounds(&mut self, plan: &Plan, duration: Duration) -> Result<()> {
-        let rounds = Rounds {
-            plan,
-            cluster: &self.cluster,
-            recorder: &self.recorder,
-            decrees: self.client_spec.decrees.as_ref().expect("rounds are for decrees"),
-            stop: self.controls.stop.subscribe(),
-            heal: self.controls.heal.subscribe(),
-            paused: self.controls.paused.subscribe(),
-        };
-        let clients = rounds.run(std::mem::take(&mut self.clients), duration).await;
-        self.end_main_phase();
-        self.clients = clients?;
-        Ok(())
-    }
-
-    fn end_main_phase(&mut self) {
-        if let Some(fail_fast_task) = self.fail_fast_task.take() {
-            fail_fast_task.abort();
-        }
-        self.enter(Phase::Heal, None);
-        self.controls.stop.send_replace(true);
-    }
-
-    async fn run_without_rounds(&mut self, plan: &Plan, timed: &TimedPart) -> Execution {
-        let start = tokio::time::Instant::now();
-        match Subscribers::start(plan, &self.cluster, &self.client_spec) {
-            Ok(subscribers) => self.subscribers = Some(subscribers),
-            Err(error) => tracing::error!("cannot start the subscribers: {error:#}"),
-        }
-        let workers = plan.workers.min(self.clients.len());
-        let fault_controls = Arc::new(FaultControls::new(&self.clients[..workers]));
-        let faults = tokio::spawn({
-            let (schedule, cluster) = (timed.schedule.clone(), Arc::clone(&self.cluster));
-            let (journal, clients) = (Arc::clone(&self.recorder), Arc::clone(&fault_controls));
-            let heal = self.controls.heal.subscribe();
-            async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await }
-        });
-        self.run_load(plan, fault_controls, start + timed.duration).await;
-        self.end_main_phase();
-        faults.await.unwrap_or_else(|error| {
-            tracing::error!("the nemesis failed: {error}");
-            Execution::as_planned(&timed.schedule)
-        })
-    }
-
-    fn violation_monitor(&self, plan: &Plan) -> ViolationMonitor {
-        ViolationMonitor {
-            history: self.history.clone(),
-            model: plan.kind.model,
-            recorder: Arc::clone(&self.recorder),
-            violation_seen: Arc::clone(&self.violation_seen),
-            stop: self.controls.stop.clone(),
-            console: self.progress.console(),
-            events: self.events.clone(),
-        }
-    }
-
-    async fn run_load(&mut self, plan: &Plan, fault_controls: Arc<FaultControls>, end: tokio::time::Instant) {
-        let pacer = Pacer::new(
-            plan.seed,
-            plan.config.rate,
-            Arc::clone(&plan.workload),
-            end,
-            plan.config.op_limit,
-        );
-        // Transactions never give keys back: their keys are in their steps, and the transactions of a burst
-        // belong together.
-        let returns_keys = self.primary.is_some() && !plan.kind.has_isolation();
-        let pacer = Arc::new(if returns_keys {
-            pacer.with_returned_keys()
-        } else {
-            pacer
-        });
-        let load = Load {
-            pacer: Arc::clone(&pacer),
-            stop: self.controls.stop.subscribe(),
-            paused: self.controls.paused.subscribe(),
-            fault_controls,
-            hold: plan.config.hold,
-            readers: plan.readers,
-            primary: self.primary.clone(),
-            rereads: Arc::new(Rereads::new(self.recorder.upgrades())),
-        };
-        // With fewer workers than nodes, some clients are only for the final operations.
-        let idle = self.clients.split_off(plan.workers.min(self.clients.len()));
-        let mut workers = std::mem::take(&mut self.clients);
-        workers.iter_mut().for_each(|it| it.retries = Retries::Timed);
-        self.clients = load::run(workers, &load).await;
-        self.clients.iter_mut().for_each(|it| it.retries = Retries::Never);
-        self.clients.extend(idle);
-        self.operations = pacer.operations();
     }
 
     /// Resumes or starts all nodes that are not up, except crashed ones. After a violation, only

@@ -9,7 +9,8 @@ use steps::{KEYS_PER_ROUND, Trace};
 const LARGE_KEY: u64 = 100_000;
 
 /// Descriptors often put a `k` before the key.
-static NUMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new("k?([0-9]+)").expect("the pattern is valid"));
+static NUMBER: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("k?([1-9][0-9]*)").expect("the pattern is valid"));
 
 fn are_shortened(trace: &Trace) -> bool {
     trace.key >= LARGE_KEY && trace.has_keys()

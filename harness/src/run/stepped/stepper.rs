@@ -1,11 +1,11 @@
-//! Performs steps on real nodes, and records them in a trace. `start` begins a round, and `operate` has the steps of
-//! the operator.
+//! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, and `record` adds a step
+//! to the trace.
 
 mod operate;
+mod record;
 mod start;
 
 use super::calls::Calls;
-use super::handshakes;
 use super::nodes::{Nodes, SlowStart, Stuck};
 use super::operator::OperatorCalls;
 use super::oracle::{EarlyExit, Oracle};
@@ -14,14 +14,12 @@ use super::stored::Storage;
 use crate::client::Client;
 use crate::plan::Plan;
 use crate::plan::stepping::{self, Stepping, Task};
-use anyhow::{Result, bail};
-use cluster::network::{HoldEvents, MessageId, SentMessage};
+use anyhow::Result;
+use cluster::network::{HoldEvents, MessageId};
 use history::Note;
 use nemesis::Journal;
 use std::time::{Duration, Instant};
-use steps::{
-    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Step, Stepper, Stopped, Trace,
-};
+use steps::{Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Stepper, Stopped, Trace};
 use tokio::sync::watch;
 
 /// The most syncs that may precede the response of a node that is about to lose power.
@@ -31,9 +29,6 @@ const CHECK_OVERTIME: Duration = Duration::from_secs(30);
 /// The confirmation of a stall takes at least this much real time for each span, because the timers of client programs
 /// and of the kernel are not stopped.
 const REAL_TIME_PER_SPAN: Duration = Duration::from_millis(300);
-/// The most handshakes that are delivered in one step. Further handshakes become messages of the trace.
-const HANDSHAKES_MAX: usize = 200;
-const MESSAGES_PER_STEP_MAX: usize = 5000;
 
 pub struct ClusterStepper<'a> {
     plan: &'a Plan,
@@ -376,119 +371,6 @@ impl<'a> ClusterStepper<'a> {
             }
         }
         Ok(())
-    }
-
-    /// Completes the handshakes of new connections, and returns the other events of the step.
-    fn take_events(&mut self) -> Result<HoldEvents> {
-        let mut events = std::mem::take(&mut self.events);
-        let is_blocked = |sent: &SentMessage| {
-            let mut messages = self.trace.messages.iter();
-            messages.any(|m| (m.from, m.connection, m.fate) == (sent.from, sent.connection, Fate::Held))
-        };
-        for count in 0.. {
-            let later = self.nodes.take_events();
-            events.sent.extend(later.sent);
-            events.lost.extend(later.lost);
-            if count == HANDSHAKES_MAX {
-                break;
-            }
-            let Some(handshake) = handshakes::take(&mut events.sent, is_blocked) else {
-                break;
-            };
-            self.nodes.deliver(handshake.id, handshake.to);
-            self.nodes.settle()?;
-        }
-        Ok(events)
-    }
-
-    /// For the log: the last step, the messages that it has caused, and the calls that it has ended.
-    fn describe_last_step(&self) -> String {
-        let (trace, step) = (&self.trace, self.trace.steps.len() - 1);
-        let sent = trace
-            .messages
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| it.sent == step);
-        let sent = sent.map(|(index, it)| {
-            format!(
-                "; #{index} {}>{} {}",
-                it.from,
-                it.to,
-                results::text::visible(it.text.as_deref().unwrap_or("binary"), 100)
-            )
-        });
-        let ended = trace.calls.iter().filter(|call| call.ended == Some(step));
-        let requests = trace
-            .operator_calls
-            .iter()
-            .filter(|call| call.ended.unwrap_or(call.started) == step);
-        let effects: String = sent
-            .chain(ended.map(|call| format!("; {} {:?}", call.function, call.outcome)))
-            .chain(requests.map(|call| format!("; {:?} {:?}", call.request, call.outcome)))
-            .collect();
-        format!(
-            "step {step}: {:?}, {} ms{effects}",
-            trace.steps[step].action, trace.steps[step].elapsed_ms
-        )
-    }
-
-    /// Adds a step to the trace, with everything that has happened in it.
-    fn record(&mut self, action: Action) -> Result<()> {
-        let (step, mut events) = (self.trace.steps.len(), self.take_events()?);
-        if self.calls.read_again(&self.trace, action, events.sent.is_empty()) {
-            self.nodes.settle()?;
-            self.events = events;
-            events = self.take_events()?;
-        }
-        if events.sent.len() > MESSAGES_PER_STEP_MAX {
-            bail!(Stuck(format!(
-                "{} sends messages without a pause",
-                self.plan.nodes[events.sent[MESSAGES_PER_STEP_MAX].from]
-            )));
-        }
-        self.trace.spinning = (0..self.plan.nodes.len())
-            .filter(|&node| self.nodes.is_paused(node) || self.trace.spinning.contains(&node))
-            .collect();
-        for sent in events.sent {
-            let (text, hex) = self.nodes.content(&sent);
-            self.ids.push(sent.id);
-            self.trace.messages.push(Message {
-                from: sent.from,
-                to: sent.to,
-                hex,
-                text,
-                bytes: sent.payload.len(),
-                connection: sent.connection.filter(|_| sent.from != sent.to),
-                sent: step,
-                copy_of: None,
-                fate: if sent.from == sent.to {
-                    Fate::Delivered(step)
-                } else {
-                    Fate::Held
-                },
-            });
-        }
-        for lost in &events.lost {
-            if let Some(index) = self.ids.iter().rposition(|id| id == lost) {
-                self.trace.messages[index].fate = Fate::Lost(step);
-            }
-        }
-        self.calls.collect(&mut self.trace);
-        self.operator.collect(&mut self.trace);
-        self.trace.steps.push(Step {
-            action,
-            elapsed_ms: self.nodes.take_elapsed().as_millis() as u64,
-            log: self.nodes.take_log(),
-            waiting: Vec::new(),
-        });
-        tracing::trace!("{}", self.describe_last_step());
-        self.has_served = self.has_served
-            || self
-                .trace
-                .calls
-                .iter()
-                .any(|call| call.is_ok() && self.options.is_update(call));
-        self.oracle.judge(&mut self.trace, &self.nodes.errors)
     }
 }
 

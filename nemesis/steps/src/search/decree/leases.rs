@@ -84,6 +84,11 @@ impl Round<'_> {
         if renewal != Renewal::Lost {
             self.exchange_within(holder, &grantors)?;
         }
+        if renewal == Renewal::LateRequest {
+            // The late renewal has expired by now, but its success may start the next one.
+            self.wait(holder, 8 * slice_ms)?;
+            self.exchange_within(holder, &grantors)?;
+        }
         self.read(holder).map(drop)
     }
 

@@ -67,7 +67,7 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 27] = {
+static PLANS: [Plan; 29] = {
     use Need::{Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
     use situations::*;
     [
@@ -101,8 +101,10 @@ static PLANS: [Plan; 27] = {
         plan("late-votes", 4, &[VisibleVictory], late_votes),
         plan("forgotten-vote", 1, &[Crashes, VisibleVictory], forgotten_vote),
         plan("bystander", 3, &[FiveNodes], bystander),
+        plan("outcast", 1, &[], outcast),
         plan("hearsay", 2, &[], hearsay),
-        plan("snapshot", 4, &[], snapshots::play),
+        plan("needless-snapshot", 2, &[], snapshots::needless_snapshot),
+        plan("snapshot", 3, &[], snapshots::play),
         plan("backlog", 1, &[], backlog),
         plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
         plan(

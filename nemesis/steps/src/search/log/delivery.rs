@@ -178,7 +178,7 @@ impl Player<'_> {
         }
     }
 
-    fn is_new_request(&self, index: usize, leader: usize) -> bool {
+    pub(super) fn is_new_request(&self, index: usize, leader: usize) -> bool {
         let messages = &self.trace().messages;
         let kind = Content::of(&messages[index]).type_hash();
         let is_like = |other: &Message| {

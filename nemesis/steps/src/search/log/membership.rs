@@ -37,6 +37,9 @@ impl Round<'_> {
     /// Removes a member with the help of some peers, and returns whether that has succeeded.
     fn remove(&mut self, leader: usize, peers: &[usize], member: usize) -> Played<bool> {
         let call = self.change(leader, MemberStep::Remove, member)?;
+        if self.chance(0.5) {
+            self.write(leader)?;
+        }
         for _ in 0..HEARTBEATS_MAX {
             self.update_all(leader, peers)?;
             if self.operator_call(call).is_none_or(|call| call.ended.is_some()) {
@@ -77,6 +80,9 @@ pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
         let last = members.pop().expect("there are members");
         round.remove(a.leader, &members[1..], last)?;
     }
+    if round.chance(0.3) {
+        round.compact(&members)?;
+    }
     let (left, right) = members.split_at(members.len() / 2);
     let is_even = left.len() == right.len();
     round.change(a.leader, MemberStep::Remove, right[1])?;
@@ -98,7 +104,10 @@ pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
     round.audit(rival, &others(right, rival), 2)?;
     // `a` has to forget the removals that its rival overwrites, or else its next removal is one too many.
     round.commit_with(rival, &others(right, rival))?;
-    round.update_all(rival, &others(&members, rival))?;
+    if round.faults.crashes && round.chance(0.6) {
+        round.crash(a.leader)?;
+    }
+    round.repair(rival, &others(&members, rival))?;
     if round.elect_within(&members, &[])? == Some(a.leader) {
         round.commit_with(a.leader, &members[1..])?;
         round.change(a.leader, MemberStep::Remove, right[0])?;

@@ -148,7 +148,8 @@ pub(super) fn transfer(round: &mut Round<'_>) -> Played {
         } else if round.chance(0.4) {
             round.write(old.leader)?;
         }
-        if round.chance(0.4) {
+        if round.chance(0.6) {
+            round.audit(old.leader, &old.voters, 1)?;
             round.leave_responses(old.leader, &old.voters)?;
         }
         round.request_transfer(old.leader, heir.leader)?;

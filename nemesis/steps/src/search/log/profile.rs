@@ -27,6 +27,9 @@ pub(super) struct Profile {
     sign_trials: usize,
     /// For each plan and choice, how much less often the choice was drawn than its probability says.
     pub(super) owed: HashMap<(&'static str, &'static Location<'static>), f64>,
+    /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
+    pub(super) has_had_long_fill: bool,
+    pub(super) has_early_snapshots: bool,
     /// How many calls at a follower were not refused, and how many were.
     calls_at_followers: [usize; 2],
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.

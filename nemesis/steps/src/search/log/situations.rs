@@ -131,6 +131,19 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
             return Ok(());
         };
         round.write_some(leader, &[1, 1, 2])?;
+        // The leader may count a response of `a` that is about the conflicting entries.
+        if round.chance(0.2) {
+            round.talk(leader, &[a.leader], Until::FirstResponse)?;
+            if round
+                .player
+                .trace()
+                .calls
+                .iter()
+                .any(|it| it.is_ok() && it.ended == Some(round.player.now() - 1))
+            {
+                return round.audit_successor([others(&a.nodes, leader), vec![leader]].concat(), 2);
+            }
+        }
         round.talk(leader, &others(b.group(), leader), Until::Responses)?;
         round.inform(leader, &others(b.group(), leader))?;
         nodes.swap(0, 1);
@@ -452,4 +465,29 @@ pub(super) fn interrupted_campaign(round: &mut Round<'_>) -> Played {
         round.talk(a.leader, a.peers(), Until::Silence)?;
     }
     round.audit_successor(b.nodes, 1)
+}
+
+/// `b` raises its term without any node hearing of that, and misses a write. Then it has to serve with the pivot.
+pub(super) fn outcast(round: &mut Round<'_>) -> Played {
+    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    if let Some(broadcasts @ 2..) = round.profile.broadcasts() {
+        let methods = round.profile.methods(&round.player.pace, round.rng);
+        round.make(Move::Elect(round.election(
+            b.group(),
+            methods,
+            Some(broadcasts - 1),
+        )))?;
+    }
+    for _ in 0..2 {
+        round.make(Move::Campaign(b.leader))?;
+    }
+    round.lose_backlog(b.leader, b.peers())?;
+    round.commit(&a)?;
+    round.is_reached = true;
+    if round.chance(0.6) {
+        round.crash(b.leader)?;
+    }
+    round.check_majority(&b.nodes)
 }

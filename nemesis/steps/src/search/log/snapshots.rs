@@ -12,6 +12,8 @@ use crate::search::Played;
 /// Enough writes for a snapshot every 100 entries, and for a snapshot on request.
 const LONG_FILL: usize = 104;
 const SHORT_FILL: usize = 3;
+/// The most pairs of writes until a leader with a small threshold sends a snapshot.
+const PAIRS_MAX: usize = 4;
 
 impl Round<'_> {
     /// The first of these nodes gets many writes. Returns whether all have succeeded.
@@ -29,7 +31,17 @@ impl Round<'_> {
     pub(super) fn compact(&mut self, group: &[usize]) -> Played<bool> {
         let can_ask = self.options.requests.iter().any(|it| !it.names_member);
         let asks = can_ask && self.chance(0.75);
-        let count = self.rng.random_range(0..10) + if asks { SHORT_FILL } else { LONG_FILL };
+        let is_long = !asks
+            && (!self.profile.has_had_long_fill || !self.profile.has_early_snapshots || self.chance(0.15));
+        self.profile.has_had_long_fill |= is_long;
+        let count = self.rng.random_range(0..10)
+            + if is_long {
+                LONG_FILL
+            } else if asks {
+                SHORT_FILL
+            } else {
+                2 * PAIRS_MAX
+            };
         let is_filled = self.fill(group, count)?;
         self.update_all(group[0], &group[1..])?;
         for &node in group.iter().filter(|_| asks) {
@@ -84,7 +96,7 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
     if !round.compact(&[vec![leader], others(b.group(), leader)].concat())? {
         return Ok(());
     }
-    (round.is_reached, round.needs_checks) = (true, true);
+    round.is_reached = true;
     round.lose_backlog(leader, &others(a.group(), leader))?;
     round.approach_snapshot(leader, peer)?;
     if round.chance(0.4) {
@@ -103,7 +115,7 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
         round.crash(peer)?;
     }
     // An election would cure a leader that cannot repair the peer.
-    if round.chance(0.35) {
+    if round.chance(0.5) {
         round.check_majority(&[vec![leader], others(&a.nodes, leader)].concat())?;
     }
     round.audit_successor([others(&a.nodes, leader), vec![leader]].concat(), 4)
@@ -159,4 +171,40 @@ pub(super) fn compacted_follower(round: &mut Round<'_>) -> Played {
     round.maintain(peer)?;
     round.lose_backlog(leader, &[peer])?;
     round.check_majority(&[vec![leader], others(&b.nodes, leader)].concat())
+}
+
+/// A follower gets a snapshot of entries that it has, because its responses are late. It must keep the entries that follow.
+pub(super) fn needless_snapshot(round: &mut Round<'_>) -> Played {
+    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    let (leader, peers) = (a.leader, &b.nodes[..a.voters.len()]);
+    if round.chance(0.5) {
+        round.commit(&a)?;
+    }
+    let is_asked = !round.options.requests.is_empty() && round.chance(0.6);
+    for _ in 0..if is_asked { 1 } else { PAIRS_MAX } {
+        round.talk(leader, a.peers(), Until::Silence)?;
+        round.write_some(leader, &[2])?;
+        peers
+            .iter()
+            .try_for_each(|&peer| round.make(Move::Withhold { leader, peer }))?;
+        round.talk(leader, &a.voters, Until::FirstSuccess)?;
+        if is_asked {
+            round.maintain(leader)?;
+        }
+        round.make(Move::Heartbeat(leader))?;
+        let newest = round.player.held(|_, it| it.to == b.leader).pop();
+        let is_snapshot = newest.is_some_and(|index| round.player.is_new_request(index, leader));
+        peers
+            .iter()
+            .try_for_each(|&peer| round.make(Move::Withhold { leader, peer }))?;
+        round.talk(leader, peers, Until::FirstSuccess)?;
+        if is_snapshot {
+            round.profile.has_early_snapshots |= !is_asked;
+            break;
+        }
+    }
+    round.is_reached = true;
+    round.audit_successor(b.nodes, 2)
 }
