@@ -13,6 +13,7 @@ mod sharing;
 mod writers;
 
 use crate::error::{Error, failure};
+use crate::kernel::trace::request_channel;
 use crate::threads::lock;
 use calls::{Effect, Report, Request};
 use paths::Scope;
@@ -54,7 +55,7 @@ impl UndoLog {
     /// Returns a socket for [`calls::report`]. A thread serves the socket until it is closed. `node` is the
     /// only node that the tracer serves, if there is one.
     pub fn connect(self: &Arc<Self>, if_unsaved: IfUnsaved, node: Option<String>) -> io::Result<UnixStream> {
-        let (log, (mut socket, tracer_end)) = (Arc::clone(self), UnixStream::pair()?);
+        let (log, (mut socket, tracer_end)) = (Arc::clone(self), request_channel()?);
         std::thread::Builder::new()
             .name("undo log".to_owned())
             .spawn(move || {

@@ -7,6 +7,7 @@
 use nix::errno::Errno;
 use nix::libc::{self, c_long};
 use nix::sys::signal::{Signal, kill};
+use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
 use nix::sys::uio::{RemoteIoVec, process_vm_writev};
 use nix::unistd::Pid;
 use std::io::{self, IoSlice, Read};
@@ -323,6 +324,18 @@ fn open_pidfd(pid: Pid, flags: i32) -> Result<OwnedFd, Errno> {
     let pidfd = Errno::result(unsafe { libc::syscall(libc::SYS_pidfd_open, pid, flags) })?;
     // SAFETY: the kernel has just opened it for us.
     Ok(unsafe { OwnedFd::from_raw_fd(pidfd as RawFd) })
+}
+
+/// A pair of sockets for requests and responses, each of which must be read in one call. A stream socket would also
+/// wake a thread that waits for its response when the peer reads the request.
+pub fn request_channel() -> io::Result<(UnixStream, UnixStream)> {
+    let (first, second) = socketpair(
+        AddressFamily::Unix,
+        SockType::SeqPacket,
+        None,
+        SockFlag::SOCK_CLOEXEC,
+    )?;
+    Ok((first.into(), second.into()))
 }
 
 /// Receives one byte, and the file descriptor that was sent with it, if any. `None` at the end of the stream.

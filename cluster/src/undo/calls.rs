@@ -4,7 +4,7 @@ use crate::kernel::trace::Tracee;
 use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv};
 use nix::unistd::Pid;
-use std::ffi::OsString;
+use std::ffi::{CStr, OsString};
 use std::io::{IoSliceMut, Read, Write};
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::net::UnixStream;
@@ -24,13 +24,8 @@ pub fn report(mut undo_log: &UnixStream, thread: Tracee) -> bool {
         return true;
     };
     let arguments = registers.arguments();
-    // Runtimes open hundreds of libraries while they load.
-    let is_library =
-        |start: u64| start.to_ne_bytes() == *b"/usr/lib" || start.to_ne_bytes().starts_with(b"/lib/");
     let is_read = registers.call == 257 && arguments[2] as i32 & WRITING_FLAGS == 0;
-    if !NUMBERS.contains(&(registers.call as u32))
-        || is_read && thread.read(arguments[1]).is_ok_and(is_library)
-    {
+    if !NUMBERS.contains(&(registers.call as u32)) || is_read && names_no_state(thread, arguments[1]) {
         return true;
     }
     let mut words = [thread.id().as_raw() as u64, registers.call, 0, 0, 0, 0, 0, 0];
@@ -38,6 +33,25 @@ pub fn report(mut undo_log: &UnixStream, thread: Tracee) -> bool {
     let mut response = [0];
     let sent = undo_log.write_all(words.map(u64::to_ne_bytes).as_flattened());
     sent.and_then(|()| undo_log.read_exact(&mut response)).is_err() || response != [0]
+}
+
+/// Whether the path at this address is certainly no file with state. Runtimes open hundreds of those while they load.
+fn names_no_state(thread: Tracee, address: u64) -> bool {
+    let mut bytes = [0; 256];
+    let remote = [RemoteIoVec {
+        base: address as usize,
+        len: bytes.len(),
+    }];
+    let length = process_vm_readv(thread.id(), &mut [IoSliceMut::new(&mut bytes)], &remote).unwrap_or(0);
+    let path = CStr::from_bytes_until_nul(&bytes[..length]).map(CStr::to_str);
+    let Ok(Ok(path)) = path else {
+        return false;
+    };
+    path == "."
+        || ["/usr/lib", "/lib/", "/sys/"]
+            .iter()
+            .any(|start| path.starts_with(start))
+        || [".pyc", ".so", ".class"].iter().any(|end| path.ends_with(end))
 }
 
 /// A call at which a thread is stopped.

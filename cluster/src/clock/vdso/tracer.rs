@@ -70,7 +70,7 @@ impl Tracer {
             descriptor: None,
         };
         let (title, arguments) = (format!("harness: clock of {node}"), procfs::own_arguments());
-        let (lifeline, tracer_end) = UnixStream::pair()?;
+        let (lifeline, tracer_end) = trace::request_channel()?;
         let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
             if let Some(arguments) = arguments {
                 kernel::set_title(arguments, title.as_bytes());
@@ -176,7 +176,7 @@ fn run(
             Ok(_) | Err(Errno::EINTR) => {}
             Err(error) => return Err(error.into()),
         }
-        let [has_request, has_new_program, _] = sources.map(|source| source.any() == Some(true));
+        let [has_request, has_new_program, has_signal] = sources.map(|source| source.any() == Some(true));
         let mut request = None;
         if has_request {
             let Some((byte, file)) = trace::receive_byte(lifeline)? else {
@@ -196,7 +196,9 @@ fn run(
             // Fails if the program was killed meanwhile.
             let _ = seize_next(&listener, socket);
         }
-        signals.read_signal()?;
+        if has_signal {
+            signals.read_signal()?;
+        }
         timeout = PollTimeout::NONE;
         for (count, (tracee, status)) in (1..=STOPS_MAX).zip(std::iter::from_fn(Tracee::next_event)) {
             // Fails if the thread was killed meanwhile.
