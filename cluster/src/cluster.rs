@@ -35,6 +35,7 @@ mod values;
 mod versions;
 
 pub use errors::{ReadinessError, StartError};
+pub use idle::Tick;
 pub use lifecycle::NodeState;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,

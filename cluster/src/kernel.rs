@@ -331,6 +331,18 @@ pub fn pass_descriptor(command: &mut Command, descriptor: RawFd) {
     };
 }
 
+/// Whether a read of each descriptor would block. False if a descriptor is not open.
+pub fn lack_input(descriptors: impl Iterator<Item = RawFd>) -> bool {
+    let mut requests = Vec::from_iter(descriptors.map(|fd| libc::pollfd {
+        fd,
+        events: libc::POLLIN,
+        revents: 0,
+    }));
+    // SAFETY: the pointer is to this many live requests. The call changes no file, so it need not own any.
+    requests.is_empty()
+        || unsafe { libc::poll(requests.as_mut_ptr(), requests.len() as libc::nfds_t, 0) } == 0
+}
+
 /// Whether any process has this file open for writing. False if the kernel does not say, as for another user's file.
 pub fn has_writer(file: File) -> bool {
     const F_SETSIG: libc::c_int = 10;

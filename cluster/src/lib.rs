@@ -50,7 +50,7 @@ pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{
     Cluster, ClusterSpec, EndedBy, Killed, NodeState, NotPrimary, Paused, PowerLost, PrimaryAnswer,
-    ReadinessError, Resumed, SlowStart, StartError, Started, StoppedClocks, Terminated, UnexpectedExit,
+    ReadinessError, Resumed, SlowStart, StartError, Started, StoppedClocks, Terminated, Tick, UnexpectedExit,
 };
 pub use error::{Error, Missing};
 pub use files::digest;

@@ -125,14 +125,14 @@ impl Process {
 
     /// Whether all threads of the node and its `helpers` sleep; see [`Activity::is_asleep`]. False for a node on
     /// another machine.
-    pub fn is_asleep(&self, helpers: &[Pid], adopter: Pid, is_disk_frozen: bool) -> bool {
+    pub fn is_asleep(&self, helpers: &[Pid], adopter: Pid, is_disk_frozen: bool, extent: Extent) -> bool {
         self.control.tree().is_some_and(|tree| {
             let roots = Roots {
                 node: Some(tree),
                 processes: helpers,
                 adopters: &[adopter],
             };
-            lock(&self.activity).is_asleep(&roots, is_disk_frozen, Extent::All)
+            lock(&self.activity).is_asleep(&roots, is_disk_frozen, extent)
         }) && self.has_terminal_output() != Some(true)
     }
 

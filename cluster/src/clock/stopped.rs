@@ -154,6 +154,11 @@ impl NodeTime {
             .report_to(&undo_log.connect(IfUnsaved::Block, Some(name.to_owned()))?)
     }
 
+    /// Lets the syncs of later processes succeed without waiting for the disk.
+    pub fn skip_syncs(&self) {
+        self.all().nodes[self.node].clock.skip_syncs();
+    }
+
     /// A clock that runs on from the latest time of any node.
     pub fn resume(&self) -> ResumedClock {
         let all = self.all();
@@ -252,6 +257,13 @@ impl Clocks {
             }
         }
         Ok(has_woken)
+    }
+
+    pub fn ended_short_waits(&self) -> u32 {
+        self.nodes
+            .iter()
+            .map(|node| node.assistance.ended_short_waits())
+            .sum()
     }
 
     fn next_timer(&self, node: usize) -> Option<Duration> {

@@ -1,6 +1,6 @@
 //! Whether nodes are idle: none of their threads can make progress without a message or a timer.
 //!
-//! This works with running clocks and without the sandbox too. While the clocks are stopped, both functions also
+//! This works with running clocks and without the sandbox too. While the clocks are stopped, all functions also
 //! end waits of up to 100 microseconds, expire overdue timers, and move the clock of a node that stays busy.
 //!
 //! Read next: `process::activity` for the threads, `clock::stopped` for the short waits.
@@ -11,6 +11,17 @@ use crate::clock::stopped::{NodeTime, Sleep};
 use crate::process::{Extent, Roots};
 use crate::threads::lock;
 use nix::unistd::Pid;
+
+/// The state of a node whose timers have fired while everything was idle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tick {
+    /// Test again later.
+    Busy,
+    /// The node is idle again, and has woken no thread of the harness: it has sent and printed nothing.
+    Silent,
+    /// Only [`Cluster::is_harness_idle`] can tell.
+    Unknown,
+}
 
 impl Cluster {
     /// Whether all other threads of the harness and all its descendants sleep at one moment. The descendants are
@@ -26,12 +37,7 @@ impl Cluster {
             adopters: &inits.chain([Pid::this()]).collect::<Vec<_>>(),
         };
         let times: Vec<NodeTime> = nodes.iter().filter_map(stopped_time).collect();
-        // The end of a short wait wakes its node, so a thorough test would be wasted.
-        let (extent, if_asleep) = if times.iter().any(NodeTime::has_early_short_wait) {
-            (Extent::Recent, Sleep::Likely)
-        } else {
-            (Extent::All, Sleep::Certain)
-        };
+        let (extent, if_asleep) = choose_test(times.iter().any(NodeTime::has_early_short_wait));
         let test = || lock(&self.shared.activity).is_asleep(&roots, nodes.iter().any(is_disk_frozen), extent);
         // Output on its way through a terminal wakes the harness only later.
         let flush = |node: &Node| node.lock().process.as_ref()?.has_terminal_output();
@@ -60,13 +66,47 @@ impl Cluster {
         let ordinary_tracer = || node.machine.devices()?.clock.as_ref()?.tracer();
         let tracer = time.as_ref().map(NodeTime::tracer).or_else(ordinary_tracer);
         let adopter = node.machine.init().unwrap_or_else(Pid::this);
-        let is_asleep = process.is_asleep(tracer.as_slice(), adopter, is_disk_frozen(node));
+        let is_asleep = process.is_asleep(tracer.as_slice(), adopter, is_disk_frozen(node), Extent::All);
         let sleep = if is_asleep {
             Sleep::Certain
         } else {
             Sleep::Unlikely
         };
         time.map_or(is_asleep, |time| assist(&time, sleep))
+    }
+
+    /// A faster test than [`Cluster::is_harness_idle`], which ignores the other nodes and the client programs. Since
+    /// that test last succeeded, the caller may only have ended waits, and each earlier tick must have been silent.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn examine_tick(&self, node: usize) -> Tick {
+        let node = &self.shared.nodes[node];
+        let process = node.lock().process.clone();
+        let (Some(process), Some(time)) = (process, stopped_time(node)) else {
+            return Tick::Unknown;
+        };
+        let (extent, sleep) = choose_test(time.has_early_short_wait());
+        let adopter = node.machine.init().unwrap_or_else(Pid::this);
+        if !process.is_asleep(&[time.tracer()], adopter, is_disk_frozen(node), extent) {
+            Tick::Busy
+        } else if sleep == Sleep::Certain && !lock(&self.shared.activity).is_harness_undisturbed() {
+            Tick::Unknown
+        } else if assist(&time, sleep) {
+            Tick::Silent
+        } else {
+            Tick::Busy
+        }
+    }
+}
+
+/// The extent of a test, and the meaning of its success. The end of a short wait wakes its node, so a thorough test
+/// before it would be wasted.
+fn choose_test(has_early_short_wait: bool) -> (Extent, Sleep) {
+    if has_early_short_wait {
+        (Extent::Recent, Sleep::Likely)
+    } else {
+        (Extent::All, Sleep::Certain)
     }
 }
 

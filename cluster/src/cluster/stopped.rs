@@ -56,6 +56,10 @@ impl Cluster {
         let nodes = stopped::create(self.nodes(), &redirection, in_sandbox)
             .context("cannot stop the clocks of the nodes")?;
         for (node, time) in self.shared.nodes.iter().zip(&nodes) {
+            // Only a simulated disk can lose unsynced data.
+            if self.shared.spec.disks.is_none() {
+                time.skip_syncs();
+            }
             if let (Some(undo_log), None) = (self.shared.undo_log(), &node.recipe(&self.shared.spec).image) {
                 time.report_to(&undo_log, &node.name)
                     .context("cannot trace the nodes")?;
@@ -94,6 +98,11 @@ impl StoppedClocks {
     /// Ends the overdue waits of several nodes, each in another millisecond. Returns whether there were any.
     pub fn wake(&self, nodes: Range<usize>) -> bool {
         self.change(|clocks| clocks.wake(nodes))
+    }
+
+    /// How often the tests for idle nodes have ended short waits, since each node was last idle.
+    pub fn ended_short_waits(&self) -> u32 {
+        self.change(|clocks| Ok(clocks.ended_short_waits()))
     }
 
     fn change<T: Default>(&self, change: impl FnOnce(&mut Clocks) -> io::Result<T>) -> T {

@@ -90,6 +90,14 @@ impl HeldNetwork<'_> {
         self.worker.execute(Command::Flush);
     }
 
+    /// Like [`HeldNetwork::exchange`], but does not wait. The packets have moved once the harness is idle.
+    pub fn begin_exchange(&self) {
+        // New packets of the nodes wake the thread by themselves.
+        if lock(&self.holder).has_released_packets() {
+            drop(self.worker.send(Command::Flush));
+        }
+    }
+
     /// Releases the packets that wait for idle nodes, and returns whether there were any. These are the ends of
     /// connections whose last message has arrived, and the handshakes of connections on which nothing has been written,
     /// in case the server speaks first. Other connections are accepted with their first message.

@@ -7,16 +7,17 @@
 //! Only a thread that has run can have created a thread or a process, so the first pass looks for new ones only
 //! there, and among the children of the processes that adopt orphans.
 //!
-//! The test runs several times in each step, so it takes two shortcuts where the kernel allows them. The processor
+//! The test runs several times in each step, so it takes three shortcuts where the kernel allows them. The processor
 //! time of a process shows with one call that none of its threads has run, and the last process ID shows that no
-//! thread is new.
+//! thread is new. One `poll` shows that the threads of the harness that wait for input have not been woken.
 //!
-//! Read next: `thread` for the state of one thread.
+//! Read next: `thread` for the state of one thread, `wait` for the waits of the harness.
 
 mod thread;
+mod wait;
 
 use super::{ProcessTree, marked};
-use crate::kernel::trace;
+use crate::kernel::{self, trace};
 use crate::procfs::Stat;
 use nix::sys::time::TimeSpec;
 use nix::time::{ClockId, clock_getcpuclockid};
@@ -65,6 +66,8 @@ pub struct Activity {
     busy: (u32, u32),
     /// The content of [`LAST_PID`] when everything last slept.
     last_pid: Option<Vec<u8>>,
+    /// Whether the recorded runs are from a test in which everything slept.
+    has_all_slept: bool,
 }
 
 /// The threads that a test examines.
@@ -118,20 +121,26 @@ impl Activity {
         if self.busy != caller && last_busy.is_some_and(Thread::is_runnable) {
             return false;
         }
-        if extent == Extent::Recent && has_own_numbers(caller.0) {
-            return !self.processes.values().any(Process::has_recent_runnable_thread);
+        if extent == Extent::Recent && has_own_numbers(caller.0) && !self.processes.is_empty() {
+            return !self.find_recent_runnable_thread();
         }
+        self.has_all_slept = false;
         let read_last_pid = || LAST_PID.as_ref()?.read(<[u8]>::to_vec);
         for _ in 0..PASSES_MAX {
             let last_pid = read_last_pid();
             let may_have_new = last_pid.is_none() || last_pid != self.last_pid;
+            // The search for new threads is slow, and would have to be repeated.
+            if may_have_new && self.find_recent_runnable_thread() {
+                return false;
+            }
             match self.record_runs(roots, caller.0, may_have_new) {
                 Ok(true) => {}
                 // A thread has been created during the first pass.
                 Ok(false) if !may_have_new && read_last_pid() != last_pid => self.forget_runs(),
                 Ok(false) if !self.has_slept(caller, is_disk_frozen) => return false,
                 Ok(false) => {
-                    self.last_pid = last_pid;
+                    (self.last_pid, self.has_all_slept) = (last_pid, true);
+                    self.busy = (0, 0);
                     self.processes.values_mut().for_each(|it| it.is_recent = false);
                     return true;
                 }
@@ -139,6 +148,26 @@ impl Activity {
             }
         }
         false
+    }
+
+    /// Whether no other process has woken a thread of the harness since everything last slept.
+    pub fn is_harness_undisturbed(&self) -> bool {
+        let Some((harness, caller)) = CALLER.with(|caller| *caller).filter(|_| self.has_all_slept) else {
+            return false;
+        };
+        self.processes.get(&harness).is_some_and(|process| {
+            let others = || process.threads.iter().filter(|(id, _)| **id != caller);
+            process.lacks_input()
+                && !others().any(|(_, thread)| thread.may_be_woken())
+                && !others().any(|(_, thread)| thread.has_run())
+        })
+    }
+
+    fn find_recent_runnable_thread(&mut self) -> bool {
+        let mut processes = self.processes.iter();
+        let busy = processes.find_map(|(number, process)| Some((*number, process.recent_runnable_thread()?)));
+        self.busy = busy.unwrap_or_default();
+        busy.is_some()
     }
 
     fn forget_runs(&mut self) {
@@ -276,9 +305,15 @@ impl Process {
         self.clock?.now().ok()
     }
 
-    fn has_recent_runnable_thread(&self) -> bool {
+    /// Input stays until a thread has run. So check afterwards that the waiting threads have not run.
+    fn lacks_input(&self) -> bool {
+        self.clock.is_none() && kernel::lack_input(self.threads.values().filter_map(Thread::awaited_input))
+    }
+
+    fn recent_runnable_thread(&self) -> Option<u32> {
         let has_run = self.clock.is_some() && (self.is_recent || self.time != self.processor_time());
-        has_run && self.threads.values().any(Thread::is_runnable)
+        let mut threads = has_run.then(|| self.threads.iter())?;
+        threads.find_map(|(id, thread)| thread.is_runnable().then_some(*id))
     }
 
     fn forget_runs(&mut self) {
@@ -289,15 +324,17 @@ impl Process {
     /// If all threads have slept since the first pass, returns whether one of them is alive. Otherwise returns a
     /// busy thread, or zero. With `is_held`, an uninterruptible wait counts as sleep.
     fn sleep(&mut self, caller: u32, is_held: bool) -> Result<bool, u32> {
-        let mut is_alive = false;
+        let (mut is_alive, lacks_input) = (false, self.lacks_input());
         for (id, thread) in &mut self.threads {
             if *id == caller {
                 continue;
             }
-            match thread
-                .sleep()
-                .filter(|_| self.time.is_some() || !thread.has_run())
-            {
+            let sleep = if lacks_input && thread.awaited_input().is_some() {
+                Some(Sleep::Waiting)
+            } else {
+                thread.sleep()
+            };
+            match sleep.filter(|_| self.time.is_some() || !thread.has_run()) {
                 Some(Sleep::Waiting) => is_alive = true,
                 Some(Sleep::Uninterruptible) if is_held => is_alive = true,
                 Some(Sleep::Exited) => {}

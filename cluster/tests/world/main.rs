@@ -76,6 +76,7 @@ const GROUPS: &[Group] = &[
             stopped::TESTS,
             stopped::contract::TESTS,
             stopped::lifecycle::TESTS,
+            stopped::shortcuts::TESTS,
         ],
         requirements: &[NAMESPACES],
         run: test_in_sandbox,

@@ -39,6 +39,10 @@ pub struct Assistance {
 }
 
 impl Assistance {
+    pub fn ended_short_waits(&self) -> u32 {
+        self.short_waits
+    }
+
     pub fn has_early_short_wait(&self, status: &Status) -> bool {
         self.short_waits < EARLY_WAITS_MAX && self.short_wait_ns(status).is_some()
     }

@@ -365,6 +365,20 @@ pub fn filter(calls: &[Call]) -> Vec<sock_filter> {
     program
 }
 
+/// Extends a filter, so that `fsync` and `fdatasync` succeed at once.
+pub fn skipping_syncs(filter: &[sock_filter]) -> Vec<sock_filter> {
+    let skip = [
+        load(4),
+        compare(AUDIT_ARCH_X86_64, 0, 4),
+        load(0),
+        compare(74, 1, 0),
+        compare(75, 0, 1),
+        // The error number 0 is a success.
+        finish(libc::SECCOMP_RET_ERRNO),
+    ];
+    [&skip, filter].concat()
+}
+
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
 fn instruction(code: u32, k: u32, jt: u8, jf: u8) -> sock_filter {

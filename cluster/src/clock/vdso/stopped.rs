@@ -165,6 +165,10 @@ impl StoppedClock {
         self.time.shifted(elapsed_ns)
     }
 
+    pub fn skip_syncs(&mut self) {
+        self.tracer.tracing.filter = calls::skipping_syncs(&self.tracer.tracing.filter).into();
+    }
+
     pub fn tracing(&self) -> &Tracing {
         &self.tracer.tracing
     }

@@ -92,6 +92,10 @@ impl Holder {
         }
     }
 
+    pub fn has_released_packets(&self) -> bool {
+        !self.outbox.is_empty()
+    }
+
     pub(super) fn take_outbox(&mut self) -> Outbox {
         std::mem::take(&mut self.outbox)
     }

@@ -1,12 +1,13 @@
 //! Whether one thread sleeps, according to `/proc`.
 
+use super::wait::Wait;
 use crate::procfs::Stat;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::time::TimeValLike;
 use nix::time::ClockId;
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::sync::LazyLock;
@@ -37,8 +38,8 @@ pub struct Thread {
     counter: RunCounter,
     /// The recorded value of the counter.
     runs: Vec<u8>,
-    /// Whether the thread is known to have left its processor since it last ran.
-    is_blocked: bool,
+    /// Set if the thread is known to have left its processor since it last ran.
+    wait: Option<Wait>,
 }
 
 /// A value that changes whenever a thread runs.
@@ -75,7 +76,7 @@ impl Thread {
             syscall: None,
             directory,
             runs: Vec::new(),
-            is_blocked: false,
+            wait: None,
         })
     }
 
@@ -84,7 +85,7 @@ impl Thread {
         self.counter.read(|runs| {
             let has_run = runs != self.runs;
             if has_run {
-                (self.runs, self.is_blocked) = (runs.to_vec(), false);
+                (self.runs, self.wait) = (runs.to_vec(), None);
             }
             has_run
         })
@@ -107,13 +108,27 @@ impl Thread {
     pub fn sleep(&mut self) -> Option<Sleep> {
         match self.state()? {
             'S' | 'T' | 't' => {
-                self.is_blocked = self.is_blocked || self.has_left_processor();
-                self.is_blocked.then_some(Sleep::Waiting)
+                self.wait = self.wait.or_else(|| self.read_wait());
+                self.wait.map(|_| Sleep::Waiting)
             }
             'D' => Some(Sleep::Uninterruptible),
             'Z' => Some(Sleep::Exited),
             _ => None,
         }
+    }
+
+    /// The descriptor for which a thread of the harness waits, unless it [has run](Thread::has_run).
+    pub fn awaited_input(&self) -> Option<RawFd> {
+        match self.wait {
+            Some(Wait::Input(descriptor)) => Some(descriptor),
+            _ => None,
+        }
+    }
+
+    /// Whether another process may have woken the thread, other than through its [input](Thread::awaited_input).
+    pub fn may_be_woken(&self) -> bool {
+        self.wait
+            .is_none_or(|wait| wait == Wait::Other && self.state() != Some('S'))
     }
 
     pub fn children(&self) -> Vec<u32> {
@@ -126,13 +141,18 @@ impl Thread {
 
     /// A thread has a sleeping state before it leaves its processor: it may be preempted on its way into a wait
     /// that will end at once, or before it has notified its tracer. Only `syscall` shows the difference.
-    fn has_left_processor(&mut self) -> bool {
+    fn read_wait(&mut self) -> Option<Wait> {
         if self.syscall.is_none() {
             self.syscall = ProcFile::open(self.directory.join("syscall")).ok();
         }
-        // Reading the file needs the permission to trace the thread. The text "running" is no number of a call.
-        let is_running = |file: &ProcFile| file.read(|call| call.starts_with(b"r"));
-        self.syscall.as_ref().and_then(is_running) != Some(true)
+        let parse = |call: &[u8]| match (call, &self.counter) {
+            (b"running\n", _) => None,
+            (_, RunCounter::Clock(_)) => Wait::parse(call).or(Some(Wait::Other)),
+            (_, RunCounter::File(_)) => Some(Wait::Other),
+        };
+        // Reading the file needs the permission to trace the thread.
+        let wait = self.syscall.as_ref().and_then(|file| file.read(parse));
+        wait.unwrap_or(Some(Wait::Other))
     }
 }
 

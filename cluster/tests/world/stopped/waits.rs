@@ -30,6 +30,14 @@ fn serve(mut stream: TcpStream, runtime: &tokio::runtime::Handle) {
             stream.read_exact(&mut [0]).unwrap_err();
         }
         b"sync\n" => (0..20).for_each(|_| std::fs::File::create("data/file").unwrap().sync_all().unwrap()),
+        // The kernel cannot sync a socket. The connection then stays open without a response.
+        b"impossible sync\n" if nix::unistd::fsync(&stream).is_err() => return std::mem::forget(stream),
+        b"three ticks\n" => {
+            std::thread::sleep(super::WAIT);
+            std::thread::sleep(super::WAIT);
+            eprintln!("second tick");
+            std::thread::sleep(super::WAIT);
+        }
         // Only an orphan has work to do.
         b"orphan\n" => {
             let script = "(i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; echo 0 0) &";

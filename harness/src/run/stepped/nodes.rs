@@ -1,11 +1,13 @@
 //! The nodes during stepped rounds: their processes, held messages, stopped clocks and output.
 
+mod backoff;
 mod wait;
 
 use super::content::Contents;
 use super::spinning::Spinners;
 use crate::client::Framing;
 use anyhow::{Result, bail};
+use backoff::Backoff;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 use cluster::{
     Backend, Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks,
@@ -22,8 +24,8 @@ use tokio::sync::mpsc::UnboundedReceiver;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
-/// The range of the pause between two checks for idle nodes.
-const POLL_PAUSES: (Duration, Duration) = (Duration::from_micros(150), Duration::from_millis(2));
+/// The pause between two tests for idle nodes during a start.
+const START_POLL_PAUSE: Duration = Duration::from_millis(2);
 /// The time that a readiness probe may be late.
 const START_MARGIN: Duration = Duration::from_millis(20);
 /// On a busy machine, one readiness probe follows another, and the harness is never idle. A start then counts as stuck
@@ -242,7 +244,7 @@ impl<'a> Nodes<'a> {
         let mut start = std::pin::pin!(start);
         Handle::current().block_on(async {
             loop {
-                if let Ok(started) = tokio::time::timeout(POLL_PAUSES.1, &mut start).await {
+                if let Ok(started) = tokio::time::timeout(START_POLL_PAUSE, &mut start).await {
                     return Ok(started);
                 }
                 if self
@@ -253,7 +255,7 @@ impl<'a> Nodes<'a> {
                 }
                 if self.cluster.is_harness_idle() {
                     self.check_sources()?;
-                    idle += POLL_PAUSES.1;
+                    idle += START_POLL_PAUSE;
                     if node.is_none() {
                         self.network.release_control();
                         if !self.is_cold || passed >= HELD_START_PERIODS * period {
@@ -294,12 +296,10 @@ impl<'a> Nodes<'a> {
 
     /// Like [`Nodes::settle`], and calls `help` whenever the nodes are found busy.
     fn settle_with(&self, help: impl Fn() -> Result<()>) -> Result<()> {
-        let start = Instant::now();
-
-        self.network.exchange();
+        let (start, mut backoff) = (Instant::now(), Backoff::new(&self.clocks));
+        self.network.begin_exchange();
         loop {
-            // The nodes are rarely idle at once, and they need the processor.
-            std::thread::sleep((start.elapsed() / 4).clamp(POLL_PAUSES.0, POLL_PAUSES.1));
+            backoff.pause();
             if self.cluster.is_harness_idle() && !self.framing.is_waiting() {
                 self.check_sources()?;
                 if !self.network.release_control() {
@@ -307,7 +307,8 @@ impl<'a> Nodes<'a> {
                     return Ok(());
                 }
                 self.clocks.advance(Duration::ZERO);
-                self.network.exchange();
+                self.network.begin_exchange();
+                backoff = Backoff::new(&self.clocks);
             }
             help()?;
             self.spinners

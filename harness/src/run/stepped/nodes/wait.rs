@@ -1,13 +1,16 @@
 //! The step in which time passes, and the timers of some nodes fire.
 
-use super::Nodes;
+use super::{Backoff, Nodes};
 use anyhow::Result;
-use std::time::Duration;
+use cluster::Tick;
+use std::time::{Duration, Instant};
 
 /// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
 const SPINNING_TICK: Duration = Duration::from_millis(6);
 /// In a wait of several nodes, a timer is late by at most this part of the limit.
 const FAIR_PAUSES_MIN: u32 = 50;
+/// A node that stays busy for this long after a tick may need assistance, or a pause.
+const SILENT_TICK_MAX: Duration = Duration::from_millis(10);
 
 impl Nodes<'_> {
     /// Lets time pass and fires the timers of some nodes, until one of them sends a message or `has_responded`. Returns the
@@ -65,7 +68,8 @@ impl Nodes<'_> {
                         (is_settled, woken) = (true, node);
                     } else if self.clocks.next_timer(node) == Some(Duration::ZERO) {
                         self.clocks.fire_timers(node)?;
-                        (is_busy, woken) = (true, node);
+                        is_busy = is_busy || !self.is_tick_silent(node);
+                        (is_settled, woken) = (false, node);
                     }
                 }
                 if std::mem::take(&mut is_busy) {
@@ -82,5 +86,22 @@ impl Nodes<'_> {
             self.settle()?;
         }
         Ok(sender(self).unwrap_or(woken))
+    }
+
+    /// Waits for the only busy node, and returns whether it has become idle without any output. Most ticks end so.
+    fn is_tick_silent(&self, node: usize) -> bool {
+        let (start, mut backoff) = (Instant::now(), Backoff::new(&self.clocks));
+        while start.elapsed() < SILENT_TICK_MAX {
+            backoff.pause();
+            if self.network.has_sent(node) {
+                break;
+            }
+            match self.cluster.examine_tick(node) {
+                Tick::Busy => {}
+                Tick::Silent => return true,
+                Tick::Unknown => break,
+            }
+        }
+        false
     }
 }

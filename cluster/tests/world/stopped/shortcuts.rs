@@ -1,0 +1,72 @@
+//! The shortcuts that make steps fast: silent ticks, and syncs that skip the disk.
+
+use super::{RUST, WAIT, count, request, response, settle, start, system};
+use crate::processes::{cluster, on_disks, run};
+use crate::suite::{eventually, tests};
+use cluster::{Cluster, StoppedClocks, Tick};
+use std::cell::Cell;
+
+tests![
+    a_tick_is_silent_only_without_output,
+    syncs_skip_a_real_disk_only_while_the_clocks_are_stopped,
+    syncs_reach_a_simulated_disk: [FUSE],
+];
+
+fn tick(cluster: &Cluster, clocks: &StoppedClocks) -> Tick {
+    clocks.advance(WAIT);
+    clocks.fire_timers(0).unwrap();
+    let tick = Cell::new(Tick::Busy);
+    eventually("the tick ends", || {
+        tick.set(cluster.examine_tick(0));
+        tick.get() != Tick::Busy
+    });
+    settle(cluster);
+    tick.get()
+}
+
+fn a_tick_is_silent_only_without_output() {
+    run(async |dir| {
+        let cluster = cluster(dir, 1, system(RUST));
+        let clocks = cluster.stop_clocks().unwrap();
+        start(&cluster, &clocks, 0).await;
+        let mut first_ticks = Vec::new();
+        for _ in 0..count(10) {
+            let stream = request(&cluster, "n1", "three ticks");
+            first_ticks.push(tick(&cluster, &clocks));
+            assert_eq!(tick(&cluster, &clocks), Tick::Unknown, "the node prints");
+            assert_eq!(tick(&cluster, &clocks), Tick::Unknown, "the node responds");
+            assert!(response(&stream).is_some());
+        }
+        // A timer of the kernel can wake the harness during any single tick.
+        assert!(first_ticks.contains(&Tick::Silent));
+        cluster.stop_all().await;
+    });
+}
+
+fn skips_syncs(cluster: &Cluster) -> bool {
+    response(&request(cluster, "n1", "impossible sync")).is_some()
+}
+
+fn syncs_skip_a_real_disk_only_while_the_clocks_are_stopped() {
+    run(async |dir| {
+        let cluster = cluster(dir, 1, system(RUST));
+        let clocks = cluster.stop_clocks().unwrap();
+        start(&cluster, &clocks, 0).await;
+        assert!(skips_syncs(&cluster));
+        cluster.stop_all().await;
+        drop(clocks);
+        cluster.start("n1").await.unwrap();
+        assert!(!skips_syncs(&cluster));
+        cluster.stop_all().await;
+    });
+}
+
+fn syncs_reach_a_simulated_disk() {
+    run(async |dir| {
+        let cluster = on_disks(dir, 1, system(RUST));
+        let clocks = cluster.stop_clocks().unwrap();
+        start(&cluster, &clocks, 0).await;
+        assert!(!skips_syncs(&cluster));
+        cluster.stop_all().await;
+    });
+}
