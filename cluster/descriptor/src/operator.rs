@@ -4,7 +4,7 @@
 //! `{value.member_ip}`, and all protocols of the clients work.
 
 use crate::error::{Invalid, invalid};
-use crate::placeholders::OperatorVariable;
+use crate::placeholders::{self, OperatorVariable};
 use crate::template::{FIELD_PREFIX, Variable, unknown_variable};
 use crate::{NodeIdentity, Operation, Operations, System, is_plain_name, plain_text, texts};
 use serde_json::{Value, json};
@@ -61,10 +61,7 @@ pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<Vec<Table>, (usiz
     let mut tables = Vec::new();
     for (name, request) in requests.iter_mut() {
         let (offset, name) = (name.span().start, name.get_ref().to_string());
-        for text in texts::of_value(request)
-            .iter()
-            .filter(|text| !text.path.contains(&"answers"))
-        {
+        for text in texts::of_value(request) {
             let at = |reason: Invalid| {
                 (
                     text.offset,
@@ -72,7 +69,7 @@ pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<Vec<Table>, (usiz
                     reason.0,
                 )
             };
-            check_placeholders(text.text).map_err(at)?;
+            check_placeholders(&text).map_err(at)?;
         }
         let names_member = expand_members(request.get_mut());
         if let DeValue::Table(request) = request.get_mut()
@@ -95,8 +92,12 @@ pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<Vec<Table>, (usiz
     Ok(tables)
 }
 
-fn check_placeholders(text: &str) -> Result<(), Invalid> {
-    match plain_text::names_in(text).find(|(_, name)| OperatorVariable::named(name).is_none()) {
+fn check_placeholders(text: &texts::Text<'_>) -> Result<(), Invalid> {
+    // Regular expressions have other uses for braces.
+    let is_placeholder = |name: &str| !text.path.contains(&"answers") || placeholders::exists(name);
+    match plain_text::names_in(text.text)
+        .find(|(_, name)| is_placeholder(name) && OperatorVariable::named(name).is_none())
+    {
         Some((_, name)) => Err(unknown_variable(name, OperatorVariable::names())),
         None => Ok(()),
     }

@@ -58,7 +58,7 @@ fn mistakes_are_refused_with_their_place() {
         (
             "to/{member}",
             "to/{key}",
-            "23:7: operator.transfer.url: unknown variable {key}; expected one of {node}",
+            "22:7: operator.transfer.url: unknown variable {key}; expected one of {node}",
         ),
         (
             "operator.compact",

@@ -193,7 +193,9 @@ impl Round {
             }
             Action::Drop { message } => self.trace.messages[message].fate = Fate::Lost(now),
             Action::Wait { .. } | Action::Crash { .. } => {}
-            Action::Call { .. } => unreachable!("these rounds only propose and read"),
+            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
+                unreachable!("these rounds only propose and read")
+            }
         }
     }
 
