@@ -55,6 +55,17 @@ fn bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_program_p
 
 #[test]
 #[ignore = "needs namespaces, Go"]
+fn a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
+    require(&[NAMESPACES, GO]);
+    let place = Place::new();
+    let test = subject(&place, "raft") + " --set snapshot_every=100 --set max_entries=64";
+    let text = place.expect_words(1, &format!("{test} --set bug=snapshot-not-applied {SEARCH}"));
+    assert!(text.contains("exchange all messages"), "{text}");
+    place.expect(0, &format!("{test} {}", saved_steps(&place)));
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
 fn the_correct_program_is_valid_with_and_without_steps() {
     let place = Place::new();
     let test = operated(&place) + " --workload cas-register --seed 1";

@@ -3,6 +3,8 @@
 //! The writes and their messages are ordinary steps, which are then *folded* into one. So a script, shrinking and a
 //! story each handle one step in place of hundreds.
 
+use std::ops::Range;
+
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Fate, Message, Step, Trace};
 
@@ -17,7 +19,8 @@ const WAIT_MS: u64 = 2000;
 /// A folded step keeps this many of the last log lines.
 const LOG_LINES_MAX: usize = 20;
 
-/// Writes `count` times at the first of `nodes`, to the keys from `key` on. Ends early if a write does not succeed.
+/// Writes `count` times at the first of `nodes`, to the keys from `key` on. A write that does not succeed ends the fill.
+/// Its steps are not folded, because a bug may act in them.
 pub(crate) fn fill(
     stepper: &mut dyn Stepper,
     nodes: &[usize],
@@ -27,23 +30,26 @@ pub(crate) fn fill(
     let Some(store) = stepper.options().store.clone() else {
         return Ok(());
     };
-    let (first_step, mut written) = (stepper.trace().steps.len(), 0);
+    let first_step = stepper.trace().steps.len();
+    let (mut end, mut written) = (first_step, 0);
     while written < count {
         stepper.call(
             nodes[0],
             &store.filler(written, key + (written / WRITES_PER_KEY) as u64),
         )?;
-        written += 1;
         if !complete_write(stepper, nodes, first_step)? {
             break;
         }
+        (end, written) = (stepper.trace().steps.len(), written + 1);
     }
-    let action = Action::Fill {
-        node: nodes[0],
-        key,
-        count: written,
-    };
-    stepper.trace_mut().fold(first_step, action, nodes);
+    if written > 0 {
+        let action = Action::Fill {
+            node: nodes[0],
+            key,
+            count: written,
+        };
+        stepper.trace_mut().fold(first_step..end, action, nodes);
+    }
     Ok(())
 }
 
@@ -77,32 +83,38 @@ impl Trace {
         matches!(self.steps[step].action, Action::Fill { .. })
     }
 
-    /// Replaces the steps from `first` on by one step.
-    fn fold(&mut self, first: usize, action: Action, nodes: &[usize]) {
-        let folded = self.steps.split_off(first);
+    /// Replaces some steps by one step.
+    fn fold(&mut self, steps: Range<usize>, action: Action, nodes: &[usize]) {
+        let folded = Vec::from_iter(self.steps.drain(steps.clone()));
         let elapsed_ms = folded.iter().map(|step| step.elapsed_ms).sum();
         let mut log = Vec::from_iter(folded.into_iter().flat_map(|step| step.log));
         log.drain(..log.len().saturating_sub(LOG_LINES_MAX));
-        self.steps.push(Step {
-            action,
-            elapsed_ms,
-            log,
-            waiting: nodes.to_vec(),
-        });
-        let limit = |step: &mut usize| *step = first.min(*step);
+        self.steps.insert(
+            steps.start,
+            Step {
+                action,
+                elapsed_ms,
+                log,
+                waiting: nodes.to_vec(),
+            },
+        );
+        let renumber = |step: &mut usize| *step -= step.saturating_sub(steps.start).min(steps.len() - 1);
         for message in &mut self.messages {
-            limit(&mut message.sent);
+            renumber(&mut message.sent);
             if let Fate::Delivered(step) | Fate::Lost(step) = &mut message.fate {
-                limit(step);
+                renumber(step);
             }
         }
         for call in &mut self.calls {
-            call.ended.iter_mut().chain([&mut call.started]).for_each(limit);
+            call.ended
+                .iter_mut()
+                .chain([&mut call.started])
+                .for_each(renumber);
         }
         self.operator_calls
             .iter_mut()
             .flat_map(|call| &mut call.ended)
-            .for_each(limit);
+            .for_each(renumber);
     }
 
     /// The trace for a story. Of its fills, it has only the messages that later steps handle, and the writes to the key
