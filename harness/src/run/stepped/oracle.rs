@@ -6,7 +6,7 @@ use crate::plan::{Mode, Plan};
 use crate::run::analysis::CheckSettings;
 use anyhow::{Result, bail};
 use evidence::crashes;
-use history::exit::NodeExit;
+use history::exit::{Ending, NodeExit};
 use results::document::crash_signature;
 use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
@@ -67,9 +67,8 @@ impl<'a> Oracle<'a> {
                 .iter()
                 .position(|known| *known == name)
                 .expect("only nodes exit");
-            let is_bug = crashes::is_bug(&NodeExit::parse(&status).ending);
-            let is_leaving = trace.may_be_no_member(node) && !trace.has_attempted(MemberStep::Join, node);
-            if is_leaving && !is_bug && !errors[node].iter().any(|line| line.contains("panic")) {
+            let ending = NodeExit::parse(&status).ending;
+            if is_departure(trace, node, &ending, &errors[node]) {
                 continue;
             }
             if self.excuses_early_exits && is_early(trace, node) {
@@ -78,7 +77,7 @@ impl<'a> Oracle<'a> {
             if self.excuses_resets && trace.resets().any(|it| [it.from, it.to].contains(&node)) {
                 bail!(Stuck(format!("{name} exited: {status}")));
             }
-            let counts = self.plan.config.evidence.counts(crashes::RULE) || is_bug;
+            let counts = self.plan.config.evidence.counts(crashes::RULE) || crashes::is_bug(&ending);
             if counts && self.reports_exits && !trace.has_finding() {
                 let signature = crash_signature(&status, &errors[node]);
                 trace.exit = Some(Exit {
@@ -151,4 +150,47 @@ fn is_early(trace: &Trace, node: usize) -> bool {
     let is_network = |action| matches!(action, Action::Wait { .. } | Action::Drop { .. });
     trace.steps.last().is_some_and(|step| is_network(step.action))
         && !incoming.any(|it| matches!(it.fate, Fate::Delivered(_)))
+}
+
+/// Whether a node has ended in an orderly way after the request for its removal.
+fn is_departure(trace: &Trace, node: usize, ending: &Ending, errors: &[String]) -> bool {
+    let is_orderly = match ending {
+        Ending::Signal { name, .. } => ["SIGTERM", "SIGINT", "SIGKILL"].contains(&name.as_str()),
+        _ => !errors
+            .iter()
+            .any(|line| line.contains("panic") || line.contains("ssertion")),
+    };
+    is_orderly && trace.may_be_no_member(node) && !trace.has_attempted(MemberStep::Join, node)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use steps::{OperatorCall, Request};
+
+    #[test]
+    fn a_removal_excuses_an_exit_but_no_abort_and_no_panic() {
+        let request = Request {
+            name: "remove".to_owned(),
+            member: Some(1),
+        };
+        let removal = OperatorCall {
+            node: 0,
+            request,
+            started: 0,
+            ended: None,
+            outcome: Outcome::Pending,
+        };
+        let trace = Trace {
+            operator_calls: vec![removal],
+            ..Trace::default()
+        };
+        let is_excused = |node, status, line: &str| {
+            is_departure(&trace, node, &NodeExit::parse(status).ending, &[line.to_owned()])
+        };
+        assert!(is_excused(1, "exit status 1", "removed"));
+        assert!(!is_excused(0, "exit status 1", "removed"));
+        assert!(!is_excused(1, "signal 6 (SIGABRT)", ""));
+        assert!(!is_excused(1, "exit status 2", "panic: no such peer"));
+    }
 }

@@ -39,6 +39,7 @@ impl Majorities {
     /// Notes the result of a check that took this many steps.
     pub(super) fn record(&mut self, service: Service, steps: usize) {
         self.checking_steps += steps;
+        self.report.late += usize::from(service == Service::Late);
         match service {
             Service::Prompt(_) | Service::Late => self.report.passed += 1,
             Service::Undecided => self.report.undecided += 1,

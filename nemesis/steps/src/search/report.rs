@@ -71,6 +71,8 @@ pub struct LogReport {
 pub struct ProgressReport {
     /// The checks in which an update succeeded.
     pub passed: usize,
+    /// The passed checks that needed a jump of the clocks. The jump may have ended a stall, by deposing a stuck leader.
+    pub late: usize,
     /// The checks that ended without a result.
     pub undecided: usize,
 }
@@ -216,11 +218,16 @@ impl SearchReport {
 
 impl ProgressReport {
     fn summary(self) -> String {
-        let passed = counted(self.passed, "progress check");
-        match self.undecided {
-            0 => format!("{passed} passed"),
-            undecided => format!("{passed} passed, {undecided} undecided"),
+        let mut text = format!("{} passed", counted(self.passed, "progress check"));
+        for (count, fate) in [
+            (self.late, "of them only after a jump of the clocks"),
+            (self.undecided, "undecided"),
+        ] {
+            if count > 0 {
+                text += &format!(", {count} {fate}");
+            }
         }
+        text
     }
 }
 

@@ -23,6 +23,8 @@ pub(crate) enum Kind {
     Unrelated,
     /// Removes all duplicates.
     Copies,
+    /// Removes all calls that were refused at once, such as those that looked for the leader.
+    Refusals,
     /// Removes all waits and losses that bring no response.
     Pauses,
     /// Removes the subject, and all steps that handle a message which it has caused.
@@ -65,6 +67,23 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
         .filter(|&step| matches!(action(step), Action::Duplicate { .. }))
         .collect();
     add(Kind::Copies, 0, causes.with_effects(&copies), 0.8);
+    let is_refusal = |call: &&Call| {
+        call.outcome == Outcome::Fail && call.ended == Some(call.started) && !causes.is_witness(call)
+    };
+    let refusals = trace
+        .calls
+        .iter()
+        .filter(|_| trace.has_keys())
+        .filter(is_refusal)
+        .map(|call| call.started);
+    add(
+        Kind::Refusals,
+        0,
+        refusals
+            .filter(|&step| trace.sent_in(step).next().is_none())
+            .collect(),
+        0.9,
+    );
     // Without its wait, a needed greeting would depend on the luck of another step that fires the timer.
     let is_forced = |chain: &[usize]| chain.iter().any(|&step| causes.is_forced(step, chain));
     let is_idle = |&step: &usize| {

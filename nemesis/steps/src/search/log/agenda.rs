@@ -48,6 +48,7 @@ enum Need {
     /// An election has to end before the new leader has replicated anything.
     VisibleVictory,
     Transfers,
+    Compactions,
     Members,
     Retries,
 }
@@ -67,8 +68,8 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 29] = {
-    use Need::{Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
+static PLANS: [Plan; 30] = {
+    use Need::{Compactions, Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
     use situations::*;
     [
         plan("longer-log", 1, &[], longer_log),
@@ -90,6 +91,7 @@ static PLANS: [Plan; 29] = {
             operator::abandoned_transfer,
         ),
         plan("straggler", 6, &[], straggler),
+        plan("requested-snapshot", 6, &[Compactions], snapshots::play),
         plan("figure-8", 2, &[VisibleVictory], figure_8),
         plan(
             "tie-with-restart",
@@ -126,6 +128,11 @@ impl Plan {
             Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
             Need::Transfers => (!options.requests.iter().any(|it| it.names_member))
                 .then_some("no request in [operator] has {member}"),
+            Need::Compactions => options
+                .requests
+                .iter()
+                .all(|it| it.names_member)
+                .then_some("[operator] has no request without {member}"),
             Need::Members => options
                 .removable
                 .is_empty()

@@ -88,7 +88,11 @@ impl Round<'_> {
             nodes.to_vec(),
             span_ms,
             self.ledger.new_write(self.player.trace()),
-        )?;
+        );
+        if matches!(service, Err(End::Stopped)) && self.player.now() > start {
+            self.majorities.record(Service::Undecided, 0);
+        }
+        let service = service?;
         self.majorities.record(service, self.player.now() - start);
         match service {
             Service::Prompt(node) => Ok(node),

@@ -480,7 +480,7 @@ pub(super) fn outcast(round: &mut Round<'_>) -> Played {
             Some(broadcasts - 1),
         )))?;
     }
-    for _ in 0..2 {
+    for _ in 0..round.rng.random_range(2..=5) {
         round.make(Move::Campaign(b.leader))?;
     }
     round.lose_backlog(b.leader, b.peers())?;
