@@ -65,6 +65,10 @@ static void configure(void) {
 #if RAFT_VERSION_MINOR >= 22
     /* The library measures free space in allocated segments, and would take the small segments for a full disk. */
     raft_set_capacity_threshold(&raft, 0);
+    /* The default seed comes from the wall clock, so a replay would have other election timeouts. */
+    unsigned seed;
+    check(uv_random(NULL, NULL, &seed, sizeof seed, 0, NULL), "uv_random");
+    raft_seed(&raft, seed);
 #endif
     aio_delay_ms = atoi(option("write_delay_ms"));
 }
