@@ -28,7 +28,7 @@ struct Node {
 
 type Answer = Result<Json<Value>, Error>;
 
-/// The routes for clients and operators.
+/// The routes for clients and for membership changes.
 pub fn routes(raft: Raft, machine: StateMachine, network: Network) -> Router {
     Router::new()
         .route("/status", get(status))
@@ -111,7 +111,7 @@ async fn remove_member(State(node): State<Node>, Path(id): Path<u64>) -> Answer 
     change_members(node, ChangeMembers::RemoveVoters([id].into())).await
 }
 
-/// Forwards a change to the leader. The harness never asks a node to remove itself.
+/// Forwards a change to the leader.
 async fn change_members(mut node: Node, change: ChangeMembers<u64, BasicNode>) -> Answer {
     let members = node.machine.members().await;
     let leader = node

@@ -1,13 +1,14 @@
 //! A replicated key-value service on `openraft`, as an example of a system under test.
 //!
 //! This file starts a node. The library needs three parts from its user: [`log_store`],
-//! [`state_machine`] and [`network`]. Clients use [`api`], and `../openraft.toml` describes it to
-//! the harness.
+//! [`state_machine`] and [`network`]. Clients use [`api`], operators also use [`operator`], and
+//! `../openraft.toml` describes both to the harness.
 
 mod api;
 mod disk;
 mod log_store;
 mod network;
+mod operator;
 mod state_machine;
 
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
-use clap::Parser;
+use clap::{ArgAction, Parser};
 use openraft::{BasicNode, Config, SnapshotPolicy};
 use tracing_subscriber::filter::LevelFilter;
 
@@ -34,6 +35,7 @@ type Raft = openraft::Raft<Types, StateMachine>;
 /// Run one node of a replicated key-value service
 #[derive(Parser)]
 #[command(version)]
+#[cfg_attr(feature = "v0-10-2", command(version = "0.10.2"))]
 struct Options {
     /// ID of this node; a node that lost its data needs a new ID
     #[arg(long)]
@@ -56,6 +58,18 @@ struct Options {
     /// Number of log entries between snapshots
     #[arg(long, default_value_t = 5000)]
     snapshot_entries: u64,
+    /// Maximum number of log entries in one message
+    #[arg(long, default_value_t = 300)]
+    message_entries: u64,
+    /// Ask for pre-votes before an election
+    #[arg(long, action = ArgAction::Set, default_value_t = false)]
+    pre_vote: bool,
+    /// Pause the messages of a leader that has lost its quorum
+    #[arg(long, action = ArgAction::Set, default_value_t = false)]
+    check_quorum: bool,
+    /// Let a restarted leader try to lead again at once
+    #[arg(long, action = ArgAction::Set, default_value_t = true)]
+    leader_restore: bool,
     /// Minimum level of the library's log messages
     #[arg(long, default_value = "warn")]
     log_level: LevelFilter,
@@ -64,6 +78,24 @@ struct Options {
 fn parse_peer(text: &str) -> anyhow::Result<(u64, BasicNode)> {
     let (id, address) = text.split_once('=').context("expected ID=ADDRESS")?;
     Ok((id.parse()?, BasicNode::new(address)))
+}
+
+fn raft_config(options: &Options) -> Config {
+    Config {
+        heartbeat_interval: 150,
+        election_timeout_min: 450,
+        election_timeout_max: options.election_timeout_max_ms,
+        install_snapshot_timeout: 2000,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(options.snapshot_entries),
+        max_in_snapshot_log_to_keep: options.snapshot_entries / 5,
+        max_payload_entries: options.message_entries,
+        enable_pre_vote: Some(options.pre_vote),
+        quorum_loss_probe_interval: options
+            .check_quorum
+            .then_some(2 * options.election_timeout_max_ms),
+        enable_leader_restore: Some(options.leader_restore),
+        ..Config::default()
+    }
 }
 
 #[tokio::main]
@@ -81,25 +113,18 @@ async fn main() -> anyhow::Result<()> {
         std::process::exit(101);
     }));
 
-    let config = Config {
-        heartbeat_interval: 150,
-        election_timeout_min: 450,
-        election_timeout_max: options.election_timeout_max_ms,
-        install_snapshot_timeout: 2000,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(options.snapshot_entries),
-        max_in_snapshot_log_to_keep: options.snapshot_entries / 5,
-        ..Config::default()
-    };
     let log = LogStore::open(&options.data).context("cannot recover the log")?;
     let machine = StateMachine::open(&options.data).context("cannot read the snapshot")?;
     let network = Network::new()?;
-    let config = Arc::new(config.validate()?);
+    let config = Arc::new(raft_config(&options).validate()?);
     let raft = Raft::new(options.id, config, network.clone(), log, machine.clone()).await?;
     if !options.join && !raft.is_initialized().await? {
         raft.initialize(BTreeMap::from_iter(options.peers)).await?;
     }
 
-    let routes = api::routes(raft.clone(), machine, network).merge(network::routes(options.id, raft.clone()));
+    let routes = api::routes(raft.clone(), machine, network)
+        .merge(operator::routes(raft.clone()))
+        .merge(network::routes(options.id, raft.clone()));
     let listener = tokio::net::TcpListener::bind(options.listen).await?;
     // The library stops at the first disk error. Exit, because only a restart can determine what the disk
     // holds.

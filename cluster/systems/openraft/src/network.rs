@@ -1,21 +1,33 @@
 //! Raft's messages between nodes, as JSON over HTTP: the sending and the receiving side.
 
+#[cfg(feature = "v0-10-2")]
+mod append_response;
+/// Earlier versions have a serialisable response.
+#[cfg(not(feature = "v0-10-2"))]
+mod append_response {
+    pub use openraft::raft::AppendEntriesResponse as AppendResult;
+    pub use std::convert::{identity as decode, identity as encode};
+}
+
 use std::time::Duration;
 
 use axum::extract::{DefaultBodyLimit, State};
+use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use openraft::type_config::alias::{SnapshotMetaOf, SnapshotOf, VoteOf};
 use openraft::{BasicNode, ChangeMembers, RaftNetworkFactory, RaftNetworkV2, Snapshot};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
+use self::append_response::{AppendResult, decode, encode};
 use crate::api::Error;
 use crate::state_machine::Values;
 use crate::{Raft, Types};
@@ -29,6 +41,8 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub enum Message {
     Append(AppendEntriesRequest<Types>),
     Vote(VoteRequest<Types>),
+    PreVote(VoteRequest<Types>),
+    Transfer(TransferLeaderRequest<Types>),
     Snapshot(VoteOf<Types>, SnapshotMetaOf<Types>, Values),
     ChangeMembers(ChangeMembers<u64, BasicNode>),
 }
@@ -41,23 +55,25 @@ pub fn routes(id: u64, raft: Raft) -> Router {
         .with_state(raft)
 }
 
-async fn receive(State(raft): State<Raft>, Json(message): Json<Message>) -> Result<Json<Value>, Error> {
-    answer(raft, message).await.map(Json).map_err(Error::unknown)
+async fn receive(State(raft): State<Raft>, Json(message): Json<Message>) -> Result<Response, Error> {
+    answer(raft, message).await.map_err(Error::unknown)
 }
 
-async fn answer(raft: Raft, message: Message) -> anyhow::Result<Value> {
+async fn answer(raft: Raft, message: Message) -> anyhow::Result<Response> {
     Ok(match message {
-        Message::Append(request) => json!(raft.append_entries(request).await?),
-        Message::Vote(request) => json!(raft.vote(request).await?),
+        Message::Append(request) => Json(encode(raft.append_entries(request).await?)).into_response(),
+        Message::Vote(request) => Json(raft.vote(request).await?).into_response(),
+        Message::PreVote(request) => Json(raft.pre_vote(request).await?).into_response(),
+        Message::Transfer(request) => Json(raft.handle_transfer_leader(request).await?).into_response(),
         Message::Snapshot(vote, meta, snapshot) => {
             let snapshot = Snapshot { meta, snapshot };
-            json!(raft.install_full_snapshot(vote, snapshot).await?)
+            Json(raft.install_full_snapshot(vote, snapshot).await?).into_response()
         }
         Message::ChangeMembers(change) => {
             // A change can take two log entries. Run it in a separate task, so that it completes even if the
             // sender disconnects.
             tokio::spawn(async move { raft.change_membership(change, false).await }).await??;
-            json!({})
+            Json(json!({})).into_response()
         }
     })
 }
@@ -112,8 +128,8 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        Ok(self.send(Message::Append(request)).await?)
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
+        Ok(decode(self.send(Message::Append(request)).await?))
     }
 
     async fn vote(
@@ -122,6 +138,22 @@ impl RaftNetworkV2<Types> for Peer {
         _: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         Ok(self.send(Message::Vote(request)).await?)
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Message::PreVote(request)).await?)
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        _: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Message::Transfer(request)).await?)
     }
 
     async fn full_snapshot(
