@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 200 | The operation took effect. `value` is the key's value afterwards, if it has one. |
 //! | 409 | The compare-and-set found another value and changed nothing. |
+//! | 501 | An operator requested a snapshot, but snapshots are disabled. |
 //! | 503 | The node has no leader and did not propose the operation. |
 //! | 504 | Unknown: the operation may have taken effect, or may do so later. |
 
@@ -33,6 +34,9 @@ pub fn router(events: Sender<Event>) -> Router {
         .route("/keys/{key}/append", post(append))
         .route("/keys/{key}/local", get(read_local))
         .route("/status", get(|events| ask(events, Request::Status)))
+        .route("/elect", post(|events| ask(events, Request::Elect)))
+        .route("/priority/{priority}", post(set_priority))
+        .route("/snapshot", post(|events| ask(events, Request::Snapshot)))
         .with_state(events)
 }
 
@@ -56,6 +60,10 @@ async fn read_local(events: Events, Path(key): Path<String>) -> Answer {
     ask(events, Request::ReadLocal(key)).await
 }
 
+async fn set_priority(events: Events, Path(priority): Path<u32>) -> Answer {
+    ask(events, Request::SetPriority(priority)).await
+}
+
 async fn ask(State(events): Events, request: Request) -> Answer {
     let (reply, result) = oneshot::channel();
     // A failed send drops `reply`, which ends the wait below.
@@ -65,6 +73,7 @@ async fn ask(State(events): Events, request: Request) -> Answer {
         Ok(Ok(Ok(value))) => return (StatusCode::OK, Json(json!({ "value": value }))),
         Ok(Ok(Err(Refusal::OtherValue))) => (StatusCode::CONFLICT, "the key has another value"),
         Ok(Ok(Err(Refusal::NoLeader))) => (StatusCode::SERVICE_UNAVAILABLE, "the node has no leader"),
+        Ok(Ok(Err(Refusal::NoSnapshots))) => (StatusCode::NOT_IMPLEMENTED, "snapshots are disabled"),
         Ok(Err(_)) | Err(_) => (StatusCode::GATEWAY_TIMEOUT, "the outcome is unknown"),
     };
     (status, Json(json!({ "error": error })))

@@ -6,7 +6,7 @@
 //! twice would take effect twice.
 
 use std::collections::HashMap;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
@@ -15,6 +15,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use omnipaxos::messages::Message;
 use omnipaxos::util::NodeId;
+use serde::{Deserialize, Serialize};
 
 use crate::replica::Event;
 use crate::store::Command;
@@ -70,11 +71,18 @@ fn pass_to_link(stream: TcpStream, callers: &HashMap<NodeId, Sender<TcpStream>>)
     Ok(caller.send(stream)?)
 }
 
-fn read_id(mut stream: &TcpStream) -> Result<NodeId> {
-    let mut id = [0; 8];
+/// The first line of a connection, in each direction.
+#[derive(Serialize, Deserialize)]
+struct Greeting {
+    hello: NodeId,
+}
+
+fn read_id(stream: &TcpStream) -> Result<NodeId> {
+    let mut line = String::new();
     stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.read_exact(&mut id)?;
-    Ok(NodeId::from_be_bytes(id))
+    // A larger buffer would consume the messages after the greeting.
+    BufReader::with_capacity(1, stream).read_line(&mut line)?;
+    Ok(serde_json::from_str::<Greeting>(&line)?.hello)
 }
 
 struct Link {
@@ -112,7 +120,8 @@ impl Link {
         };
         stream.set_nodelay(true)?;
         stream.set_write_timeout(Some(TIMEOUT))?;
-        stream.write_all(&self.id.to_be_bytes())?;
+        let greeting = serde_json::to_string(&Greeting { hello: self.id })? + "\n";
+        stream.write_all(greeting.as_bytes())?;
         if dials {
             read_id(&stream)?;
         }

@@ -42,6 +42,15 @@ struct Options {
     /// Send snapshots instead of log entries to nodes that are behind; loses data in OmniPaxos 0.2.4
     #[arg(long, action = clap::ArgAction::Set, default_value_t = false)]
     snapshots: bool,
+    /// With --snapshots, compact the log after this many decided entries; 0 is never
+    #[arg(long, default_value_t = 0)]
+    snapshot_entries: usize,
+    /// Number of entries that a node collects before it writes them
+    #[arg(long, default_value_t = 1)]
+    batch_size: usize,
+    /// Number of nodes that must accept an entry; 0 is a majority
+    #[arg(long, default_value_t = 0)]
+    write_quorum: usize,
 }
 
 fn main() -> Result<()> {
@@ -52,7 +61,7 @@ fn main() -> Result<()> {
 
     let (events, inbox) = mpsc::channel();
     let links = Links::start(options.id, &options.peers, &events)?;
-    let replica = Replica::new(options.id, options.peers.len(), storage, links)?;
+    let replica = Replica::new(&options, storage, links)?;
     let runtime = tokio::runtime::Runtime::new()?;
     let clients = runtime
         .block_on(TcpListener::bind(options.listen))

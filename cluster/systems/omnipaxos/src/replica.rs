@@ -9,18 +9,20 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow, bail};
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::messages::Message;
-use omnipaxos::util::{LogEntry, NodeId};
+use omnipaxos::util::{FlexibleQuorum, LogEntry, NodeId};
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
+use crate::Options;
 use crate::links::Links;
 use crate::storage::FileStorage;
 use crate::store::{Command, Operation, Store};
 
-const TICK: Duration = Duration::from_millis(50);
-const ELECTION_TICKS: u64 = 5;
-const RESEND_TICKS: u64 = 10;
+const TICK: Duration = Duration::from_millis(125);
+const ELECTION_TICKS: u64 = 2;
+const RESEND_TICKS: u64 = 4;
+const FLUSH_TICKS: u64 = 1;
 /// Maximum number of events whose messages the library may combine.
 const BATCH: usize = 8;
 
@@ -38,12 +40,19 @@ pub enum Request {
     /// Returns the value that this node has applied, which may be stale.
     ReadLocal(String),
     Status,
+    /// Makes this node try to become the leader.
+    Elect,
+    /// Sets the priority of this node in elections, until its next restart.
+    SetPriority(u32),
+    /// Makes all nodes replace their decided entries with a snapshot.
+    Snapshot,
 }
 
 /// The reason why an operation had no effect and never will.
 pub enum Refusal {
     NoLeader,
     OtherValue,
+    NoSnapshots,
 }
 
 type Reply = oneshot::Sender<Result<Value, Refusal>>;
@@ -59,19 +68,27 @@ pub struct Replica {
     /// a client's request.
     last_id: u64,
     logged: (Ballot, bool),
+    snapshots: bool,
+    snapshot_entries: usize,
 }
 
 impl Replica {
-    pub fn new(id: NodeId, node_count: usize, storage: FileStorage, links: Links) -> Result<Self> {
+    pub fn new(options: &Options, storage: FileStorage, links: Links) -> Result<Self> {
+        let (id, node_count) = (options.id, options.peers.len());
         let cluster = ClusterConfig {
             configuration_id: 1,
             nodes: (1..).take(node_count).collect(),
-            flexible_quorum: None,
+            flexible_quorum: (options.write_quorum > 0).then(|| FlexibleQuorum {
+                read_quorum_size: node_count.saturating_sub(options.write_quorum) + 1,
+                write_quorum_size: options.write_quorum,
+            }),
         };
         let server = ServerConfig {
             pid: id,
             election_tick_timeout: ELECTION_TICKS,
             resend_message_tick_timeout: RESEND_TICKS,
+            flush_batch_tick_timeout: FLUSH_TICKS,
+            batch_size: options.batch_size,
             ..ServerConfig::default()
         };
         // The library's error is its own source, so `?` would print it endlessly.
@@ -86,6 +103,8 @@ impl Replica {
             waiting: HashMap::new(),
             last_id: RandomState::new().hash_one(id),
             logged: Default::default(),
+            snapshots: options.snapshots,
+            snapshot_entries: options.snapshot_entries,
         })
     }
 
@@ -93,11 +112,13 @@ impl Replica {
     pub fn run(mut self, inbox: &Receiver<Event>) -> Result<()> {
         let mut last_tick = Instant::now();
         let mut outgoing = Vec::new();
+        self.apply_decided()?;
         loop {
-            self.apply_decided()?;
             let first = inbox.recv_timeout(TICK.saturating_sub(last_tick.elapsed()));
             for event in first.into_iter().chain(inbox.try_iter()).take(BATCH) {
                 self.handle(event);
+                self.apply_decided()?;
+                self.compact_if_due()?;
             }
             if last_tick.elapsed() >= TICK {
                 last_tick = Instant::now();
@@ -138,6 +159,20 @@ impl Replica {
         let result = match request {
             Request::Status => Ok(json!({ "id": self.paxos.get_pid(), "leader": self.leader() })),
             Request::ReadLocal(key) => Ok(self.store.get(&key)),
+            Request::Elect => {
+                self.paxos.try_become_leader();
+                Ok(Value::Null)
+            }
+            Request::SetPriority(priority) => {
+                self.paxos.set_priority(priority);
+                Ok(Value::Null)
+            }
+            Request::Snapshot if !self.snapshots => Err(Refusal::NoSnapshots),
+            Request::Snapshot => {
+                let compacted = self.paxos.snapshot(None, false);
+                compacted.expect("decided entries can be compacted");
+                Ok(Value::Null)
+            }
             Request::Propose(..) if self.leader().is_none() => Err(Refusal::NoLeader),
             Request::Propose(key, operation) => {
                 // From here on, every error is indefinite, because a later leader may still decide the
@@ -151,6 +186,14 @@ impl Replica {
         };
         // The client may have disconnected.
         let _ = reply.send(result);
+    }
+
+    fn compact_if_due(&mut self) -> Result<()> {
+        let due = self.paxos.get_compacted_idx() + self.snapshot_entries;
+        if self.snapshots && self.snapshot_entries > 0 && self.applied >= due {
+            self.paxos.snapshot(None, true)?;
+        }
+        Ok(())
     }
 
     fn apply_decided(&mut self) -> Result<()> {
