@@ -6,13 +6,22 @@ use std::path::Path;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::block_in_place;
+
+/// Lets other tasks continue during `work`, if the runtime has other threads.
+fn run_blocking<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::current().runtime_flavor() {
+        RuntimeFlavor::CurrentThread => work(),
+        _ => block_in_place(work),
+    }
+}
 
 /// Appends a line and returns when it is durable.
 pub fn append(file: &mut File, value: &impl Serialize) -> io::Result<()> {
     let json = serde_json::to_string(value)?;
     let line = format!("{:08x} {json}\n", crc32fast::hash(json.as_bytes()));
-    block_in_place(|| {
+    run_blocking(|| {
         file.write_all(line.as_bytes())?;
         file.sync_data()
     })
@@ -20,7 +29,7 @@ pub fn append(file: &mut File, value: &impl Serialize) -> io::Result<()> {
 
 /// Replaces a file atomically and durably with one line. Returns the file for further lines.
 pub fn replace(directory: &Path, name: &str, value: &impl Serialize) -> io::Result<File> {
-    block_in_place(|| {
+    run_blocking(|| {
         let temporary = directory.join(format!("{name}.new"));
         let mut file = File::create(&temporary)?;
         append(&mut file, value)?;

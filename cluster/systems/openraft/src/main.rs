@@ -19,6 +19,7 @@ use std::sync::Arc;
 use anyhow::{Context, bail};
 use clap::{ArgAction, Parser};
 use openraft::{BasicNode, Config, SnapshotPolicy};
+use tokio::runtime::Builder;
 use tracing_subscriber::filter::LevelFilter;
 
 use crate::log_store::LogStore;
@@ -70,6 +71,9 @@ struct Options {
     /// Let a restarted leader try to lead again at once
     #[arg(long, action = ArgAction::Set, default_value_t = true)]
     leader_restore: bool,
+    /// Run all tasks on one thread, in a repeatable order
+    #[arg(long, action = ArgAction::Set, default_value_t = false)]
+    single_thread: bool,
     /// Minimum level of the library's log messages
     #[arg(long, default_value = "warn")]
     log_level: LevelFilter,
@@ -98,8 +102,7 @@ fn raft_config(options: &Options) -> Config {
     }
 }
 
-#[tokio::main]
-async fn main() -> anyhow::Result<()> {
+fn main() -> anyhow::Result<()> {
     let options = Options::parse();
     tracing_subscriber::fmt()
         .with_ansi(false)
@@ -113,6 +116,15 @@ async fn main() -> anyhow::Result<()> {
         std::process::exit(101);
     }));
 
+    let mut runtime = if options.single_thread {
+        Builder::new_current_thread()
+    } else {
+        Builder::new_multi_thread()
+    };
+    runtime.enable_all().build()?.block_on(serve(options))
+}
+
+async fn serve(options: Options) -> anyhow::Result<()> {
     let log = LogStore::open(&options.data).context("cannot recover the log")?;
     let machine = StateMachine::open(&options.data).context("cannot read the snapshot")?;
     let network = Network::new()?;
