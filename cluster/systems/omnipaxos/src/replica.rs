@@ -115,15 +115,16 @@ impl Replica {
         self.apply_decided()?;
         loop {
             let first = inbox.recv_timeout(TICK.saturating_sub(last_tick.elapsed()));
-            for event in first.into_iter().chain(inbox.try_iter()).take(BATCH) {
-                self.handle(event);
-                self.apply_decided()?;
-                self.compact_if_due()?;
-            }
+            // An overdue tick always comes first, so the order does not depend on what woke this thread.
             if last_tick.elapsed() >= TICK {
                 last_tick = Instant::now();
                 self.paxos.tick();
                 self.waiting.retain(|_, reply| !reply.is_closed());
+            }
+            for event in first.into_iter().chain(inbox.try_iter()).take(BATCH) {
+                self.handle(event);
+                self.apply_decided()?;
+                self.compact_if_due()?;
             }
             self.paxos.take_outgoing_messages(&mut outgoing);
             outgoing.drain(..).for_each(|message| self.links.send(message));
