@@ -134,8 +134,7 @@ fn delay(round: &mut Round<'_>, leader: usize, nodes: &[usize]) -> Played<usize>
     if has_datagrams || round.chance(0.3) {
         return Ok(leader);
     }
-    let mut nodes = others(nodes, leader);
-    nodes.insert(round.majority(), leader);
+    let nodes = [others(nodes, leader), vec![leader]].concat();
     Ok(round.elect(&nodes)?.unwrap_or(leader))
 }
 
