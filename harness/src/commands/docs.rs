@@ -25,7 +25,7 @@ pages! {
     "reference/watches" "reference/history-format" "reference/glossary"
 
     "findings"
-    "systems/etcd" "systems/mariadb" "systems/nats" "systems/openraft-omnipaxos"
+    "systems/etcd" "systems/mariadb" "systems/nats" "systems/libraries"
     "systems/postgres" "systems/rabbitmq-mosquitto" "systems/redis" "systems/seaweedfs" "systems/tarantool"
     "systems/zookeeper"
 
@@ -33,7 +33,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 26] = [
+const ALIASES: [(&str, &str); 27] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "redis"),
@@ -54,8 +54,9 @@ const ALIASES: [(&str, &str); 26] = [
     ("queues-and-locks", "checking"),
     ("valkey", "redis"),
     ("patroni", "postgres"),
-    ("openraft", "openraft-omnipaxos"),
-    ("omnipaxos", "openraft-omnipaxos"),
+    ("openraft-omnipaxos", "libraries"),
+    ("openraft", "libraries"),
+    ("omnipaxos", "libraries"),
     ("rabbitmq", "rabbitmq-mosquitto"),
     ("mosquitto", "rabbitmq-mosquitto"),
     ("scorecard", "measurements"),

@@ -80,6 +80,8 @@ requirements! {
     IPROUTE2: "ip", Program("ip"), Debian("iproute2");
     HASHICORP_RAFT: "hashicorp/raft", File("/usr/share/gocode/src/github.com/hashicorp/raft-boltdb"),
         Debian("golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev");
+    ETCD_RAFT: "etcd's raft", File("/usr/share/gocode/src/go.etcd.io/etcd/raft"), Debian("golang-etcd-server-dev");
+    CANONICAL_RAFT: "Canonical's raft", File("/usr/include/raft/uv.h"), Debian("libraft-dev libuv1-dev");
     JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
     NFTABLES: "nft", Program("nft"), Debian("nftables");
     NODE: "Node", Program("node"), Debian("nodejs");

@@ -1,7 +1,9 @@
-//! The example services on openraft and OmniPaxos: valid with quorum reads, and stale with local reads.
+//! The services on consensus libraries. Those on openraft and OmniPaxos are valid with quorum reads, and stale with local
+//! reads. The others replay their findings with the libraries of Debian 12.
 
-use crate::place::{Place, assert_valid_history, out};
-use test_support::{NAMESPACES, OMNIPAXOS, OPENRAFT, require};
+use crate::logs::subject;
+use crate::place::{Place, ROOT, assert_valid_history, out};
+use test_support::{CANONICAL_RAFT, ETCD_RAFT, GO, HASHICORP_RAFT, NAMESPACES, OMNIPAXOS, OPENRAFT, require};
 
 fn assert_valid_unless_reads_are_local(system: &str) {
     let place = Place::new();
@@ -36,4 +38,68 @@ fn doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
 fn the_service_on_omnipaxos_is_valid_unless_it_reads_locally() {
     require(&[NAMESPACES, OMNIPAXOS]);
     assert_valid_unless_reads_are_local("omnipaxos");
+}
+
+/// Each case is a step file of a subject with its options, and the exit code. The order of a library's threads can make a
+/// replay differ, so a finding gets three tries.
+fn assert_replays(name: &str, cases: &[(&str, i32)]) {
+    let place = Place::new();
+    let test = subject(&place, name).replace("hashicorp.toml", "operated.toml");
+    for &(file, code) in cases {
+        let command =
+            format!("{test} --no-shrink --schedule {ROOT}/harness/tests/subjects/{name}/steps/{file}");
+        let recurs = |_| place.run(&Vec::from_iter(command.split(' '))).status.code() == Some(code);
+        if code == 0 || !(0..2).any(recurs) {
+            place.expect(code, &command);
+        }
+        let steps = &place.results()["steps"];
+        assert_eq!(
+            steps["is_violation"] == true || steps["progress_check"]["is_stall"] == true,
+            code != 0,
+            "{file}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Go, hashicorp/raft"]
+fn the_findings_in_hashicorp_raft_replay() {
+    require(&[NAMESPACES, GO, HASHICORP_RAFT]);
+    let lost_write = "lost-write.json --node-count 5 --set append_entries=1 --set trailing_entries=3";
+    assert_replays(
+        "hashicorp",
+        &[
+            ("verify-leader.json --set reads=verify", 1),
+            ("verify-leader.json", 0),
+            (lost_write, 1),
+        ],
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Go, etcd's raft"]
+fn a_transfer_in_the_raft_of_etcd_breaks_only_reads_under_a_lease() {
+    require(&[NAMESPACES, GO, ETCD_RAFT]);
+    assert_replays(
+        "etcd-raft",
+        &[
+            ("lease-transfer.json --set reads=lease", 1),
+            ("lease-transfer.json", 0),
+        ],
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Canonical's raft"]
+fn the_findings_in_canonical_raft_replay() {
+    require(&[NAMESPACES, CANONICAL_RAFT]);
+    assert_replays(
+        "canonical-raft",
+        &[
+            ("rival-removals-0.15.json --node-count 4", 1),
+            ("heartbeat-commit-0.15.json", 1),
+            ("pre-vote-stall-0.15.json --set pre_vote=true", 2),
+            ("old-term-0.13.json --set pre_vote=true", 0),
+        ],
+    );
 }

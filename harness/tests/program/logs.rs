@@ -20,6 +20,7 @@ pub fn subject(place: &Place, name: &str) -> String {
     let build = build.display();
     let compile = match name {
         "multipaxos" => format!("cc -o {build}/multipaxos multipaxos.c"),
+        "canonical-raft" => format!("cc -o {build}/kv *.c -lraft -luv"),
         "raft" => format!("GOCACHE={GO_CACHE} go build -o {build}/raft ."),
         _ => format!("GOCACHE={GO_CACHE} GO111MODULE=off GOPATH=/usr/share/gocode go build -o {build}/kv ."),
     };
