@@ -341,6 +341,13 @@ mod tests {
         Labels::new(&Trace {
             nodes: vec!["n1".to_owned(), "n2".to_owned()],
             messages: texts.iter().enumerate().map(message).collect(),
+            key: 7_000_000,
+            steps: vec![steps::Step {
+                action: steps::Action::Call { node: 0 },
+                elapsed_ms: 0,
+                log: Vec::new(),
+                waiting: Vec::new(),
+            }],
             ..Trace::default()
         })
     }
@@ -350,6 +357,14 @@ mod tests {
         let labels = of(texts);
         let note = labels.notes.join(" ");
         (labels.texts, note)
+    }
+
+    #[test]
+    fn a_key_in_the_first_word_gets_its_short_name() {
+        assert_eq!(
+            of(&["PUT(7000003) 07000000"]).shortened(0, 40, |_| false),
+            "PUT(k3) 07000000"
+        );
     }
 
     #[test]
