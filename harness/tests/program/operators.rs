@@ -89,6 +89,22 @@ fn the_correct_program_is_valid_with_and_without_steps() {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
+fn timed_faults_replace_a_leader_whose_followers_refuse() {
+    let place = Place::new();
+    let test = operated(&place);
+    // The first leader stays until it is removed, so one of these faults hits it.
+    let fault = |node: u64| json!({"start_ms": 1000 * node, "end_ms": 1000 * node + 900, "fault": {"kind": "member", "nodes": [format!("n{node}")]}});
+    let faults = [1, 2, 3].map(fault);
+    let file = place.write("faults.json", &json!({ "faults": faults }).to_string());
+    place.expect(
+        0,
+        &format!("{test} --schedule {file} --time-limit 20 --rate 5 --evidence off"),
+    );
+    assert_eq!(place.read("history.jsonl").matches("lists 3 members").count(), 3);
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
 fn a_step_file_cannot_wipe_a_member_or_demand_progress_of_a_removed_node() {
     let place = Place::new();
     let test = operated(&place);

@@ -49,6 +49,8 @@ struct Removal {
     listed: BTreeMap<String, String>,
     /// The member ids with a requested removal.
     requested: BTreeSet<String>,
+    /// Whether some node has accepted a request.
+    is_accepted: bool,
     last_error: Option<String>,
 }
 
@@ -204,14 +206,19 @@ impl Task {
                 continue;
             };
             removal.requested.insert(id.clone());
-            if let Err(error) = cluster.remove_member(&other, node, &id).await {
-                removal.last_error = Some(error.to_string());
+            match cluster.remove_member(&other, node, &id).await {
+                Ok(()) => removal.is_accepted = true,
+                Err(error) => removal.last_error = Some(error.to_string()),
             }
             if let Ok(members) = cluster.members(&other).await
                 && let Some(confirmation) = removal.confirmation(&other, node, &members)
             {
                 return Some(confirmation);
             }
+        }
+        // The node may be the leader, and its followers may refuse every change.
+        if let Some(id) = removal.requested.first().filter(|_| !removal.is_accepted) {
+            removal.is_accepted = cluster.remove_member(node, node, id).await.is_ok();
         }
         None
     }
