@@ -211,6 +211,14 @@ pub struct Results {
 }
 
 impl Results {
+    /// Parses the document. Use no other function for that: each kind of input would compile the large parser again.
+    ///
+    /// # Errors
+    /// If the bytes are no such document.
+    pub fn from_json(json: &[u8]) -> serde_json::Result<Results> {
+        serde_json::from_slice(json)
+    }
+
     /// The redaction that reports apply to logs and the history.
     pub fn redaction(&self) -> &Redaction {
         &self.redaction

@@ -202,8 +202,9 @@ impl Redaction {
         for (_, section) in sections.filter(|(name, _)| !KEPT_SECTIONS.contains(&name.as_str())) {
             self.json(section);
         }
-        (document != original)
-            .then(|| serde_json::from_value(document).expect("fields that are not free text are kept"))
+        // `from_value` would compile a second parser of the document.
+        let redacted = (document != original).then(|| document.to_string())?;
+        Some(serde_json::from_slice(redacted.as_bytes()).expect("fields that are not free text are kept"))
     }
 
     /// Returns a redacted copy of a history, or the history itself if there is nothing to redact. Distinct

@@ -34,7 +34,7 @@ use crate::objects::{names, stop};
 use crate::proof::explain::Explanation;
 use crate::proof::format::value;
 use crate::search::{self, SearchResult};
-use crate::{Budget, CheckError, SequentialSpec, Settings};
+use crate::{Budget, SequentialSpec, Settings};
 use history::{History, NEVER, Operation, Outcome, Value};
 use loss::Losses;
 use rustc_hash::FxHashMap;
@@ -98,8 +98,16 @@ pub(crate) struct State {
 
 type LockCall = crate::Call<Op, Response>;
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LockKind {
+    is_reentrant: bool,
+    /// Whether an acquire returns a fencing token.
+    is_fenced: bool,
+}
+
 #[derive(Debug)]
-pub(crate) struct Lock<'h, const REENTRANT: bool, const FENCED: bool> {
+pub(crate) struct Lock<'h> {
+    kind: LockKind,
     history: &'h History,
     /// Whether each function is an acquire, by function number.
     acquires: Vec<bool>,
@@ -109,7 +117,7 @@ pub(crate) struct Lock<'h, const REENTRANT: bool, const FENCED: bool> {
     losses: Losses,
 }
 
-impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REENTRANT, FENCED> {
+impl SequentialSpec for Lock<'_> {
     type Input = Op;
     type Output = Response;
     type State = State;
@@ -135,7 +143,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
         let is_owner = state.owner == Some(input.owner);
         let is_lost = state.lost_from != NEVER && state.lost_from <= latest;
         let is_possible = if input.acquire {
-            state.owner.is_none() || is_lost || REENTRANT && is_owner
+            state.owner.is_none() || is_lost || self.kind.is_reentrant && is_owner
         } else {
             is_owner
         };
@@ -143,7 +151,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
             return matches!(output, None | Some(Response::Failed)).then_some(next);
         }
         if input.acquire {
-            let is_again = REENTRANT && is_owner;
+            let is_again = self.kind.is_reentrant && is_owner;
             if is_lost && !is_again {
                 next.depth = 0;
                 next.now = state.now.max(state.lost_from);
@@ -154,7 +162,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
             }
             next.owner = Some(input.owner);
             next.depth += 1;
-            if FENCED {
+            if self.kind.is_fenced {
                 next.token = match output {
                     Some(Response::Token(token)) => {
                         let is_same = *token == Some(state.token);
@@ -172,7 +180,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
                 };
                 let is_returned = matches!(output, Some(Response::Token(_)));
                 let is_kept = is_again && !is_lost && state.is_token_known;
-                next.is_token_known = REENTRANT && (is_returned || is_kept);
+                next.is_token_known = self.kind.is_reentrant && (is_returned || is_kept);
             }
         } else {
             next.depth -= 1;
@@ -196,7 +204,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
         if self.step(state, input, Some(&Response::Failed)).is_some() {
             return Some(Response::Failed);
         }
-        (!FENCED || !input.acquire).then_some(Response::Done)
+        (!self.kind.is_fenced || !input.acquire).then_some(Response::Done)
     }
 
     fn project(&self, core: &[&LockCall], others: &[&LockCall]) -> Vec<usize> {
@@ -244,25 +252,26 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
     }
 }
 
-impl<'h, const REENTRANT: bool, const FENCED: bool> Lock<'h, REENTRANT, FENCED> {
-    pub fn new(history: &'h History, options: &Settings) -> Result<Self, CheckError> {
+impl<'h> Lock<'h> {
+    pub fn new(history: &'h History, options: &Settings, kind: LockKind) -> Self {
         let acquires: Vec<bool> = history.functions.iter().map(|f| f == "acquire").collect();
         // An individual acquire without a token is a violation. If no acquire has a token, tokens were not
         // recorded.
         let is_acquired =
             |operation: &&Operation| operation.outcome == Outcome::Ok && acquires[operation.f as usize];
         let mut acquired = history.operations.iter().filter(is_acquired);
-        Ok(Lock {
+        Lock {
+            kind,
             history,
             has_tokens: acquired.any(|operation| operation.output.as_integer().is_some()),
             losses: Losses::new(history, &acquires, options),
             acquires,
             strict_fail: options.strict_fail,
-        })
+        }
     }
 }
 
-impl<'h, const REENTRANT: bool, const FENCED: bool> Object<'h> for Lock<'h, REENTRANT, FENCED> {
+impl<'h> Object<'h> for Lock<'h> {
     const ALGORITHM: &'static str = "lock, intervals";
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
@@ -282,8 +291,10 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> Object<'h> for Lock<'h, REEN
         };
         let token = operation.output.as_integer();
         let output = match operation.outcome {
-            Outcome::Ok if FENCED && !REENTRANT && acquire && !self.has_tokens => return Err(NO_TOKEN),
-            Outcome::Ok if FENCED && acquire && (token.is_some() || !REENTRANT) => {
+            Outcome::Ok if self.kind.is_fenced && !self.kind.is_reentrant && acquire && !self.has_tokens => {
+                return Err(NO_TOKEN);
+            }
+            Outcome::Ok if self.kind.is_fenced && acquire && (token.is_some() || !self.kind.is_reentrant) => {
                 Some(Response::Token(token))
             }
             Outcome::Ok => Some(Response::Done),
@@ -299,10 +310,10 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> Object<'h> for Lock<'h, REEN
         if let Err(limit) = account.set_held_bytes(size_of_val(calls)) {
             return (Self::ALGORITHM, SearchResult::not_begun(limit, calls));
         }
-        let found = if FENCED && !REENTRANT && tokens::only_tokens_matter(calls) {
+        let found = if self.kind.is_fenced && !self.kind.is_reentrant && tokens::only_tokens_matter(calls) {
             tokens::decide(calls)
         } else {
-            holds::decide(calls, REENTRANT)
+            holds::decide(calls, self.kind.is_reentrant)
         };
         match stop::result(found) {
             Ok(Some(result)) => (Self::ALGORITHM, result),

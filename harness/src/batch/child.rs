@@ -47,7 +47,7 @@ impl Output {
 
     /// Parses the results that a run printed. On failure, the error quotes the last line of stderr.
     pub fn results(&self) -> Result<Results> {
-        serde_json::from_slice(&self.stdout).map_err(|_| {
+        Results::from_json(&self.stdout).map_err(|_| {
             let last_line = self.stderr.lines().rev().find(|line| !line.trim().is_empty());
             let last_line = results::text::visible(last_line.unwrap_or("nothing on stderr"), 200);
             anyhow!("{}: {last_line}", self.exit())

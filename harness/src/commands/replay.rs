@@ -20,7 +20,7 @@ use results::document::SystemRow;
 use results::text::{command, counted, line, listed, visible};
 use results::{Outcome, ProgramFile, Replay, Results, RunDir, RunInfo, Store};
 use std::ffi::OsStr;
-use std::io::{BufReader, Seek};
+use std::io::{Read, Seek};
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
@@ -194,7 +194,9 @@ impl Replays<'_> {
                     break;
                 }
                 stdout.rewind()?;
-                let results: Option<Results> = serde_json::from_reader(BufReader::new(stdout)).ok();
+                let mut json = Vec::new();
+                stdout.read_to_end(&mut json)?;
+                let results = Results::from_json(&json).ok();
                 let replay = Replay::new(results.as_ref());
                 if self.part == Part::All {
                     self.run.add_replay(&replay)?;

@@ -1,9 +1,8 @@
 //! Declares the models `owned-mutex`, `reentrant-mutex` and `fenced-lock`.
 
-use super::{Lock, tokens};
+use super::{Lock, LockKind, tokens};
 use crate::model::results::{CONDITIONAL, Results, updates};
 use crate::model::{Definition, Inference};
-use crate::objects::checker::object;
 use crate::objects::{check::boxed, checker::Constructor};
 use crate::verdict::kind::declare_kinds;
 use crate::{Capability, Family, Severity};
@@ -18,7 +17,13 @@ pub(crate) static OWNED_MUTEX: Definition = Definition {
     updates: updates! { "acquire": LOCKING; "release": LOCKING },
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
-    ..Definition::new(object!(Lock<false, false>))
+    ..Definition::new(&Constructor(|history, settings| {
+        let kind = LockKind {
+            is_reentrant: false,
+            is_fenced: false,
+        };
+        Ok(boxed(history, Lock::new(history, settings, kind)))
+    }))
 };
 
 pub(crate) static REENTRANT_MUTEX: Definition = Definition {
@@ -29,11 +34,11 @@ pub(crate) static REENTRANT_MUTEX: Definition = Definition {
         Box::new(move |number| is_explained[number])
     }),
     checker: &Constructor(|history, settings| {
-        Ok(if tokens::has_tokens(history) {
-            boxed(history, Lock::<true, true>::new(history, settings)?)
-        } else {
-            boxed(history, Lock::<true, false>::new(history, settings)?)
-        })
+        let kind = LockKind {
+            is_reentrant: true,
+            is_fenced: tokens::has_tokens(history),
+        };
+        Ok(boxed(history, Lock::new(history, settings, kind)))
     }),
     ..OWNED_MUTEX
 };
@@ -43,7 +48,13 @@ pub(crate) static FENCED_LOCK: Definition = Definition {
     about: "an owned mutex; acquire returns a greater token each time",
     capabilities: &[Capability::Lock, Capability::FencingTokens],
     updates: updates! { "release": LOCKING },
-    checker: object!(Lock<false, true>),
+    checker: &Constructor(|history, settings| {
+        let kind = LockKind {
+            is_reentrant: false,
+            is_fenced: true,
+        };
+        Ok(boxed(history, Lock::new(history, settings, kind)))
+    }),
     ..OWNED_MUTEX
 };
 

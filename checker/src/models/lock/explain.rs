@@ -14,12 +14,8 @@ const ONE_HOLDER: &str = "Only one owner holds a lock at a time.";
 const OWNER_RELEASES: &str = "Only the owner of a lock can release it.";
 
 /// Explains a core: returns the kind of violation, its sentence and the violated rule.
-pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
-    lock: &Lock<'_, REENTRANT, FENCED>,
-    name: &str,
-    core: &[&LockCall],
-) -> Explanation {
-    let history = lock.history;
+pub(super) fn explain(lock: &Lock<'_>, name: &str, core: &[&LockCall]) -> Explanation {
+    let (history, kind) = (lock.history, lock.kind);
     let lock = lower_first(name);
     // The sentences about one call differ only in the verb and the ending.
     let about = |call: &LockCall, verb: &str, ending: &str| {
@@ -41,7 +37,7 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
         .filter(|call| call.input.acquire && call.output.is_some())
         .collect();
     match *acquires.as_slice() {
-        [acquire] if FENCED && token(acquire).is_none() => {
+        [acquire] if kind.is_fenced && token(acquire).is_none() => {
             let sentence = about(acquire, "acquired", "without a fencing token");
             kinds::NO_TOKEN.explanation(sentence, "Every acquire of a fenced lock returns a token.")
         }
@@ -60,7 +56,7 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
             }
         }
         [first, second]
-            if REENTRANT && token(first) != token(second) && !is_released(core, first, second) =>
+            if kind.is_reentrant && token(first) != token(second) && !is_released(core, first, second) =>
         {
             let [before, after] = [first, second].map(show_token);
             let ending =
@@ -69,7 +65,8 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
             kinds::TOKEN_CHANGED.explanation(about(second, "acquired", &ending), rule)
         }
         [first, second] if core.len() == 2 => {
-            if has_wrong_tokens(first, second) && (REENTRANT || was_released(history, first, second)) {
+            if has_wrong_tokens(first, second) && (kind.is_reentrant || was_released(history, first, second))
+            {
                 explain_tokens(&lock, first, second)
             } else {
                 let sentence = about(second, "acquired", "again without having released it");

@@ -236,7 +236,7 @@ impl Campaign {
             "cannot read {shown}: its format is {}, and this version of harness reads {SCHEMA}",
             visible(schema, 60)
         );
-        let campaign: Campaign = serde_json::from_value(document).with_context(cannot_read)?;
+        let campaign: Campaign = serde_json::from_slice(&bytes).with_context(cannot_read)?;
         ensure!(
             !campaign.combinations.is_empty(),
             "cannot read {shown}: `combinations` is empty"
