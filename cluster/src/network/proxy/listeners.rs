@@ -66,7 +66,7 @@ pub fn bind_all(block: &Block, names: &[String], ports: &[u16]) -> Result<Vec<Pr
     Ok(listeners)
 }
 
-fn bind(address: Ipv4Addr, port: u16) -> io::Result<Socket> {
+pub fn bind(address: Ipv4Addr, port: u16) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM.nonblocking(), Some(Protocol::TCP))?;
     // Connections from before the listener was closed may still be in TIME_WAIT.
     socket.set_reuse_address(true)?;

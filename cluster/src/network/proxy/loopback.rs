@@ -11,6 +11,7 @@
 //! would reach j itself.
 
 use super::super::EndpointId;
+use super::listeners;
 use crate::error::{Error, failure};
 use std::net::Ipv4Addr;
 use std::os::linux::net::SocketAddrExt;
@@ -22,6 +23,9 @@ const CLIENT: u8 = 254;
 /// Largest number of nodes. The number of sockets grows with its square: each pair of nodes has two
 /// links, with a socket for each port.
 pub const NODES_MAX: usize = 99;
+
+/// After this many occupied blocks, a program probably listens on all addresses. The proxies then report that.
+const OCCUPIED_BLOCKS_MAX: usize = 8;
 
 /// A claimed block of addresses. It is released on drop, or when the process exits for any reason.
 #[derive(Debug)]
@@ -69,6 +73,27 @@ impl Block {
         ))
     }
 
+    /// Like [`Block::claim`], but avoids blocks in which a program listens on a port of a node. The nodes of a killed run
+    /// outlive its claim for a moment.
+    ///
+    /// # Errors
+    /// As [`Block::claim`].
+    pub fn claim_vacant(nodes: usize, ports: &[u16], seed: u64) -> Result<Block, Error> {
+        let mut occupied = Vec::new();
+        loop {
+            let block = Block::claim(nodes, seed)?;
+            let is_vacant = |node| {
+                ports
+                    .iter()
+                    .all(|&port| listeners::bind(block.own(node), port).is_ok())
+            };
+            if occupied.len() == OCCUPIED_BLOCKS_MAX || (0..nodes).all(is_vacant) {
+                return Ok(block);
+            }
+            occupied.push(block);
+        }
+    }
+
     /// Address on which an endpoint listens.
     pub fn own(&self, endpoint: EndpointId) -> Ipv4Addr {
         Ipv4Addr::new(127, self.second, 0, self.number(endpoint))
@@ -102,6 +127,16 @@ mod tests {
         // Another test may have claimed the block in the meantime, so this may get a different one.
         let again = Block::claim(3, u64::from(freed) - 1).unwrap();
         assert_ne!(again.second, two.second);
+    }
+
+    #[test]
+    fn a_block_with_a_listener_of_an_earlier_run_is_avoided() {
+        let earlier = Block::claim(3, 177).unwrap();
+        let listener = std::net::TcpListener::bind((earlier.own(1), 0)).unwrap();
+        let (second, port) = (earlier.second, listener.local_addr().unwrap().port());
+        drop(earlier);
+        let block = Block::claim_vacant(3, &[port], u64::from(second) - 1).unwrap();
+        assert_ne!(block.second, second);
     }
 
     #[test]

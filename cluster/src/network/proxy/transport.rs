@@ -86,7 +86,7 @@ impl ProxyTransport {
         counters: Arc<Counters>,
     ) -> Result<ProxyTransport, Error> {
         check_ports(ports)?;
-        let block = Arc::new(Block::claim(names.len() - 1, seed)?);
+        let block = Arc::new(Block::claim_vacant(names.len() - 1, ports, seed)?);
         let worker = super::start(Arc::clone(&block), names, ports, counters)?;
         Ok(ProxyTransport { block, worker })
     }
