@@ -4,10 +4,9 @@
 //! The crate `steps` chooses the steps. This module performs them, and stores the shrunk round after a finding.
 //!
 //! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients, `operator`
-//! for other requests,
-//! `search` for the series of rounds, `setbacks` for nodes that get stuck, `content` for the text of a message,
-//! `receipts` and `handshakes` for messages that are no steps, `oracle` for violations and crashes, `spinning` for
-//! nodes that never become idle.
+//! for other requests, `search` for the series of rounds, `replay` for step files, `setbacks` for nodes that get stuck,
+//! `content` for the text of a message, `receipts` and `handshakes` for messages that are no steps, `oracle` for
+//! violations and crashes, `spinning` for nodes that never become idle.
 
 mod calls;
 mod content;
@@ -16,6 +15,7 @@ mod nodes;
 mod operator;
 mod oracle;
 mod receipts;
+mod replay;
 mod search;
 mod setbacks;
 mod spinning;
@@ -42,10 +42,7 @@ use results::text::visible;
 use search::Hunt;
 use std::time::{Duration, Instant};
 use stepper::ClusterStepper;
-use steps::{
-    Finding, LogReport, MISFIT_NOTE, Options, Script, Search, SearchReport, Shortfall, StallNote, Stepper,
-    Trace, conclude,
-};
+use steps::{Finding, LogReport, Options, Script, Search, SearchReport, Shortfall, StallNote, Trace};
 use tokio::sync::watch;
 
 /// The time for shrinking a finding, unless `--shrink-budget` sets it.
@@ -250,29 +247,6 @@ impl SteppedRounds<'_> {
         report
             .lasting_shortfall()
             .is_some_and(|it| it == Shortfall::NoMessages || !self.stepping.is_whole_run)
-    }
-
-    /// Plays the round of a step file, and says where it differed.
-    fn replay(&self, stepper: &mut ClusterStepper<'_>, options: &Options, script: &Script) -> Option<Trace> {
-        self.progress.phase("steps", None);
-        let mut replayed = steps::replay(script, stepper).ok()?;
-        if self.needs_second_round() {
-            replayed = steps::replay(script, stepper).ok()?;
-        }
-        let comparison = Some(match replayed.first_difference() {
-            Some(difference) => format!("The execution differed from the step file. {difference}"),
-            None => "Every step happened as in the step file.".to_owned(),
-        });
-        let mut trace = stepper.trace().clone();
-        if !trace.has_finding() {
-            conclude(stepper, options).ok()?;
-            if stepper.trace().has_finding() {
-                trace = stepper.trace().clone();
-            } else if let Some(misfit) = replayed.misfit(script, stepper.trace()) {
-                self.spec.recorder.note_extension(MISFIT_NOTE, &misfit);
-            }
-        }
-        Some(Trace { comparison, ..trace })
     }
 
     /// Repeats the round: with fewer steps after a search or with `--shrink-budget`, and then with each late message in order. These

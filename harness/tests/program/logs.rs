@@ -154,6 +154,32 @@ fn the_step_file_of_the_tutorial_fails_until_the_fix() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
+fn a_replay_that_differs_only_once_still_finds_the_bug() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    // Each try has new keys. The leader refuses the keys of the first try.
+    let refusal = (
+        "if self.role != \"leader\":\n            respond",
+        "if self.role != \"leader\" or int(command.split()[1]) < 1000120:\n            respond",
+    );
+    let test = tutorial(
+        &place,
+        &changed(example("raft.py"), &[refusal]),
+        &example("raft.toml"),
+    );
+    let text = place.expect(
+        1,
+        &format!("{test} --schedule {ROOT}/docs/examples/longest-log.json"),
+    );
+    assert!(text.contains("step by step"), "{text}");
+    assert!(
+        place.results()["steps"]["key"].as_u64() > Some(1_000_120),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
 fn a_step_file_has_several_keys_and_compare_and_set() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
