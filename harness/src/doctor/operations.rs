@@ -126,6 +126,12 @@ async fn run_when_serving(
         } else {
             testbed.recovery_timeout
         };
+        if !is_served && first.is_temporary() && !left.is_zero() && !testbed.has_exits() {
+            report.note(&format!(
+                "no node served a request within {}; if the first election takes longer, set failover_ms in the descriptor",
+                format_duration(begin.elapsed())
+            ));
+        }
         if is_served && (session.home != 0 || waited > Duration::from_secs(1)) {
             report.note(&format!(
                 "{} was the first node to serve a request, after {}",

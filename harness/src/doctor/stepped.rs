@@ -93,11 +93,12 @@ fn describe(trial: &Trial, report: &mut Report) {
     if trial.has_finding {
         report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");
     } else if let Some(shortfall) = search.shortfall() {
-        let reason = fallback(&search.explain(shortfall));
-        // Many stores have no leader that could change.
-        return match search.log {
-            Some(_) => report.note(&reason),
-            None => report.warn(&reason, &Evidence::default()),
+        let reason = search.explain(shortfall);
+        return match (search.log, search.lasting_shortfall()) {
+            (Some(_), None) => report.note(&format!("so far, {reason}; `harness test` tries for longer")),
+            // Many stores have no leader that could change.
+            (Some(_), Some(_)) => report.note(&fallback(&reason)),
+            (None, _) => report.warn(&fallback(&reason), &Evidence::default()),
         };
     }
     if search.protocol.is_some() || search.log.is_some_and(|log| log.leader_changes > 0) {

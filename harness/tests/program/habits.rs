@@ -1,4 +1,4 @@
-//! Other people's Rafts: slow timeouts, blocking calls, consoles, local reads, and mistakes in their descriptors. Each
+//! Other people's Rafts: slow timeouts, blocking calls, sleeps, consoles, local reads, and mistakes in their descriptors. Each
 //! is a change to the tutorial's Raft. `nemesis/steps/tests/logs` simulates further habits.
 
 use crate::logs::{changed, example, fixed_program, saved_steps, tutorial};
@@ -70,6 +70,71 @@ fn a_node_that_blocks_on_one_peer_is_steered() {
     let test = raft(&place, example("raft.py"), &[(MAIN, CALLS_IN_TURN)], &[ports]);
     place.expect(1, &format!("{test} {SEARCH}"));
     assert!(place.read("steps.json").contains(r#""do":"drop""#));
+}
+
+/// Changes [`CALLS_IN_TURN`], so that a node calls all peers at once, and reads the responses when all calls have ended.
+const AWAITS_ALL: [(&str, &str); 4] = [
+    (
+        "    def call():\n        for peer, data in iter(outbox.get, None):\n",
+        "    def call(peer, data, responses):\n",
+    ),
+    ("inbox.send(response)", "responses.append(response)"),
+    (
+        "    threading.Thread(target=call).start()\n",
+        r#"    def gather(requests):
+        responses = []
+        calls = [threading.Thread(target=call, args=[*request, responses]) for request in requests]
+        [it.start() for it in calls], [it.join() for it in calls], [inbox.send(it) for it in responses]
+    def broadcast():
+        while True:
+            threading.Thread(target=gather, args=[[outbox.get() for _ in PEERS]]).start()
+    threading.Thread(target=broadcast).start()
+"#,
+    ),
+    (
+        "            self.send_append(sender)",
+        "            self.replicate()",
+    ),
+];
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_node_that_awaits_the_responses_of_all_peers_is_steered() {
+    let place = Place::new();
+    let ports = ("\"500{index}\"", "'500{index}', '600{index}'");
+    let program = changed(example("raft.py"), &[(MAIN, CALLS_IN_TURN)]);
+    let test = raft(&place, program, &AWAITS_ALL, &[ports]);
+    place.expect(1, &format!("{test} {SEARCH}"));
+    assert!(place.read("steps.json").contains(r#""do":"drop""#));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_node_that_sleeps_before_it_replies_is_steered() {
+    let place = Place::new();
+    let sleep =
+        "        if b'RequestVote' in datagram or b'entries' in datagram:\n            time.sleep(0.004)\n";
+    let parse = "        message = json.loads(datagram)\n";
+    let test = raft(
+        &place,
+        example("raft.py"),
+        &[(parse, &format!("{sleep}{parse}"))],
+        &[],
+    );
+    place.expect(1, &format!("{test} {SEARCH}"));
+    let search = &place.results()["search"];
+    assert!(search["plans_skipped"]["figure-8"].is_null(), "{search}");
+    assert!(search["rounds"].as_u64() < Some(8), "{search}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_doctor_names_the_key_for_a_slow_first_election() {
+    let place = Place::new();
+    let test = raft(&place, fixed_program(), &[("(0.3, 0.6)", "(60, 90)")], &[]);
+    let doctor = test.replacen("test", "doctor", 1);
+    let text = place.expect_words(255, &format!("{doctor} --recovery-time 1s"));
+    assert!(text.contains("takes longer, set failover_ms"), "{text}");
 }
 
 #[test]

@@ -425,7 +425,7 @@ impl Trace {
     }
 
     /// The step with the input that a step has handled. That is the step itself, unless it is a short wait of a node
-    /// that has just got input, and looks for input only when a timer wakes it.
+    /// that has just got input, and reacts only when a timer wakes it. Another timer may have ended one wait before.
     pub fn input_step(&self, step: usize) -> usize {
         let Action::Wait {
             node,
@@ -439,13 +439,34 @@ impl Trace {
                 && !matches!(self.steps[previous].action, Action::Wait { .. })
                 && (limit_ms <= POLL_MS || self.sent_in(previous).next().is_none())
         };
-        step.checked_sub(1).filter(is_input).unwrap_or(step)
+        let is_interrupted_wait = |previous: usize| {
+            self.steps[previous].action == self.steps[step].action
+                && self.sent_in(previous).next().is_some()
+                && previous
+                    .checked_sub(1)
+                    .is_some_and(|it| self.delivered(it).is_some())
+        };
+        let previous = step
+            .checked_sub(1)
+            .map(|it| it - usize::from(is_interrupted_wait(it)));
+        previous.filter(is_input).unwrap_or(step)
     }
 
     /// Whether a node sent a message because it got a message from the receiver.
     pub fn is_reply(&self, message: usize) -> bool {
         let cause = self.delivered(self.input_step(self.first_sent(message)));
         cause.is_some_and(|cause| self.messages[cause].from == self.messages[message].to)
+    }
+
+    /// Whether a message is a reply to a request. A reply to such a response is the next request.
+    pub(crate) fn is_response(&self, message: usize) -> bool {
+        let request = |&message: &usize| {
+            self.delivered(self.input_step(self.first_sent(message)))
+                .filter(|_| self.is_reply(message))
+        };
+        std::iter::successors(Some(message), request)
+            .count()
+            .is_multiple_of(2)
     }
 
     /// Whether the message of a step makes its receiver address a third node, as the deciding vote of an election does.

@@ -82,8 +82,8 @@ pub struct Trial {
     pub has_finding: bool,
 }
 
-/// Searches until each plan has been played, or for a few seconds. Deletes the data of the nodes, blocks the thread,
-/// and leaves the nodes down. `dir` is for client programs.
+/// Searches a decree until each plan has been played, or for a few seconds, and a store until it is known whether the
+/// search can aim. Deletes the data of the nodes, blocks the thread, and leaves the nodes down. `dir` is for client programs.
 ///
 /// # Errors
 /// If the nodes cannot be stepped.
@@ -108,8 +108,13 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     // The confirmation of a stall takes too long for a trial.
     hunt.search.end_progress_checks();
     hunt.play_rounds(&mut stepper, |search, _| {
-        search.has_examined_protocol()
-            && (stepping.is_store || Instant::now() >= end || search.report().plans_not_played.is_empty())
+        let report = search.report();
+        if stepping.is_store {
+            // A test gives up by the same rule.
+            report.shortfall() == report.lasting_shortfall()
+        } else {
+            search.has_examined_protocol() && (Instant::now() >= end || report.plans_not_played.is_empty())
+        }
     });
     stepper.end_round();
     let trial = Trial {

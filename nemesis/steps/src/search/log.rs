@@ -11,7 +11,7 @@
 //! - The `player` carries out the `moves`, with the help of `delivery` and `election`. It draws nothing, so `simplify`
 //!   can play a round again with fewer moves.
 //! - The `profile` learns how this system elects a leader, and `pace` how long it takes. `polling` and `blocking` cope
-//!   with nodes that notice input late, or that wait for one peer.
+//!   with nodes that react late, or that wait for every peer.
 
 mod agenda;
 mod blocking;

@@ -200,14 +200,15 @@ impl SearchReport {
     }
 
     fn plans(&self) -> Option<String> {
-        let (reached, later, skipped) = (
+        let (reached, missed, later, skipped) = (
             self.plans_reached.len(),
+            self.plans_missed.len(),
             self.plans_not_played.len(),
             self.plans_skipped.len(),
         );
-        let all = reached + self.plans_missed.len() + later + skipped;
+        let all = reached + missed + later + skipped;
         let mut text = format!("{reached} of {} reached", counted(all, "plan"));
-        for (count, fate) in [(later, "not played"), (skipped, "ruled out")] {
+        for (count, fate) in [(missed, "missed"), (later, "not played"), (skipped, "ruled out")] {
             if count > 0 {
                 text += &format!(", {count} {fate}");
             }

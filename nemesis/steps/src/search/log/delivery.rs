@@ -49,6 +49,12 @@ impl Player<'_> {
         self.step(Action::Deliver { message })
     }
 
+    /// Delivers a message of an exchange within a group.
+    pub(super) fn deliver_fresh(&mut self, message: usize, group: &[usize]) -> Played {
+        self.end_outside_calls(group)?;
+        self.deliver(message)
+    }
+
     fn requests(&self, leader: usize, peer: usize) -> Vec<usize> {
         self.held(|_, message| {
             (message.from, message.to) == (leader, peer) && message.sent >= self.began[leader]
@@ -119,12 +125,17 @@ impl Player<'_> {
                     self.standings[receiver] = Standing::WithoutLeader;
                     self.step(Action::DeliverAndCutPower { message })?;
                 } else {
-                    self.deliver(message)?;
+                    self.deliver_fresh(message, &group)?;
                 }
             } else if !self.unblock(&group)? {
                 let is_patient = is_beating && waited_ms < self.pace.patience_ms() && waits < WAITS_MAX;
                 let has_turn = waits < WAITS_MIN * turns;
-                if talk.until != Until::Responses || !(has_turn || is_patient) {
+                if talk.until != Until::Responses {
+                    break;
+                } else if !(has_turn || is_patient) {
+                    if self.probe_outside_calls(leader, &group)? {
+                        continue;
+                    }
                     break;
                 }
                 let node = group[if talk.is_open && has_turn {

@@ -189,8 +189,11 @@ impl Player<'_> {
                 }
                 _ => {}
             }
-            let Some(message) = next else { break };
-            self.deliver(message)?;
+            if let Some(message) = next {
+                self.deliver_fresh(message, &election.group)?;
+            } else if !self.probe_outside_calls(candidate, &election.group)? {
+                break;
+            }
         }
         Ok(None)
     }
@@ -204,7 +207,7 @@ impl Player<'_> {
                 && arrived
                     .any(|index| (trace.messages[index].from, trace.messages[index].to) == (voter, candidate))
         };
-        self.pace.blocks() == Some(true) && voters.iter().all(has_responded)
+        self.pace.blocking.calls_in_turn && voters.iter().all(has_responded)
     }
 
     /// Lets a node time out this often, and returns whether it then sends as soon as a leader would.
@@ -238,7 +241,7 @@ impl Player<'_> {
     fn broadcasts_since(&self, node: usize, start: usize) -> usize {
         let trace = self.trace();
         // A node that calls its peers in turn addresses a third node after every response.
-        let steps = (start..self.now()).filter(|_| self.pace.blocks() != Some(true));
+        let steps = (start..self.now()).filter(|_| !self.pace.blocking.calls_in_turn);
         steps
             .filter(|&step| trace.actor(step) == Some(node) && trace.is_relay(step))
             .count()

@@ -1,5 +1,6 @@
 //! How long a program takes to react, on its own clocks. Every wait of the search follows from these measurements.
 
+use super::blocking::Blocking;
 use super::polling::Polling;
 
 /// The limit of a wait for an election timeout, until one has been measured.
@@ -10,12 +11,11 @@ const ASSUMED_TIMEOUT_MS: u64 = 10_000;
 const HEARTBEAT_MS_MIN: u64 = 1000;
 const FLUSH_MS_MIN: u64 = 30;
 const SURVEY_PATIENCE_MS_MIN: u64 = 2500;
-/// After this many resets without an effect, a program is taken not to block on its peers.
-const FUTILE_RESETS_MAX: usize = 3;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Pace {
     pub(super) polling: Polling,
+    pub(super) blocking: Blocking,
     /// Whether the surveys are over.
     pub(super) is_known: bool,
     /// The first timeout of a new node. It may include a sleep at the start.
@@ -24,8 +24,6 @@ pub(super) struct Pace {
     timeouts_ms: Vec<u64>,
     /// How long the leaders of surveys had to wait until a call succeeded.
     responses_ms: Vec<u64>,
-    /// How often the reset of a node's only open request did not make the node call another peer, and how often it did.
-    resets: [usize; 2],
 }
 
 impl Pace {
@@ -50,16 +48,6 @@ impl Pace {
 
     pub(super) fn record_response(&mut self, waited_ms: u64) {
         self.responses_ms.extend((!self.is_known).then_some(waited_ms));
-    }
-
-    pub(super) fn record_reset(&mut self, has_unblocked: bool) {
-        self.resets[usize::from(has_unblocked)] += 1;
-    }
-
-    /// Whether a node calls its peers one after another, and waits for each response. `None` while that is unknown.
-    pub(super) fn blocks(&self) -> Option<bool> {
-        let [futile, effective] = self.resets;
-        (effective > 0 || futile >= FUTILE_RESETS_MAX || self.is_known).then_some(effective > 0)
     }
 
     /// The longest election timeout so far.

@@ -12,9 +12,6 @@ use crate::trace::{Action, Operation, Trace};
 
 /// The most steps that a player performs.
 const STEPS_MAX: usize = 900;
-/// A wait that gives a node one more turn. Python's threads take turns after 5 ms.
-const TURN_MS: u64 = 6;
-const SPINNING_TURNS: u64 = 3;
 
 pub(super) struct Player<'a> {
     stepper: &'a mut dyn Stepper,
@@ -133,11 +130,9 @@ impl<'a> Player<'a> {
         self.stepper.perform(action)?;
         self.check()?;
         match action {
-            Action::Deliver { .. } if self.has_output() => self.pace.polling.is_ruled_out = true,
-            Action::Deliver { message } => self.let_poll(self.trace().messages[message].to)?,
-            _ => {}
+            Action::Deliver { message } => self.let_react(message),
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     pub(super) fn call(&mut self, node: usize, operation: &Operation) -> Played {
@@ -145,27 +140,6 @@ impl<'a> Player<'a> {
         self.stepper.call(node, operation)?;
         self.check()?;
         self.let_poll(node)
-    }
-
-    fn let_poll(&mut self, node: usize) -> Played {
-        if self.has_output() {
-            return Ok(());
-        }
-        if let Some(limit_ms) = self.pace.polling.limit_ms() {
-            self.wait(node, limit_ms)?;
-            if self.has_output() {
-                self.pace.polling.record(self.last_elapsed_ms());
-            } else {
-                self.pace.polling.record_miss();
-            }
-        } else if self.stepper.is_paused(node) {
-            // The thread that spins may win the race for a lock several times, before another thread finds the input.
-            self.wait(node, SPINNING_TURNS * TURN_MS)?;
-        } else if (0..self.now() - 1).all(|step| self.trace().actor(step) != Some(node)) {
-            // The node may still sleep after its start.
-            self.wait(node, TURN_MS)?;
-        }
-        Ok(())
     }
 
     pub(super) fn last_elapsed_ms(&self) -> u64 {
