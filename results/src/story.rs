@@ -4,14 +4,15 @@
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
 //! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours,
-//! `keys` for the names of keys, `text` for the numbered list, `operator` for its requests, `ending` for stalls and
-//! crashes. `render::html::stepped` draws the diagram.
+//! `keys` for the names of keys, `log` for the nodes' output, `text` for the numbered list, `operator` for its requests,
+//! `ending` for stalls and crashes. `render::html::stepped` draws the diagram.
 
 mod check;
 mod ending;
 mod json;
 pub mod keys;
 mod labels;
+mod log;
 mod operator;
 mod outline;
 mod text;
@@ -19,26 +20,17 @@ mod values;
 
 pub use check::check;
 pub use labels::whole_labels;
+pub(crate) use log::without_timestamp;
 pub use values::{Span, Style, columns};
 
-use crate::log_file::without_escaped_codes;
 use history::text::{counted, visible};
 use labels::Labels;
-use regex::Regex;
 use std::collections::HashMap;
-use std::sync::LazyLock;
-use steps::{Action, Anomaly, Attempt, Call, Crash, Fate, LogLine, Message, Outcome, Reign, Trace};
+use steps::{Action, Anomaly, Attempt, Call, Crash, Fate, Message, Outcome, Reign, Trace};
 use values::Values;
 
 /// Maximum length of the name of a node or a function.
 const NAME_CHARS_MAX: usize = 24;
-
-/// Matches the date and time at the start of a log line. The step number says when the line was written.
-static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern =
-        r"^(time=)?\[?(\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:?\d\d)?\]?:?\s+(- )?";
-    Regex::new(pattern).expect("the pattern is valid")
-});
 
 /// A checked trace, with the labels of its messages and the colours of its values.
 pub struct Story<'a> {
@@ -96,7 +88,7 @@ impl<'a> Story<'a> {
         }
         let mut log_wordings = HashMap::new();
         for line in trace.steps.iter().flat_map(|step| &step.log) {
-            *log_wordings.entry(wording(&line.text)).or_default() += 1;
+            *log_wordings.entry(log::wording(&line.text)).or_default() += 1;
         }
         Some(Story {
             reigns: steps::reigns(trace),
@@ -239,25 +231,6 @@ impl<'a> Story<'a> {
         )
     }
 
-    /// At most `count` log lines of a step, in their order. Lines that are rare in the round come before lines that
-    /// every step has, and before the further lines of a long entry.
-    pub fn notable_lines(&self, step: usize, count: usize) -> Vec<&'a LogLine> {
-        let mut lines = Vec::from_iter(self.trace.steps[step].log.iter().enumerate());
-        lines.sort_by_cached_key(|(_, line)| {
-            let continues = line.text.starts_with([' ', '{', '}', '\'', '"']);
-            (continues, self.log_wordings[&wording(&line.text)])
-        });
-        lines.truncate(count);
-        lines.sort_by_key(|(position, _)| *position);
-        lines.into_iter().map(|(_, line)| line).collect()
-    }
-
-    /// A log line without its timestamp.
-    pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
-        let text = keys::shorten(self.trace, &values::one_line(&without_timestamp(text)));
-        values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
-    }
-
     /// The request of a step that starts a call: `propose(135)`, `read()`.
     pub fn request(&self, step: usize) -> Vec<Span> {
         let call = self.trace.calls.iter().find(|call| call.started == step);
@@ -358,16 +331,6 @@ impl<'a> Story<'a> {
         });
         crashes.max_by_key(|kind| *kind == Crash::PowerFailure)
     }
-}
-
-/// A log line without its colours and the time at its start.
-pub(crate) fn without_timestamp(line: &str) -> String {
-    TIMESTAMP.replace(&without_escaped_codes(line), "").into_owned()
-}
-
-/// The letters of a log line, without its numbers and punctuation.
-fn wording(line: &str) -> String {
-    line.matches(char::is_alphabetic).collect()
 }
 
 /// Whether a node sent a message to itself, and got it without a step of its own.

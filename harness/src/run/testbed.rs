@@ -220,6 +220,7 @@ impl Testbed {
             }
             return Ok(None);
         }
+        self.progress.phase("restart", None);
         let (stepped_time, restart) = (start.elapsed(), Instant::now());
         self.cluster.reset().await?;
         self.cluster.end_recording();

@@ -102,3 +102,20 @@ fn a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
         place.expect(0, &format!("{test} {steps}"));
     }
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stall_does_not_hide_a_node_that_timed_faults_leave_down() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    // No step sends SIGTERM.
+    let damage = "    node = Node()\n    import signal\n    \
+                  signal.signal(15, lambda *_: (open('state.json', 'w'), os._exit(0)))\n";
+    let changes = [("COUNT // 2 + 1", "COUNT"), ("    node = Node()\n", damage)];
+    let test = tutorial(&place, &changed(fixed_program(), &changes), &example("raft.toml"));
+    let options =
+        "--nemesis partition,terminate --steps on --time-limit 12 --recovery-time 1s --no-shrink --rate 20";
+    let text = place.expect_words(2, &format!("{test} {options} --seed 1"));
+    assert!(text.contains("The stall, step by step"), "{text}");
+    assert!(text.contains("Under timed faults, "), "{text}");
+}

@@ -34,6 +34,9 @@ pub struct ReasonGiven {
 /// The kind of reason of an unknown run whose stepped rounds have found a stall or an exit.
 pub const FINDING: &str = "finding";
 
+/// The most failed rules of the timed part that follow the story of a stall.
+const TIMED_FAILURES_MAX: usize = 3;
+
 /// The rule that the checker decided every object.
 const CHECKER_FINISHED: &str = "checker-finished";
 
@@ -98,10 +101,14 @@ pub fn decide(
         evidence::stepped_stall(history).filter(|stall| evidence::is_clear_stall(history, stall))
         && let Some(rule) = failed.iter().find(|rule| rule.rule == evidence::PROGRESS)
     {
-        let detail = vec![
-            stall_advice(&stall),
-            format!("No violation was found in {operations}."),
-        ];
+        // Timed faults may have met another bug, such as a node that cannot restart.
+        let is_timed = |other: &&&Rule| {
+            coverage.confirmed().1 > 0 && other.rule != rule.rule && !other.rule.starts_with("stepped-")
+        };
+        let timed = failed.iter().filter(is_timed).take(TIMED_FAILURES_MAX);
+        let mut detail = vec![stall_advice(&stall)];
+        detail.extend(timed.map(|other| format!("Under timed faults, {}.", other.value)));
+        detail.push(format!("No violation was found in {operations}."));
         return (
             Outcome::Unknown,
             reason(FINDING, &rule.rule, as_sentence(rule), detail),

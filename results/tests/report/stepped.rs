@@ -174,6 +174,26 @@ fn a_step_with_many_log_lines_shows_the_rare_ones_without_colours() {
 }
 
 #[test]
+fn a_step_shows_its_exception_and_the_message_of_a_json_line() {
+    let mut trace = Round::decided_twice(Wire::Text);
+    let line = |text: &str| steps::LogLine {
+        node: 0,
+        text: text.to_owned(),
+    };
+    let exception = "IndexError: no such entry";
+    trace.steps[2].log = vec![line(exception)];
+    trace.steps[3].log = ["Callback failed", "Traceback:", "handle: x", exception]
+        .map(line)
+        .into();
+    trace.steps[4].log = vec![line(
+        r#"{"time":"2020-01-01T10:00:00Z","level":"INFO","msg":"vote granted","term":2}"#,
+    )];
+    let block = documents(&trace).block;
+    assert!(block.contains(&format!("logs: {exception} (+2 more)")), "{block}");
+    assert!(block.contains("logs: vote granted term=2\n"), "{block}");
+}
+
+#[test]
 fn steps_that_only_lose_messages_are_one_line() {
     let block = documents(&Round::with_final_losses()).block;
     assert!(block.contains("19–21  network loses 3 messages\n"), "{block}");

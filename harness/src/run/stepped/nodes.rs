@@ -40,8 +40,9 @@ const WARM_UP_PERIODS: u32 = 10;
 const WARM_UP_MIN: Duration = Duration::from_secs(1);
 /// The most exchanges of messages in one period.
 const WARM_UP_EXCHANGES_MAX: usize = 20;
-/// The most lines of output that a step keeps.
-const LOG_LINES_MAX: usize = 20;
+/// A step keeps this many lines from the beginning and from the end of a node's output. A stack trace may end with its cause.
+const FIRST_LOG_LINES: usize = 15;
+const LAST_LOG_LINES: usize = 5;
 
 /// A node stays busy, or does not restart. The round cannot go on, but other rounds may be possible.
 #[derive(Debug)]
@@ -443,7 +444,7 @@ impl<'a> Nodes<'a> {
         std::mem::take(&mut self.elapsed)
     }
 
-    /// The first lines of each node's output since the last call.
+    /// The first and the last lines of each node's output since the last call.
     pub fn take_log(&mut self) -> Vec<LogLine> {
         let mut lines = Vec::new();
         let is_maelstrom = self.cluster.network().backend() == Backend::Messages;
@@ -455,7 +456,10 @@ impl<'a> Nodes<'a> {
                 .iter()
                 .filter(|line| line.stream != cluster::LogStream::Stdout);
             self.errors[node] = errors.map(|line| line.line.clone()).collect();
-            lines.extend(new.into_iter().take(LOG_LINES_MAX).map(|line| LogLine {
+            if new.len() > FIRST_LOG_LINES + LAST_LOG_LINES {
+                new.drain(FIRST_LOG_LINES..new.len() - LAST_LOG_LINES);
+            }
+            lines.extend(new.into_iter().map(|line| LogLine {
                 node,
                 text: protocols::secret::mask(&line.line).into_owned(),
             }));

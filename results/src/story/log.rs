@@ -1,0 +1,77 @@
+//! The log lines of a step: which of them a story shows, and in what form.
+
+use super::json::Json;
+use super::{Span, Story, Style, keys, values};
+use crate::log_file::without_escaped_codes;
+use regex::Regex;
+use std::sync::LazyLock;
+use steps::LogLine;
+
+/// Matches the date and time at the start of a log line. The step number says when the line was written.
+static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern =
+        r"^(time=)?\[?(\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:?\d\d)?\]?:?\s+(- )?";
+    Regex::new(pattern).expect("the pattern is valid")
+});
+
+/// Matches the line of a stack trace that names the exception, such as `IndexError: list index out of range`.
+static EXCEPTION: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"^[\w.]+(Error|Exception)(:|$)").expect("the pattern is valid"));
+
+/// The fields of a log line in JSON that have its time, its level and its message.
+const TIME_FIELDS: [&str; 4] = ["time", "timestamp", "@timestamp", "ts"];
+const LEVEL_FIELDS: [&str; 3] = ["level", "@level", "severity"];
+const MESSAGE_FIELDS: [&str; 3] = ["msg", "message", "@message"];
+
+impl<'a> Story<'a> {
+    /// At most `count` log lines of a step, in their order. Exceptions come first. Lines that are rare in the round come
+    /// before lines that every step has, and before the further lines of a long entry.
+    pub fn notable_lines(&self, step: usize, count: usize) -> Vec<&'a LogLine> {
+        let mut lines = Vec::from_iter(self.trace.steps[step].log.iter().enumerate());
+        lines.sort_by_cached_key(|(_, line)| {
+            let continues =
+                line.text.starts_with([' ', '{', '}', '\'', '"']) && structured(&line.text).is_none();
+            (
+                !EXCEPTION.is_match(&line.text),
+                continues,
+                self.log_wordings[&wording(&line.text)],
+            )
+        });
+        lines.truncate(count);
+        lines.sort_by_key(|(position, _)| *position);
+        lines.into_iter().map(|(_, line)| line).collect()
+    }
+
+    /// A log line without its timestamp.
+    pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
+        let text = structured(text).unwrap_or_else(|| without_timestamp(text));
+        let text = keys::shorten(self.trace, &values::one_line(&text));
+        values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
+    }
+}
+
+/// A log line without its colours and the time at its start.
+pub(crate) fn without_timestamp(line: &str) -> String {
+    TIMESTAMP.replace(&without_escaped_codes(line), "").into_owned()
+}
+
+/// The letters of a log line, without its numbers and punctuation.
+pub(super) fn wording(line: &str) -> String {
+    line.matches(char::is_alphabetic).collect()
+}
+
+/// A line of a logger that writes JSON, as its message and its further fields: `vote granted term=2`.
+fn structured(line: &str) -> Option<String> {
+    let mut json: Json = serde_json::from_str(line).ok()?;
+    let fields = json.scalars();
+    let (name, message) = fields.iter().find(|(name, _)| MESSAGE_FIELDS.contains(name))?;
+    let (message_field, message) = (name.to_string(), message.trim_matches('"').to_owned());
+    json.remove(&|name, _| {
+        name == message_field || TIME_FIELDS.contains(&name) || LEVEL_FIELDS.contains(&name)
+    });
+    Some(if json.scalars().is_empty() {
+        message
+    } else {
+        format!("{message} {}", json.compact(false))
+    })
+}
