@@ -42,7 +42,7 @@ jobs:
       # The test of hashicorp/raft is written for the library of Debian 12, so only .ci/run has it.
       - name: Run the live tests of stepped rounds
         run: |
-          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: logs:: resets:: search:: stalls:: stories:: --skip hashicorp
+          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: stepped_settings:: habits:: logs:: resets:: search:: stalls:: stories:: --skip hashicorp
       - name: Compare the libraries' APIs with their release
         run: .ci/api/check.py --workspace
       - name: Use each library outside the workspace

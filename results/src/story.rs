@@ -127,8 +127,7 @@ impl<'a> Story<'a> {
             .iter()
             .any(|it| it.is_needed.is_none())
             .then(|| untested.to_owned());
-        let unfinished =
-            "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it.";
+        let unfinished = "Shrinking ran out of time or did not replay, so some steps may be needless; `harness shrink RUN` continues it.";
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values
             .into_iter()

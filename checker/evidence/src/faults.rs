@@ -67,9 +67,19 @@ fn one_line(reason: &str, chars_max: usize) -> String {
     visible(&words.join(" "), chars_max)
 }
 
-/// Enough faults had an observable effect, and all of them were healed.
+/// Name of the rule that enough faults had an observable effect, and that all of them were healed.
+pub const CONFIRMED: &str = "faults-confirmed";
+
+/// The first fault that could not be healed, as after a failed restart. Upgrades have a separate rule.
+pub fn unhealed_fault(coverage: &Coverage) -> Option<&FaultSpan> {
+    let mut faults = coverage.faults.iter();
+    faults
+        .find(|span| span.trouble.is_some() && span.installed_ns.is_some() && span.fault.kind() != "upgrade")
+}
+
+/// The rule [`CONFIRMED`].
 pub fn confirmed(coverage: &Coverage) -> Rule {
-    const NAME: &str = "faults-confirmed";
+    const NAME: &str = CONFIRMED;
     let unobservable = || coverage.faults.iter().filter(|span| span.is_unobservable());
     let (confirmed, installed) = coverage.confirmed();
     if installed == 0 {
@@ -82,12 +92,7 @@ pub fn confirmed(coverage: &Coverage) -> Rule {
             explain_unobservable(unobservable().map(|span| span.fault.kind())),
         );
     }
-    let mut faults = coverage.faults.iter();
-    let could_not_heal = |span: &&FaultSpan| {
-        // Upgrades have a separate rule.
-        span.trouble.is_some() && span.installed_ns.is_some() && span.fault.kind() != "upgrade"
-    };
-    if let Some(span) = faults.find(could_not_heal) {
+    if let Some(span) = unhealed_fault(coverage) {
         let value = format!(
             "{} could not be healed: {}",
             coverage.names.describe(span, history::text::fault),

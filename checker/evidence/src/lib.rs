@@ -35,6 +35,7 @@ mod upgrades;
 pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
+pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
 pub use operator::{OperatorNote, futile_operator_requests};
 pub use progress::{NAME as PROGRESS, final_stall, stall};

@@ -97,7 +97,9 @@ fn describe(trial: &Trial, report: &mut Report) {
         return match (search.log, search.lasting_shortfall()) {
             (Some(_), None) => report.note(&format!("so far, {reason}; `harness test` tries for longer")),
             // Many stores have no leader that could change.
-            (Some(_), Some(_)) => report.note(&fallback(&reason)),
+            (Some(_), Some(_)) => report.note(&format!(
+                "the test will look for a stall, and then turn to timed faults, because {reason}"
+            )),
             (None, _) => report.warn(&fallback(&reason), &Evidence::default()),
         };
     }

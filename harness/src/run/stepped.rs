@@ -273,9 +273,12 @@ impl SteppedRounds<'_> {
                 stepper.set_deadline(start + duration.mul_f64(1.0 - EXPERIMENT_SHARE));
                 trace = steps::shrink_and_report(&trace, stepper, report);
                 stepper.set_deadline(Instant::now() + duration.max(SHRINK_TIME));
-                let is_partly_shrunk = trace.is_partly_shrunk;
-                trace = steps::confirm_stall(&trace, stepper).unwrap_or_else(|| found.clone());
-                trace.is_partly_shrunk = is_partly_shrunk;
+                let confirmed = steps::confirm_stall(&trace, stepper);
+                let is_partly_shrunk = trace.is_partly_shrunk || confirmed.is_none();
+                trace = Trace {
+                    is_partly_shrunk,
+                    ..confirmed.unwrap_or_else(|| found.clone())
+                };
             }
             stepper.set_deadline(
                 start

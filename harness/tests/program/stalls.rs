@@ -105,7 +105,7 @@ fn a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_stall_does_not_hide_a_node_that_timed_faults_leave_down() {
+fn a_node_that_timed_faults_leave_down_is_named_with_or_without_a_stall() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // No step sends SIGTERM.
@@ -117,5 +117,14 @@ fn a_stall_does_not_hide_a_node_that_timed_faults_leave_down() {
         "--nemesis partition,terminate --steps on --time-limit 12 --recovery-time 1s --no-shrink --rate 20";
     let text = place.expect_words(2, &format!("{test} {options} --seed 1"));
     assert!(text.contains("The stall, step by step"), "{text}");
-    assert!(text.contains("Under timed faults, "), "{text}");
+    assert!(text.contains("Under timed faults, terminate"), "{text}");
+    place.expect(
+        2,
+        &format!("{test} {} --seed 1", options.replace("steps on", "steps off")),
+    );
+    let headline = place.results()["reason"]["sentence"].to_string();
+    assert!(
+        headline.contains("ended during the start") && headline.contains("JSONDecodeError"),
+        "{headline}"
+    );
 }

@@ -21,6 +21,8 @@ use crate::trace::{Action, Crash, Trace};
 
 /// The number of replays that a result has to pass.
 const CONFIRMATIONS: usize = 3;
+/// The replays that a shrunk stall gets, because the order of threads can end a stall by chance.
+const STALL_TRIES: usize = 2;
 /// The most earlier results that may replace an unreliable result.
 const FALLBACKS_MAX: usize = 3;
 
@@ -71,8 +73,13 @@ pub fn confirm_stall(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace>
     {
         return Some(trace.clone());
     }
-    replay(&Script::from_trace(trace), stepper).ok()?;
-    stepper.trace().repeats(trace).then(|| stepper.trace().clone())
+    for _ in 0..STALL_TRIES {
+        replay(&Script::from_trace(trace), stepper).ok()?;
+        if stepper.trace().repeats(trace) {
+            return Some(stepper.trace().clone());
+        }
+    }
+    None
 }
 
 /// Returns the smallest trace that replays reliably. A cut can have succeeded by luck, such as a short back-off.

@@ -134,7 +134,7 @@ impl CrashRow {
 }
 
 /// The lines that say why a program ended.
-fn fatal_lines(output: &[String], stopped_on_purpose: bool) -> &[String] {
+pub(super) fn fatal_lines(output: &[String], stopped_on_purpose: bool) -> &[String] {
     match output.iter().rposition(|line| is_panic(line)) {
         // A Rust panic prints the location on one line and the message on the next.
         Some(line) if output[line].ends_with(':') => &output[line..output.len().min(line + 2)],

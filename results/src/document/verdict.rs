@@ -53,6 +53,14 @@ const CAUSES: [&[&str]; 9] = [
     &["every-operation-worked", "worked-under-faults"],
 ];
 
+/// The rules whose failure a node that stays down does not explain.
+const BEFORE_UNHEALED: [&str; 4] = [
+    crashes::RULE,
+    evidence::STEPS_FIT,
+    "upgrades-succeeded",
+    CHECKER_FINISHED,
+];
+
 fn cause_rank(rule: &Rule) -> Option<usize> {
     CAUSES
         .iter()
@@ -96,7 +104,13 @@ pub fn decide(
         let reason = reason("violation", code, as_sentence(first), detail);
         return (Outcome::Invalid, reason);
     }
-    let failed = failed_rules(rules, strictness);
+    let (mut failed, unhealed) = (failed_rules(rules, strictness), unhealed_sentence(coverage));
+    if unhealed.is_some() {
+        failed.sort_by_key(|rule| {
+            let is_cause = BEFORE_UNHEALED.contains(&rule.rule.as_str());
+            (!is_cause, !is_cause && rule.rule != evidence::FAULTS_CONFIRMED)
+        });
+    }
     if let Some(stall) =
         evidence::stepped_stall(history).filter(|stall| evidence::is_clear_stall(history, stall))
         && let Some(rule) = failed.iter().find(|rule| rule.rule == evidence::PROGRESS)
@@ -118,7 +132,11 @@ pub fn decide(
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
         let (kind, sentence) = unknown_reason(analysis, first);
-        return (Outcome::Unknown, reason(kind, &first.rule, sentence, detail));
+        let unhealed = unhealed.filter(|_| first.rule == evidence::FAULTS_CONFIRMED);
+        return (
+            Outcome::Unknown,
+            reason(kind, &first.rule, unhealed.unwrap_or(sentence), detail),
+        );
     }
     // Stepped rounds have faults that the coverage does not count.
     let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
@@ -138,6 +156,31 @@ pub fn decide(
         sentence += &format!(" But {caveat}.");
     }
     (Outcome::Valid, reason("none", "", sentence, detail))
+}
+
+/// The headline for a failed restart with output:
+/// `Kill n1 could not be healed: n1 ended during the start: exit status 1 after 9 ms: AssertionError: stale lock`
+fn unhealed_sentence(coverage: &Coverage) -> Option<String> {
+    let span = evidence::unhealed_fault(coverage)?;
+    let (event, output) = split_first_line(span.trouble.as_deref()?);
+    let cause = Some(super::crashes::fatal_lines(&output, true).join(" ")).filter(|it| !it.is_empty())?;
+    let mut fault = coverage.names.describe(span, history::text::fault);
+    if let Some(initial) = fault.get_mut(..1) {
+        initial.make_ascii_uppercase();
+    }
+    Some(text::line(&format!(
+        "{fault} could not be healed: {}: {}",
+        text::visible(event, 150),
+        text::visible(&cause, 200)
+    )))
+}
+
+/// Splits the error of a start into its first line and the quoted output of the node.
+fn split_first_line(error: &str) -> (&str, Vec<String>) {
+    let mut lines = error.lines();
+    let first = lines.next().unwrap_or_default();
+    let quoted = lines.filter_map(|line| line.trim_start().strip_prefix("| "));
+    (first, quoted.map(str::to_owned).collect())
 }
 
 /// `no write and no cas succeeded`, for the file of another tool, which needs no evidence by default.
