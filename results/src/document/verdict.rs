@@ -105,6 +105,8 @@ pub fn decide(
         return (Outcome::Invalid, reason);
     }
     let (mut failed, unhealed) = (failed_rules(rules, strictness), unhealed_sentence(coverage));
+    // The code of the reason stays the first failed rule, whatever has caused that failure.
+    let first_rule = failed.first().copied();
     if unhealed.is_some() {
         failed.sort_by_key(|rule| {
             let is_cause = BEFORE_UNHEALED.contains(&rule.rule.as_str());
@@ -128,11 +130,11 @@ pub fn decide(
             reason(FINDING, &rule.rule, as_sentence(rule), detail),
         );
     }
-    if let Some(first) = failed.first() {
+    if let Some(first) = first_rule {
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
         let (kind, sentence) = unknown_reason(analysis, first);
-        let unhealed = unhealed.filter(|_| first.rule == evidence::FAULTS_CONFIRMED);
+        let unhealed = unhealed.filter(|_| failed[0].rule == evidence::FAULTS_CONFIRMED);
         return (
             Outcome::Unknown,
             reason(kind, &first.rule, unhealed.unwrap_or(sentence), detail),
@@ -171,7 +173,7 @@ fn unhealed_sentence(coverage: &Coverage) -> Option<String> {
     Some(text::line(&format!(
         "{fault} could not be healed: {}: {}",
         text::visible(event, 150),
-        text::visible(&cause, 200)
+        text::visible(&crate::story::without_timestamp(&cause), 200)
     )))
 }
 
