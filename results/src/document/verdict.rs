@@ -161,7 +161,7 @@ pub fn decide(
 }
 
 /// The headline for a failed restart with output:
-/// `Kill n1 could not be healed: n1 ended during the start: exit status 1 after 9 ms: AssertionError: stale lock`
+/// `Kill n1 could not be healed: n1 ended during the start: exit status 1 after 9 ms; it printed: stale lock`
 fn unhealed_sentence(coverage: &Coverage) -> Option<String> {
     let span = evidence::unhealed_fault(coverage)?;
     let (event, output) = split_first_line(span.trouble.as_deref()?);
@@ -171,8 +171,8 @@ fn unhealed_sentence(coverage: &Coverage) -> Option<String> {
         initial.make_ascii_uppercase();
     }
     Some(text::line(&format!(
-        "{fault} could not be healed: {}: {}",
-        text::visible(event, 150),
+        "{fault} could not be healed: {}; it printed: {}",
+        text::visible(event, 100),
         text::visible(&crate::story::without_timestamp(&cause), 200)
     )))
 }
