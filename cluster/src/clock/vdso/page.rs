@@ -10,7 +10,7 @@
 //! | 24 | four words for each clock ID: the clock to read or -1, `since_ns`, `offset_ns`, `per_mille` - 1000 |
 //! | 512 | one byte for each clock ID: whether a program has read the clock |
 //! | 528 | the time that reads of a stopped clock through the vDSO have taken, and its limit |
-//! | 544 | the time that reads through the tracer have taken |
+//! | 544 | the time that reads and naps have taken in the tracer |
 //! | 552 | the [`Deadlines`] and the [`TimeSource`], which the tracer of a stopped clock writes |
 //! | 640 | the [`Start`] of the node |
 //! | 4096 | the [`Mark`]s for the times of files |
@@ -442,9 +442,14 @@ impl PageReader {
 
     /// Lets a read of a stopped clock take its time.
     pub fn count_stopped_read(&self) {
+        self.spend(READ_NS);
+    }
+
+    /// Lets time pass on a stopped clock.
+    pub fn spend(&self, time_ns: i128) {
         let [spent_ns] = read_words(&self.0, SPENT_IN_TRACER);
         // Fails only if the node has damaged the page.
-        let _ = write_words(&self.0, SPENT_IN_TRACER, [spent_ns + READ_NS]);
+        let _ = write_words(&self.0, SPENT_IN_TRACER, [spent_ns + time_ns]);
     }
 
     /// Reads a stopped clock for a program.

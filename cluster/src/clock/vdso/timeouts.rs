@@ -1,12 +1,13 @@
 //! The timeouts of a node whose clock is stopped. The tracer keeps their deadlines, instead of the kernel.
 //!
-//! Deadlines are in the elapsed time of the clock. The tracer ends a timeout only at the request of the harness. A
-//! *wait* may end late, because Linux may be slow to run its thread. A *timer* must expire before the node gets any
+//! Deadlines are in the elapsed time of the clock. Except for `naps`, the tracer ends a timeout only at the request of
+//! the harness. A *wait* may end late, because Linux may be slow to run its thread. A *timer* must expire before the node gets any
 //! later input, because Linux expires timers even for a paused process.
 //!
 //! Read next: `waits` for blocked threads, `timers` for timerfd, `alarms` for SIGALRM, `posix` for `timer_create`.
 
 mod alarms;
+mod naps;
 mod posix;
 mod timers;
 mod waits;
@@ -93,7 +94,7 @@ impl Timeouts {
             }
             Meaning::PosixTimer => return self.posix.serve(thread, processes.of(thread)?, registers, page),
             Meaning::Restart | Meaning::Receive => self.waits.restart(thread, registers),
-            _ => self.waits.begin(thread, registers, call, page),
+            _ => return self.waits.begin(thread, registers, call, page),
         }?;
         Some(Handled::UntilEnd)
     }

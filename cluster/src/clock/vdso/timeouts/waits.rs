@@ -4,7 +4,9 @@
 //! tracer interrupts the thread and replaces the result with the result of a timeout. If the wait has ended for
 //! another reason by then, its result stays.
 
+use super::naps::Naps;
 use crate::clock::vdso::calls::{Call, Format, Meaning};
+use crate::clock::vdso::emulation::Handled;
 use crate::clock::vdso::page::{Deadlines, PageReader};
 use crate::clock::vdso::table::{insert, is_full, table, take};
 use crate::clock::vdso::translate::{self, ERESTART_RESTARTBLOCK};
@@ -21,7 +23,10 @@ const FUTEX: u64 = 202;
 /// The kernel's internal results for a call that it may restart after a signal.
 const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -ERESTART_RESTARTBLOCK..=-512;
 
-pub struct Waits(Vec<Wait>);
+pub struct Waits {
+    waits: Vec<Wait>,
+    naps: Naps,
+}
 
 struct Wait {
     thread: Tracee,
@@ -86,15 +91,18 @@ fn error(errno: Errno) -> i64 {
 
 impl Waits {
     pub fn new() -> Waits {
-        Waits(table())
+        Waits {
+            waits: table(),
+            naps: Naps::default(),
+        }
     }
 
     pub fn is_full(&self) -> bool {
-        is_full(&self.0)
+        is_full(&self.waits)
     }
 
     pub fn forget(&mut self, thread: Tracee) {
-        take(&mut self.0, |wait| wait.thread == thread);
+        take(&mut self.waits, |wait| wait.thread == thread);
     }
 
     /// `None` if the call does not wait, because its time is zero, invalid or in the past.
@@ -104,7 +112,7 @@ impl Waits {
         registers: Registers,
         call: &Call,
         page: &PageReader,
-    ) -> Option<()> {
+    ) -> Option<Handled> {
         let kind = kind(call)?;
         let time = translate::wait_time(thread, &registers, call, page).filter(|time| time.length_ns > 0)?;
         let mut wait = Wait::new(
@@ -118,10 +126,31 @@ impl Waits {
         let phase = Phase::Interrupted {
             left_ns: time.length_ns,
         };
-        if let Some(earlier) = take(&mut self.0, |it| it.thread == thread && it.phase == phase) {
+        if let Some(earlier) = take(&mut self.waits, |it| it.thread == thread && it.phase == phase) {
             wait.deadline_ns = earlier.deadline_ns;
         }
-        self.add(wait)
+        let now_ns = time.clock.elapsed_ns();
+        if wait.is_nap() && self.naps.end(wait.deadline_ns, now_ns) {
+            page.spend(time.length_ns);
+            let mut skipped = registers;
+            (skipped.call, skipped.result) = (u64::MAX, 0);
+            return thread.set_registers(skipped).ok().map(|()| Handled::Completely);
+        }
+        if !wait.is_short {
+            self.naps.is_work_over = true;
+            self.end_nap(now_ns, page);
+        }
+        self.add(wait).map(|()| Handled::UntilEnd)
+    }
+
+    fn end_nap(&mut self, now_ns: i128, page: &PageReader) {
+        let mut waits = self.waits.iter_mut();
+        if let Some(nap) = waits.find(|wait| wait.is_nap() && wait.phase == Phase::Blocked)
+            && self.naps.end(nap.deadline_ns, now_ns)
+        {
+            page.spend((nap.deadline_ns - now_ns).max(0));
+            nap.expire();
+        }
     }
 
     /// Begins a wait on a socket that has this receive timeout.
@@ -145,7 +174,7 @@ impl Waits {
 
     /// `None` if the call does not continue a wait.
     pub fn restart(&mut self, thread: Tracee, registers: Registers) -> Option<()> {
-        let mut wait = take(&mut self.0, |wait| {
+        let mut wait = take(&mut self.waits, |wait| {
             wait.thread == thread
                 && !wait.is_in_call()
                 && wait.original.instruction == registers.instruction
@@ -163,16 +192,17 @@ impl Waits {
     fn add(&mut self, wait: Wait) -> Option<()> {
         let (thread, endless) = (wait.thread, wait.without_timeout());
         self.forget(thread);
-        insert(&mut self.0, wait)?;
+        insert(&mut self.waits, wait)?;
         thread.set_registers(endless).ok()
     }
 
     /// Handles the end of a call. Returns false if the call is not one of these waits.
     pub fn end(&mut self, thread: Tracee, page: &PageReader) -> bool {
         let is_in_call = |wait: &Wait| wait.thread == thread && wait.is_in_call();
-        let Some(mut wait) = take(&mut self.0, is_in_call) else {
+        let Some(mut wait) = take(&mut self.waits, is_in_call) else {
             return false;
         };
+        self.naps.is_work_over &= wait.is_short;
         // The registers are inaccessible if the thread was killed meanwhile.
         if let Ok(ended) = thread.registers()
             && thread
@@ -180,14 +210,14 @@ impl Waits {
                 .is_ok()
             && !wait.is_in_call()
         {
-            insert(&mut self.0, wait);
+            insert(&mut self.waits, wait);
         }
         true
     }
 
     /// Interrupts the waits whose deadlines have passed.
     pub fn expire(&mut self, now_ns: i128, only_short: bool) {
-        for wait in &mut self.0 {
+        for wait in &mut self.waits {
             if wait.deadline_ns <= now_ns && (wait.is_short || !only_short) {
                 wait.expire();
             }
@@ -201,7 +231,7 @@ impl Waits {
                 Phase::Blocked | Phase::Repeating { has_expired: false }
             )
         };
-        let blocked = || self.0.iter().filter(is_pending);
+        let blocked = || self.waits.iter().filter(is_pending);
         Deadlines {
             earliest_ns: blocked().map(|wait| wait.deadline_ns).min(),
             short_ns: blocked()
@@ -233,6 +263,10 @@ impl Wait {
             is_short: length_ns <= SHORT_NS,
             phase: Phase::Blocked,
         }
+    }
+
+    fn is_nap(&self) -> bool {
+        self.is_short && self.kind == Kind::Sleep
     }
 
     fn is_in_call(&self) -> bool {

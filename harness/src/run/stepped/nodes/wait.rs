@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 const SPINNING_TICK: Duration = Duration::from_millis(6);
 /// In a wait of several nodes, a timer is late by at most this part of the limit.
 const FAIR_PAUSES_MIN: u32 = 50;
+/// Timeouts end this much late. Runtimes round them down to milliseconds, and would wake up again for the rest.
+const SLACK: Duration = Duration::from_millis(1);
 /// A node that stays busy for this long after a tick may need assistance, or a pause.
 const SILENT_TICK_MAX: Duration = Duration::from_millis(10);
 
@@ -42,8 +44,7 @@ impl Nodes<'_> {
             // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
             let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
             let spins = nodes.iter().any(|&node| self.is_paused(node));
-            let pause = timers[0]
-                .0
+            let pause = (timers[0].0 + SLACK.min(timers[0].0 / 2).min(lateness_max))
                 .min(if spins {
                     SPINNING_TICK
                         .max(passed / 3)
