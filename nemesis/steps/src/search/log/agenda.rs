@@ -68,7 +68,7 @@ const fn plan(
 }
 
 /// The plans for common mistakes come first.
-static PLANS: [Plan; 30] = {
+static PLANS: [Plan; 32] = {
     use Need::{Compactions, Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
     use situations::*;
     [
@@ -80,7 +80,7 @@ static PLANS: [Plan; 30] = {
         plan("late-transfer", 2, &[Transfers], operator::late_transfer),
         plan("replaced-member", 6, &[Members], membership::replaced_member),
         plan("removed-voters", 5, &[Members], membership::removed_voters),
-        plan("forgotten-write", 6, &[Crashes], forgotten_write),
+        plan("forgotten-write", 4, &[Crashes], forgotten_write),
         plan("tie", 3, &[VisibleVictory], tie),
         plan("comeback", 14, &[FiveNodes], comeback),
         plan("overwritten", 6, &[], overwritten),
@@ -90,7 +90,8 @@ static PLANS: [Plan; 30] = {
             &[Transfers],
             operator::abandoned_transfer,
         ),
-        plan("straggler", 6, &[], straggler),
+        plan("straggler", 4, &[], straggler),
+        plan("shorter-request", 1, &[], shorter_request),
         plan("requested-snapshot", 6, &[Compactions], snapshots::play),
         plan("figure-8", 2, &[VisibleVictory], figure_8),
         plan(
@@ -107,6 +108,7 @@ static PLANS: [Plan; 30] = {
         plan("hearsay", 2, &[], hearsay),
         plan("needless-snapshot", 2, &[], snapshots::needless_snapshot),
         plan("snapshot", 3, &[], snapshots::play),
+        plan("fresh-snapshot", 1, &[], snapshots::fresh_snapshot),
         plan("backlog", 1, &[], backlog),
         plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
         plan(

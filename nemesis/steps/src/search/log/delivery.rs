@@ -61,6 +61,11 @@ impl Player<'_> {
         })
     }
 
+    /// Whether the last fresh request to a peer can arrive before an earlier request.
+    pub(super) fn may_overtake(&self, leader: usize, peer: usize) -> bool {
+        matches!(self.requests(leader, peer)[..], [_, .., last] if self.trace().is_ready(last))
+    }
+
     /// The oldest message to a leader that a fresh message or a call has caused at a peer.
     pub(super) fn response(&self, leader: usize, peer: usize) -> Option<usize> {
         let (trace, began) = (self.trace(), self.began[leader]);

@@ -184,14 +184,25 @@ impl Round<'_> {
 
     /// Brings peers up to date. They may miss all that precedes a heartbeat or a read.
     pub(super) fn inform(&mut self, leader: usize, peers: &[usize]) -> Played {
-        if self.chance(0.7) {
+        let (skips_backlog, reads) = (self.chance(0.7), self.chance(0.5));
+        self.inform_by(leader, peers, skips_backlog, reads)
+    }
+
+    pub(super) fn inform_by(
+        &mut self,
+        leader: usize,
+        peers: &[usize],
+        skips_backlog: bool,
+        reads: bool,
+    ) -> Played {
+        if skips_backlog {
             self.make(Move::Abandon(leader))?;
             if self.faults.resets {
                 self.make(Move::Disconnect([&[leader], peers].concat()))?;
             }
         }
         if let Some(&key) = self.ledger.promised_since(self.player.trace(), 0).first()
-            && self.chance(0.5)
+            && reads
         {
             self.read(leader, key)?;
         } else {

@@ -125,12 +125,18 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
         round.talk(a.leader, a.peers(), Until::Silence)?;
     }
     let (mut nodes, reigns) = (b.nodes.clone(), if round.chance(0.35) { 2 } else { 1 });
-    round.write_some(a.leader, if reigns == 1 { &[1, 2, 2, 6] } else { &[4, 5] })?;
+    // The log that replaces the writes may be shorter or longer.
+    let (old, new): (&[usize], &[usize]) = match reigns {
+        1 if round.chance(0.6) => (&[1, 2], &[3]),
+        1 => (&[2, 6], &[1, 1, 2]),
+        _ => (&[4, 5], &[1, 1, 2]),
+    };
+    round.write_some(a.leader, old)?;
     for _ in 0..reigns {
         let Some(leader) = round.elect(&nodes)? else {
             return Ok(());
         };
-        round.write_some(leader, &[1, 1, 2])?;
+        round.write_some(leader, new)?;
         // The leader may count a response of `a` that is about the conflicting entries.
         if round.chance(0.2) {
             round.talk(leader, &[a.leader], Until::FirstResponse)?;
@@ -151,10 +157,11 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
     round.is_reached = true;
     let leader = round.ledger.leader().unwrap_or(b.leader);
     round.faults.resets |= round.options.may_reset && round.chance(round.profile.reset_share());
-    round.inform(leader, &[a.leader])?;
-    // A heartbeat for a read may carry no entries.
+    // A heartbeat for a read may carry no entries, but the commit index.
+    let reads = round.chance(0.75);
+    round.inform_by(leader, &[a.leader], reads, reads)?;
     round.update_all(leader, &[a.leader])?;
-    if round.options.may_crash() && round.chance(0.5) {
+    if round.options.may_crash() && round.chance(0.7) {
         round.crash(a.leader)?;
     }
     let mut nodes = a.nodes.clone();
@@ -339,14 +346,6 @@ pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
         round.talk(a.leader, &a.voters, Until::Responses)?;
     }
     round.write_some(a.leader, if has_burst || cuts_power { &[1] } else { &[1, 1, 2] })?;
-    // The pivot gets the heartbeat for a read before the leader has heard of the write.
-    if !cuts_power && !has_burst && round.chance(0.7) {
-        round.read(a.leader, round.player.trace().unused_key())?;
-        round.make(Move::Withhold {
-            leader: a.leader,
-            peer: pivot,
-        })?;
-    }
     let voters = Vec::from_iter(a.voters.iter().rev().copied());
     round.make(Move::Talk(Talk {
         cuts_power,
@@ -362,6 +361,34 @@ pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
         round.crash(if is_leader { a.leader } else { pivot })?;
     }
     round.audit_successor(nodes, 2)
+}
+
+/// After a write, the pivot gets a request that lacks the write: the heartbeat for a read, or an older request. Then it is
+/// the only one that `b` can ask.
+pub(super) fn shorter_request(round: &mut Round<'_>) -> Played {
+    let Some((a, b, pivot)) = round.begin_with_leader()? else {
+        return Ok(());
+    };
+    let (leader, voters) = (a.leader, Vec::from_iter(a.voters.iter().rev().copied()));
+    round.talk(leader, &voters, Until::Silence)?;
+    round.write_some(leader, &[2])?;
+    let is_reversed = round.player.may_overtake(leader, pivot);
+    if !is_reversed {
+        round.read(leader, round.player.trace().unused_key())?;
+        round.make(Move::Withhold { leader, peer: pivot })?;
+    }
+    round.make(Move::Talk(Talk {
+        is_reversed,
+        ..round.new_talk(leader, &voters, Until::Responses)
+    }))?;
+    if is_reversed {
+        round.make(Move::Stray {
+            node: pivot,
+            choice: 0,
+        })?;
+    }
+    round.is_reached = true;
+    round.audit_successor(b.nodes, 2)
 }
 
 /// The pivot restarts after it has voted for `b`, and `a` carries on.

@@ -65,6 +65,12 @@ impl Round<'_> {
         self.update_all(leader, peers)
     }
 
+    /// Whether the newest message to a peer is probably a snapshot.
+    fn has_sent_snapshot(&self, leader: usize, peer: usize) -> bool {
+        let newest = self.player.held(|_, it| it.to == peer).pop();
+        newest.is_some_and(|index| self.player.is_new_request(index, leader))
+    }
+
     /// Lets a peer catch up until the leader has probably just sent a snapshot.
     fn approach_snapshot(&mut self, leader: usize, peer: usize) -> Played {
         for _ in 0..3 {
@@ -193,8 +199,7 @@ pub(super) fn needless_snapshot(round: &mut Round<'_>) -> Played {
             round.maintain(leader)?;
         }
         round.make(Move::Heartbeat(leader))?;
-        let newest = round.player.held(|_, it| it.to == b.leader).pop();
-        let is_snapshot = newest.is_some_and(|index| round.player.is_new_request(index, leader));
+        let is_snapshot = round.has_sent_snapshot(leader, b.leader);
         peers
             .iter()
             .try_for_each(|&peer| round.make(Move::Withhold { leader, peer }))?;
@@ -205,5 +210,30 @@ pub(super) fn needless_snapshot(round: &mut Round<'_>) -> Played {
         }
     }
     round.is_reached = true;
+    round.audit_successor(b.nodes, 2)
+}
+
+/// The pivot has just replaced its whole log by a snapshot. It may restart, and then is the only one that `b` can ask.
+pub(super) fn fresh_snapshot(round: &mut Round<'_>) -> Played {
+    let Some((a, b, pivot)) = round.begin_with_all_nodes()? else {
+        return Ok(());
+    };
+    let is_asked = round.options.requests.iter().any(|it| !it.names_member) && round.chance(0.6);
+    for _ in 0..if is_asked { 1 } else { 2 * PAIRS_MAX } {
+        round.commit(&a)?;
+        round.make(Move::Heartbeat(a.leader))?;
+        round.talk(a.leader, &a.voters, Until::Silence)?;
+        if round.has_sent_snapshot(a.leader, b.leader) {
+            round.profile.has_early_snapshots = true;
+            break;
+        }
+    }
+    if is_asked {
+        round.maintain(pivot)?;
+    }
+    round.is_reached = true;
+    if round.chance(0.7) {
+        round.crash(pivot)?;
+    }
     round.audit_successor(b.nodes, 2)
 }
