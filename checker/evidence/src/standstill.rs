@@ -119,7 +119,7 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
         standstill.is_certain() && !has_final_response[standstill.key] && standstill.until_ns >= end.used_ns
     };
     let mut still: Vec<&Standstill> = open.iter().filter(is_still).collect();
-    still.sort_by_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
+    still.sort_by_cached_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
     if let Some(first) = still.first() {
         let others = match still.len() - 1 {
             0 => String::new(),

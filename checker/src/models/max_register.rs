@@ -211,7 +211,7 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     // A read without a response says nothing.
     let mut indices = indices(calls, |call| call.is_required() || call.input != Op::Read);
     // The sort is stable: calls with the same number stay in the order of their invocations.
-    indices.sort_by_key(|index| Reverse(number(call(*index))));
+    indices.sort_by_cached_key(|index| Reverse(number(call(*index))));
     let mut placed = Vec::with_capacity(indices.len());
     // The first call to complete among those with greater numbers.
     let mut exceeded: Option<u32> = None;

@@ -10,7 +10,7 @@ use crate::spec::is_pure;
 use crate::verdict::elements::ElementSummary;
 use crate::{Algorithm, Budget, Call, CallOf, CheckError, SearchResult, Undecided, Violation, search};
 use history::{Event, History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
-use rustc_hash::FxHashMap;
+use rustc_hash::FxHashSet;
 use std::time::Duration;
 
 pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck + 'h>;
@@ -256,32 +256,14 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
 
     fn counterexample(&self, violation: &Violation, operations: &[u32]) -> Result<Vec<Event>, CheckError> {
         let mut calls = self.parse_calls(operations)?;
-        let answer_counts: FxHashMap<u32, bool> = violation
-            .core
-            .iter()
-            .map(|it| (it.operation, it.answer_counts))
-            .collect();
         // If the response of a core operation is irrelevant, treat the operation as pending.
-        for call in &mut calls {
-            if answer_counts.get(&call.number) == Some(&false) {
+        for it in violation.core.iter().filter(|it| !it.answer_counts) {
+            if let Some(call) = calls.iter_mut().find(|call| call.number == it.operation) {
                 (call.output, call.complete) = (None, NEVER);
             }
         }
-        let is_member = |call: &CallOf<M>| answer_counts.contains_key(&call.number);
-        let members = (0u32..).zip(&calls).filter(|(_, call)| is_member(call));
-        let (indices, mut kept): (Vec<u32>, Vec<&CallOf<M>>) = members.unzip();
-        let mut context = Context::default();
-        if let Some(possible) = &violation.possible {
-            // The possible states depend on all earlier operations. Later reads do not matter.
-            let end = kept.iter().map(|call| call.complete).max().unwrap_or(0);
-            let others = calls.iter().filter(|call| call.invoke < end && !is_member(call));
-            let unchanged = others.filter(|call| call.invoke < possible.event || !is_pure(&self.model, call));
-            context.unchanged = unchanged.clone().map(|call| call.number).collect();
-            kept = unchanged.chain(kept).collect();
-        } else {
-            let free = shrink::free(&self.model, &calls, &indices);
-            context.free = free.into_iter().map(|call| call.number).collect();
-        }
+        let (mut context, kept) = context_of(violation, &ErasedCalls::new(&self.model, &calls));
+        let kept = Vec::from_iter(kept.iter().map(|index| &calls[*index as usize]));
         context.setup = self.model.setup_operation(&kept);
         let is_configuration = |it: &u32| {
             self.model
@@ -363,6 +345,33 @@ impl<'h, M: Object<'h>> ModelCheck<'h, M> {
         };
         self.model.parse(&unknown).is_ok()
     }
+}
+
+/// The calls that a counterexample needs besides its core, and the indices of the calls that it keeps as they are.
+fn context_of(violation: &Violation, erased: &ErasedCalls<'_>) -> (Context, Vec<u32>) {
+    let (spec, calls, mut context) = (erased.spec(), erased.calls(), Context::default());
+    let core = FxHashSet::from_iter(violation.core.iter().map(|it| it.operation));
+    let call = |index: &u32| &calls[*index as usize];
+    let (members, mut others): (Vec<u32>, Vec<u32>) =
+        (0..calls.len() as u32).partition(|index| core.contains(&call(index).number));
+    let Some(possible) = &violation.possible else {
+        context.free = shrink::free(spec, calls, &members)
+            .iter()
+            .map(|call| call.number)
+            .collect();
+        return (context, members);
+    };
+    // The possible states depend on all earlier operations. Later reads do not matter.
+    let end = members
+        .iter()
+        .map(|index| call(index).complete)
+        .max()
+        .unwrap_or(0);
+    others.retain(|index| {
+        call(index).invoke < end && (call(index).invoke < possible.event || !is_pure(spec, call(index)))
+    });
+    context.unchanged = others.iter().map(|index| call(index).number).collect();
+    (context, [others, members].concat())
 }
 
 fn numbers_of<I, O>(calls: &[Call<I, O>], indices: &[u32]) -> Vec<u32> {

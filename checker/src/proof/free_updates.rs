@@ -85,7 +85,7 @@ impl<'a, S: SequentialSpec + ?Sized> FreeUpdates<'a, S> {
     /// there are more than `max`.
     pub fn spread(&self, spec: &S, reached: &mut FxHashSet<ReachedState<S>>, max: usize) -> Option<()> {
         let mut all: Vec<ReachedState<S>> = reached.drain().collect();
-        all.sort_by_key(|(used, _)| used.iter().sum::<u32>());
+        all.sort_by_cached_key(|(used, _)| used.iter().sum::<u32>());
         let mut visited = Visited::new();
         all.retain(|(used, state)| visited.insert(state, used));
         let mut expanded = 0;

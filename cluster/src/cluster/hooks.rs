@@ -95,7 +95,7 @@ impl Shared {
                 }
             }
         }
-        selected.sort_by_key(|(position, ..)| *position);
+        selected.sort_by_cached_key(|(position, ..)| *position);
         selected.into_iter().map(|(_, node, hook)| (node, hook)).collect()
     }
 

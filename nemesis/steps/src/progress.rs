@@ -210,7 +210,7 @@ impl FairRun<'_> {
         let order = self.order.clone();
         self.step(|stepper| stepper.wait_together(&order, limit_ms))?;
         let actor = self.trace().actor(self.trace().steps.len() - 1);
-        self.order.sort_by_key(|&node| Some(node) == actor);
+        self.order.sort_by_cached_key(|&node| Some(node) == actor);
         self.offers.note_wait();
         Ok(())
     }

@@ -93,7 +93,7 @@ pub fn decide(
     let operations = counted(coverage.operations.total(), "operation");
     // Crashes come first among the rules.
     let mut violated: Vec<&Rule> = rules.iter().filter(|rule| is_violated(rule, crashes)).collect();
-    violated.sort_by_key(|rule| rule.rule != crashes::RULE);
+    violated.sort_by_cached_key(|rule| rule.rule != crashes::RULE);
     if let Some((first, others)) = violated.split_first() {
         let code = match first.rule.as_str() {
             crashes::RULE => crashes::CODE,
@@ -198,7 +198,7 @@ fn unsuccessful_functions(history: &History, coverage: &Coverage) -> Option<Stri
     let missing = coverage.functions.difference(&coverage.main_ok_functions);
     let mut missing = Vec::from_iter(missing.filter(|f| history.header.is_none() && is_unsuccessful(f)));
     // A correct system may refuse every conditional update.
-    missing.sort_by_key(|f| functions::effect(f) == Some(Effect::Conditional));
+    missing.sort_by_cached_key(|f| functions::effect(f) == Some(Effect::Conditional));
     let missing = Vec::from_iter(missing.iter().map(|f| format!("no {}", text::visible(f, 40))));
     (!missing.is_empty()).then(|| format!("{} succeeded", text::listed(&missing, "and")))
 }

@@ -79,7 +79,7 @@ pub fn select(entries: &[Entry], operations: &[(u64, u64)]) -> Vec<usize> {
     let mut unusual: Vec<usize> = others()
         .filter(|index| entries[*index].is_unusual && !selected.contains(index))
         .collect();
-    unusual.sort_by_key(|index| operations.iter().map(|it| distance_ns(*index, *it)).min());
+    unusual.sort_by_cached_key(|index| operations.iter().map(|it| distance_ns(*index, *it)).min());
     selected.extend(unusual.into_iter().take(UNUSUAL_MAX));
     selected
 }

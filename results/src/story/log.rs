@@ -38,7 +38,7 @@ impl<'a> Story<'a> {
             )
         });
         lines.truncate(count);
-        lines.sort_by_key(|(position, _)| *position);
+        lines.sort_by_cached_key(|(position, _)| *position);
         lines.into_iter().map(|(_, line)| line).collect()
     }
 

@@ -59,7 +59,7 @@ impl Values {
     pub fn new(trace: &Trace, headline: &[&Value]) -> Values {
         let text = |value: &Value| text_of(value, &trace.values);
         let mut calls: Vec<_> = trace.calls.iter().collect();
-        calls.sort_by_key(|call| call.ended.unwrap_or(usize::MAX));
+        calls.sort_by_cached_key(|call| call.ended.unwrap_or(usize::MAX));
         let results = calls.iter().filter_map(|call| match &call.outcome {
             Outcome::Ok(value) if !value.is_null() => Some(text(value)),
             _ => None,

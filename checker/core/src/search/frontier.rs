@@ -274,7 +274,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
 
     /// Drops each configuration that has used more calls with an unknown outcome than an otherwise equal one.
     fn drop_wasteful(&mut self, all: &mut Vec<Reached<S::State>>) {
-        all.sort_by_key(|reached| reached.configuration.used_in_total());
+        all.sort_by_cached_key(|reached| reached.configuration.used_in_total());
         let mut visited = Visited::new();
         for wasteful in all.extract_if(.., |reached| !visited.insert(&reached.configuration)) {
             self.trail.release(wasteful.path);

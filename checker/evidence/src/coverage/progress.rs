@@ -155,7 +155,9 @@ impl Progress {
         if history.header.is_some() {
             progress.judge_gaps(history, faults, main_ns, kinds);
         }
-        progress.stalls.sort_by_key(|stall| Reverse(stall.lasted_ns));
+        progress
+            .stalls
+            .sort_by_cached_key(|stall| Reverse(stall.lasted_ns));
         progress
     }
 

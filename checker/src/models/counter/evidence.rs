@@ -76,7 +76,7 @@ pub(super) fn same_amount(calls: &[CounterCall], amount: i128, call: u32, by: Op
 /// that prove it.
 pub(super) fn bounds(calls: &[CounterCall]) -> Option<Vec<u32>> {
     let mut by_end: Vec<&CounterCall> = calls.iter().filter(|call| call.is_required()).collect();
-    by_end.sort_unstable_by_key(|call| call.complete);
+    by_end.sort_by_cached_key(|call| call.complete);
     // Prefix sums of the additions and of the subtractions by event, once over completed calls and once over
     // invoked calls.
     let sums = |calls: &mut dyn Iterator<Item = &CounterCall>, event: &dyn Fn(&CounterCall) -> u32| {

@@ -212,7 +212,7 @@ impl Case<'_> {
     /// A read that began after a write had completed, but returned an older value.
     fn stale(&self) -> Option<Explanation> {
         let mut readers = self.core.to_vec();
-        readers.sort_by_key(|call| Reverse(call.invoke));
+        readers.sort_by_cached_key(|call| Reverse(call.invoke));
         let (reader, old, write) = readers.into_iter().find_map(|reader| {
             let old = value_found(reader)?;
             let write = latest(self.core, |call| {

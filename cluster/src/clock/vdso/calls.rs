@@ -168,7 +168,7 @@ pub fn calls(scope: ClockScope) -> Vec<Call> {
         add(286, &[relative], 2, Itimerspec, timeout(None)); // timerfd_settime
         add(441, &[], 3, Timespec, timeout(None)); // epoll_pwait2
     }
-    calls.sort_by_key(|call| call.number);
+    calls.sort_by_cached_key(|call| call.number);
     calls
 }
 
@@ -268,7 +268,7 @@ pub fn with_file_calls(mut calls: Vec<Call>) -> Vec<Call> {
             });
         }
     }
-    calls.sort_by_key(|call| call.number);
+    calls.sort_by_cached_key(|call| call.number);
     calls
 }
 

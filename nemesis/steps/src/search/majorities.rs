@@ -85,7 +85,7 @@ impl Quorums {
                     .iter()
                     .filter(|node| role.contains(node) && !members.contains(node)),
             );
-            others.sort_by_key(|&&node| may_abstain(node, stepper));
+            others.sort_by_cached_key(|&&node| may_abstain(node, stepper));
             members.extend(others.into_iter().take(missing));
         }
         members.sort_by_key(|member| nodes.iter().position(|node| node == member));

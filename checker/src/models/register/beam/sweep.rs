@@ -367,6 +367,6 @@ impl<'a> Beam<'a> {
 /// The calls that took effect, in the order of their completions.
 fn ends(table: &OpTable) -> Vec<u32> {
     let mut ends = indices(&table.entries, |entry| entry.is_required());
-    ends.sort_unstable_by_key(|index| table.entries[*index as usize].complete);
+    ends.sort_by_cached_key(|index| table.entries[*index as usize].complete);
     ends
 }

@@ -243,7 +243,7 @@ impl Round<'_> {
         let is_loser_newer = loser.vote > winner.vote;
         let voters = if is_loser_newer {
             let mut all = self.random_acceptors();
-            all.sort_by_key(|node| !loser.quorum.contains(node));
+            all.sort_by_cached_key(|node| !loser.quorum.contains(node));
             all
         } else {
             self.quorum_for(loser.proposer, has_voted)
@@ -297,7 +297,7 @@ impl Round<'_> {
         self.collect_votes(proposer, &[], 0.0)?;
         // The old votes of the other acceptors stay for the next challenge.
         let mut voters = self.random_acceptors();
-        voters.sort_by_key(|&node| !has_voted(node));
+        voters.sort_by_cached_key(|&node| !has_voted(node));
         self.attempt(&Accept(proposer, voters)).map(drop)
     }
 

@@ -63,7 +63,7 @@ impl DecreeSearch {
             if !matches!(service, Service::Prompt(_)) {
                 return Ok(false);
             }
-            nodes.sort_by_key(|node| members.contains(node));
+            nodes.sort_by_cached_key(|node| members.contains(node));
         }
         Ok(true)
     }

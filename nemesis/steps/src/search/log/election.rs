@@ -264,7 +264,7 @@ impl Player<'_> {
             self.time_out(node)?;
             self.deliver_within(group)?;
             let mut servers = election.servers.clone();
-            servers.sort_by_key(|&server| server != node);
+            servers.sort_by_cached_key(|&server| server != node);
             if let Some(leader) = self.find_server(&servers, group, write)? {
                 group
                     .iter()

@@ -80,7 +80,8 @@ impl Round<'_> {
         if self.chance(0.5) {
             nodes[..majority].shuffle(self.rng);
         } else if self.chance(0.6) {
-            nodes[..majority].sort_by_key(|&node| self.ledger.reigns.iter().all(|reign| reign.1 != node));
+            nodes[..majority]
+                .sort_by_cached_key(|&node| self.ledger.reigns.iter().all(|reign| reign.1 != node));
         }
         if Some(nodes[0]) == leader {
             nodes[..majority].rotate_left(1);

@@ -129,7 +129,7 @@ impl<'a> Round<'a> {
     fn survey(&mut self) -> Played {
         for _ in 0..SURVEY_ELECTIONS {
             let mut nodes = self.shuffled_nodes();
-            nodes.sort_by_key(|&node| Some(node) == self.ledger.leader());
+            nodes.sort_by_cached_key(|&node| Some(node) == self.ledger.leader());
             let group = &nodes[..self.majority()];
             let had_leader = self.ledger.leader().is_some();
             let (methods, start) = (
@@ -193,7 +193,7 @@ impl<'a> Round<'a> {
         nodes.shuffle(self.rng);
         if self.player.now() == 0 && self.chance(0.8) {
             // The first majority shows whether the cluster forms without the other nodes.
-            nodes.sort_by_key(|&node| !self.majorities.is_dispensable(node));
+            nodes.sort_by_cached_key(|&node| !self.majorities.is_dispensable(node));
         }
         nodes
     }

@@ -111,7 +111,7 @@ pub(super) fn longer_log(round: &mut Round<'_>) -> Played {
     round.talk(leader, &others(b.group(), leader), Until::Responses)?;
     round.is_reached = true;
     let mut nodes = a.nodes.clone();
-    nodes.sort_by_key(|&node| node == leader);
+    nodes.sort_by_cached_key(|&node| node == leader);
     round.audit_successor(nodes, 2)
 }
 
@@ -165,7 +165,7 @@ pub(super) fn overwritten(round: &mut Round<'_>) -> Played {
         round.crash(a.leader)?;
     }
     let mut nodes = a.nodes.clone();
-    nodes.sort_by_key(|&node| node == leader);
+    nodes.sort_by_cached_key(|&node| node == leader);
     round.audit_successor(nodes, 5)
 }
 
@@ -284,7 +284,7 @@ pub(super) fn figure_8(round: &mut Round<'_>) -> Played {
     }
     let mut nodes = b.nodes.clone();
     if !round.profile.has_loyal_voters() && round.chance(0.4) {
-        nodes.sort_by_key(|&node| node == pivot);
+        nodes.sort_by_cached_key(|&node| node == pivot);
     }
     if let Some(leader) = round.elect(&nodes)? {
         round.audit(leader, &others(&nodes[..round.majority()], leader), 1)?;
@@ -325,7 +325,7 @@ pub(super) fn comeback(round: &mut Round<'_>) -> Played {
         round.make(Move::LateResponses(leader))?;
         round.talk(leader, &nodes[1..round.majority()], Until::FirstSuccess)?;
         nodes.reverse();
-        nodes.sort_by_key(|&node| node != rival);
+        nodes.sort_by_cached_key(|&node| node != rival);
         round.audit_successor(nodes, 2)?;
     }
     Ok(())
@@ -353,7 +353,7 @@ pub(super) fn forgotten_write(round: &mut Round<'_>) -> Played {
     }))?;
     let mut nodes = b.nodes.clone();
     if is_leader {
-        nodes.sort_by_key(|node| a.voters.contains(node));
+        nodes.sort_by_cached_key(|node| a.voters.contains(node));
         round.make(Move::Disconnect(nodes[..round.majority()].to_vec()))?;
     }
     round.is_reached = true;
@@ -474,7 +474,7 @@ pub(super) fn hearsay(round: &mut Round<'_>) -> Played {
     round.is_reached = true;
     round.update_all(b.leader, &b.voters)?;
     let mut nodes = b.nodes.clone();
-    nodes.sort_by_key(|&node| node != pivot);
+    nodes.sort_by_cached_key(|&node| node != pivot);
     round.audit_successor(nodes, 2)
 }
 

@@ -22,7 +22,7 @@ pub struct Selection {
 pub fn select(history: &History, violations: &[EmbeddedViolation<'_>], ops_max: usize) -> Selection {
     let operations = &history.operations;
     let mut numbers: Vec<u32> = (0..operations.len() as u32).collect();
-    numbers.sort_by_key(|number| operations[*number as usize].start_ns);
+    numbers.sort_by_cached_key(|number| operations[*number as usize].start_ns);
     if numbers.len() <= ops_max {
         return Selection {
             numbers,

@@ -203,7 +203,7 @@ impl Drawing<'_> {
         let is_clear = |x: &f64| risers.iter().all(|riser| (riser - x).abs() > width / 2.0 + 3.0);
         let mut candidates: Vec<f64> = [right + beside, left - beside].into_iter().filter(fits).collect();
         candidates.insert(if is_long { 0 } else { candidates.len() }, middle);
-        candidates.sort_by_key(|x| !is_clear(x));
+        candidates.sort_by_cached_key(|x| !is_clear(x));
         risers.extend([x1, x2]);
         candidates.into_iter().map(|x| (x, top)).collect()
     }

@@ -77,7 +77,7 @@ impl Drawing<'_> {
         let (history, (from_ns, to_ns)) = (self.history, self.axis.range());
         let mut spans = Vec::from_iter(&coverage.faults);
         // Stopped nodes are drawn over partitions, because a dead node's links matter less.
-        spans.sort_by_key(|span| !matches!(span.fault, Fault::Partition { .. }));
+        spans.sort_by_cached_key(|span| !matches!(span.fault, Fault::Partition { .. }));
         let mut labels = Vec::new();
         for span in spans {
             let active = span.active_ns(u64::MAX);
