@@ -117,6 +117,18 @@ fn figure_8_is_found_in_every_style_of_raft() {
 }
 
 #[test]
+fn bugs_that_need_a_shorter_request_or_a_fresh_snapshot_are_found_with_every_seed() {
+    for bug in ["always-truncate", "snapshot-without-term"] {
+        for seed in 1..=6 {
+            assert!(
+                run(STYLES[0].with(bug), seed, false).cost.is_some(),
+                "{bug}, {seed}"
+            );
+        }
+    }
+}
+
+#[test]
 fn after_the_fix_a_script_ends_with_a_read_of_every_key() {
     for style in STYLES.into_iter().filter(|style| style.is_raft) {
         let script = Script::from_trace(&run(style.with("no-log-check"), 1, false).trace);
