@@ -257,10 +257,10 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
     fn counterexample(&self, violation: &Violation, operations: &[u32]) -> Result<Vec<Event>, CheckError> {
         let mut calls = self.parse_calls(operations)?;
         // If the response of a core operation is irrelevant, treat the operation as pending.
-        for it in violation.core.iter().filter(|it| !it.answer_counts) {
-            if let Some(call) = calls.iter_mut().find(|call| call.number == it.operation) {
-                (call.output, call.complete) = (None, NEVER);
-            }
+        let pending = violation.core.iter().filter(|it| !it.answer_counts);
+        let pending = FxHashSet::from_iter(pending.map(|it| it.operation));
+        for call in calls.iter_mut().filter(|call| pending.contains(&call.number)) {
+            (call.output, call.complete) = (None, NEVER);
         }
         let (mut context, kept) = context_of(violation, &ErasedCalls::new(&self.model, &calls));
         let kept = Vec::from_iter(kept.iter().map(|index| &calls[*index as usize]));
