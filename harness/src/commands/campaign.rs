@@ -128,7 +128,7 @@ fn find(campaigns: &Path, name: &Path) -> Result<PathBuf> {
 fn lock(directory: &Path) -> Result<RunLock> {
     let run = RunDir::at(directory);
     ensure!(
-        !run.is_in_progress(),
+        !run.stays_in_progress(),
         "the campaign {} is in progress",
         directory.display()
     );
