@@ -60,6 +60,11 @@ pub fn gap(first: &Operation, second: &Operation) -> String {
     }
 }
 
+/// A [`gap`] that follows a key or a value, which may be a number too: `key 18, 82 ms`.
+pub(crate) fn after_comma(gap: String) -> String {
+    if gap.is_empty() { gap } else { format!(",{gap}") }
+}
+
 /// Joins words to a list: "read, write and cas".
 pub fn list(words: &[&str]) -> String {
     match words {

@@ -53,7 +53,7 @@ fn lost_data_is_reported_before_a_stale_read() {
             ),
             (
                 "register.stale-read",
-                "Client 1 read 1 from x 5 ms after the write of 2 had completed."
+                "Client 1 read 1 from x, 5 ms after the write of 2 had completed."
             ),
         ]
     );
@@ -98,7 +98,7 @@ fn a_value_that_was_replaced_is_not_called_lost() {
         sentences(&found),
         [(
             "register.stale-read",
-            "Client 1 read 1 from x 5 ms after the write of 2 had completed."
+            "Client 1 read 1 from x, 5 ms after the write of 2 had completed."
         )]
     );
 }
@@ -119,7 +119,7 @@ fn the_earliest_contradiction_is_reported() {
         sentences(&found),
         [(
             "register.stale-read",
-            "Client 1 read 1 from x 5 ms after the write of 2 had completed."
+            "Client 1 read 1 from x, 5 ms after the write of 2 had completed."
         )]
     );
     let core: Vec<u32> = found.violations[0]

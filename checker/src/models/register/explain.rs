@@ -17,7 +17,7 @@ use crate::objects::names::upper_first;
 use crate::objects::object::Object;
 use crate::objects::recorded;
 use crate::proof::explain::Explanation;
-use crate::proof::format::{gap, plain, through, value_beside};
+use crate::proof::format::{after_comma, gap, plain, through, value_beside};
 use crate::verdict::sentence;
 use history::{Outcome, Value};
 use std::cmp::Reverse;
@@ -99,7 +99,7 @@ impl Case<'_> {
             operations.filter(|operation| self.value_written(operation) == Some(read))
         };
         if let Some(first) = writes().find(|write| write.outcome != Outcome::Fail) {
-            let gap = gap(self.operation(reader), first);
+            let gap = after_comma(gap(self.operation(reader), first));
             let sentence = format!("{found}{gap} before the first write of {shown} began.");
             return Some(kinds::READ_FROM_NOWHERE.explanation(sentence, WRITTEN_FIRST));
         }
@@ -230,7 +230,7 @@ impl Case<'_> {
             Op::Write(_) => format!("the write of {}", self.show(written)),
             _ => format!("the change to {}", self.show(written)),
         };
-        let wait = recorded::wait(self.register.history, write, reader);
+        let wait = after_comma(recorded::wait(self.register.history, write, reader));
         let sentence = format!("{}{wait} after {update} had completed.", self.found(reader, old));
         Some(kinds::STALE_READ.explanation(sentence, LATEST_WRITE))
     }

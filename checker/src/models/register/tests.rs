@@ -363,7 +363,7 @@ mod sentences {
         assert_eq!(code, "register.read-from-nowhere");
         assert_eq!(
             sentence,
-            "Client 7 read 9 from x 1 ms before the first write of 9 began."
+            "Client 7 read 9 from x, 1 ms before the first write of 9 began."
         );
     }
 
@@ -384,7 +384,7 @@ mod sentences {
         assert_eq!(code, "register.stale-read");
         assert_eq!(
             sentence,
-            "Client 7 read 2 from x 1 ms after the write of 4 had completed."
+            "Client 7 read 2 from x, 1 ms after the write of 4 had completed."
         );
     }
 
@@ -405,7 +405,7 @@ mod sentences {
         assert_eq!(code, "register.stale-read");
         assert_eq!(
             sentence,
-            "Client 7 read null from x 1 ms after the write of 4 had completed."
+            "Client 7 read null from x, 1 ms after the write of 4 had completed."
         );
         let with_final_read = format!(
             "\"harness\" info phase \"run\"; {stale}; \"harness\" info phase \"final\"; 2 invoke read null; 2 ok read null"

@@ -7,7 +7,7 @@ use crate::Explanation;
 use crate::models::register::{WRITTEN_FIRST, definition::kinds as register_kinds};
 use crate::objects::names::upper_first;
 use crate::objects::recorded;
-use crate::proof::format::value_beside;
+use crate::proof::format::{after_comma, value_beside};
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use history::{Operation, Outcome, Value};
@@ -208,7 +208,7 @@ impl Case<'_> {
             _ => return None,
         };
         let (client, name) = (self.client(second), self.name);
-        let wait = recorded::wait(self.register.history, first, second);
+        let wait = after_comma(recorded::wait(self.register.history, first, second));
         let sentence =
             format!("{client} {verb} version {older} of {name}{wait} after version {newer} had been {done}.");
         Some(kind.explanation(sentence, rule))
@@ -241,7 +241,7 @@ impl Case<'_> {
             (_, true) => "its deletion had completed".to_owned(),
             (_, false) => format!("the write of {} had completed", self.show(new)),
         };
-        let wait = recorded::wait(self.register.history, first, second);
+        let wait = after_comma(recorded::wait(self.register.history, first, second));
         let sentence = format!("{}{wait} after {earlier}.", self.found(second, old));
         Some(match second.input {
             Op::Read => register_kinds::STALE_READ.explanation(sentence, LATEST_VERSION),
