@@ -20,6 +20,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use std::collections::BTreeMap;
 use std::io;
+use std::os::fd::AsRawFd;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -254,10 +255,14 @@ impl Program {
 
     /// Checks stdout without waiting.
     pub async fn output_state(&mut self) -> OutputState {
-        match tokio::time::timeout(Duration::ZERO, self.stdout.fill_buf()).await {
-            Err(_) => OutputState::Quiet,
-            Ok(Ok([_, ..])) => OutputState::Pending,
-            Ok(Ok([]) | Err(_)) => OutputState::Closed,
+        // Even a zero timeout would sleep for a millisecond. A step would end in that time, before its request is sent.
+        let descriptor = self.stdout.get_ref().as_raw_fd();
+        if self.stdout.buffer().is_empty() && kernel::lack_input([descriptor].into_iter()) {
+            return OutputState::Quiet;
+        }
+        match self.stdout.fill_buf().await {
+            Ok([_, ..]) => OutputState::Pending,
+            Ok([]) | Err(_) => OutputState::Closed,
         }
     }
 
@@ -280,5 +285,34 @@ impl Drop for Program {
         if self.exit.borrow().is_none() {
             self.tree.kill_detached();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    #[tokio::test]
+    async fn the_state_of_the_output_needs_no_timer() {
+        let dir = tempfile::tempdir().unwrap();
+        let script = r"read line; printf 'first\nsecond\n'; read line";
+        let mut program = Program::start(&ProgramSpec {
+            argv: ["sh", "-c", script].map(str::to_owned).into(),
+            dir: dir.path(),
+            log: &dir.path().join("log"),
+            epoch: Instant::now(),
+            name: "client-0",
+        })
+        .unwrap();
+        assert_eq!(program.output_state().now_or_never(), Some(OutputState::Quiet));
+        program.write_line("print").await.unwrap();
+        program.read_line().await.unwrap();
+        assert_eq!(program.output_state().await, OutputState::Pending);
+        program.read_line().await.unwrap();
+        assert_eq!(program.output_state().now_or_never(), Some(OutputState::Quiet));
+        program.write_line("exit").await.unwrap();
+        program.ended().await;
+        assert_eq!(program.output_state().await, OutputState::Closed);
     }
 }
