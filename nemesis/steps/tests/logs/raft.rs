@@ -137,6 +137,8 @@ pub struct Raft {
     writes: BTreeMap<usize, (usize, u64)>,
     /// The call, its command, the index that it waits for, and its number.
     reads: Vec<(usize, Command, usize, usize)>,
+    /// The calls that wait for the next heartbeat.
+    queue: Vec<(usize, Command)>,
 }
 
 impl Raft {
@@ -203,6 +205,9 @@ impl Raft {
         self.reads
             .drain(..)
             .for_each(|read| m.respond(read.0, Outcome::Fail));
+        self.queue
+            .drain(..)
+            .for_each(|(call, _)| m.respond(call, Outcome::Fail));
     }
 
     fn has_embargo(&self, m: &Machine) -> bool {
@@ -294,6 +299,16 @@ impl Raft {
             self.broadcast(ENTRIES_MAX, m);
         }
         self.term_start = self.state.log.end();
+    }
+
+    fn accept_call(&mut self, call: usize, command: Command, m: &mut Machine) {
+        if let Some((earlier, _)) = self
+            .writes
+            .insert(self.state.log.end() + 1, (call, self.state.term))
+        {
+            m.respond(earlier, Outcome::Info);
+        }
+        self.propose(command, m);
     }
 
     fn propose(&mut self, command: Command, m: &mut Machine) {
@@ -622,14 +637,10 @@ impl Replica for Raft {
                 self.reads.push((call, command, index, self.read_number));
                 self.broadcast(0, m);
             }
+        } else if m.setup.habit == Habit::QueuesCalls {
+            self.queue.push((call, command));
         } else {
-            if let Some((earlier, _)) = self
-                .writes
-                .insert(self.state.log.end() + 1, (call, self.state.term))
-            {
-                m.respond(earlier, Outcome::Info);
-            }
-            self.propose(command, m);
+            self.accept_call(call, command, m);
         }
         self.finish_event(m);
     }
@@ -647,7 +658,12 @@ impl Replica for Raft {
         self.ticked_ms = m.now_ms;
         if self.ticks_left() == 0 && self.role == Role::Leader {
             self.ticks = 0;
-            self.broadcast(ENTRIES_MAX, m);
+            if self.queue.is_empty() {
+                self.broadcast(ENTRIES_MAX, m);
+            }
+            for (call, command) in std::mem::take(&mut self.queue) {
+                self.accept_call(call, command, m);
+            }
         } else if self.ticks_left() == 0 && self.role == Role::Candidate && m.is_majority(self.votes.len()) {
             self.count_vote(m.id, m);
         } else if self.ticks_left() == 0 && !self.has_embargo(m) {

@@ -211,8 +211,22 @@ fn slow_and_lazy_programs_reach_the_plans_that_need_an_exact_moment() {
 }
 
 #[test]
+fn an_isolated_leader_that_queues_calls_gets_the_time_to_append_them() {
+    let [.., queues_calls] = HABITS;
+    for seed in 1..=6 {
+        // The first plan needs such entries.
+        let run = run(queues_calls.with("longest-log"), seed, false);
+        assert!(
+            run.cost.is_some() && run.report.rounds <= 5,
+            "{seed}: {}",
+            run.report.rounds
+        );
+    }
+}
+
+#[test]
 fn the_report_has_the_pace_of_the_program() {
-    let [slow, _, _, sleeps] = HABITS.map(|style| run(style, 1, false).report.log.unwrap());
+    let [slow, _, _, sleeps, _] = HABITS.map(|style| run(style, 1, false).report.log.unwrap());
     assert!(
         (20_000..=41_000).contains(&slow.election_timeout_ms) && slow.response_time_ms == 0,
         "{slow:?}"

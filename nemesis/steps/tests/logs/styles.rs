@@ -32,6 +32,8 @@ pub enum Habit {
     CountsAtTimeout,
     /// A request sleeps for half a second before it looks for its success.
     Sleeps,
+    /// A leader takes calls from a queue when its heartbeat is due, and refuses them if it is deposed before.
+    QueuesCalls,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -88,11 +90,12 @@ const FORWARDING: Setup = Setup {
     ..LOOP
 };
 pub const STYLES: [Setup; 5] = [TICKS, TEXTBOOK, LOOP, POLLING, FORWARDING];
-pub const HABITS: [Setup; 4] = [
+pub const HABITS: [Setup; 5] = [
     with_habit("slow", Habit::Slow),
     with_habit("lazy", Habit::Lazy),
     with_habit("counts-at-timeout", Habit::CountsAtTimeout),
     with_habit("sleeps", Habit::Sleeps),
+    with_habit("queues-calls", Habit::QueuesCalls),
 ];
 
 const fn with_habit(name: &'static str, habit: Habit) -> Setup {

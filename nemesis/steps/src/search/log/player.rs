@@ -139,7 +139,7 @@ impl<'a> Player<'a> {
         self.check()?;
         self.stepper.call(node, operation)?;
         self.check()?;
-        self.let_poll(node)
+        self.let_accept_call(node)
     }
 
     pub(super) fn last_elapsed_ms(&self) -> u64 {

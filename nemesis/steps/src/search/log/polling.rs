@@ -1,9 +1,10 @@
 //! Programs that react to input only after a sleep need a short wait after that input. Some sleep in a loop, and look
-//! for all input when they wake up. Others notice input at once, but sleep before they reply to a request.
+//! for all input when they wake up. Others notice input at once, but sleep before they reply to a request,
+//! or leave the calls of clients in a queue until their next heartbeat.
 
 use std::collections::HashMap;
 
-use super::player::Player;
+use super::player::{Player, Standing};
 use crate::content::Content;
 use crate::search::Played;
 use crate::trace::{Message, POLL_MS, SLOW_POLL_MS};
@@ -22,6 +23,8 @@ const SPINNING_TURNS: u64 = 3;
 pub(super) struct Polling {
     /// Whether a node has ever reacted to a message without a wait.
     is_ruled_out: bool,
+    /// Whether a call has ever made a leader send something without a wait.
+    has_prompt_calls: bool,
     samples: usize,
     misses: usize,
     longest_ms: u64,
@@ -128,6 +131,21 @@ impl Player<'_> {
         }
         let to_sender = std::mem::take(&mut counts[from]);
         counts.iter().all(|&count| count < to_sender)
+    }
+
+    /// Lets a node act on the call of the last step. Some leaders append or send it only with their next heartbeat.
+    pub(super) fn let_accept_call(&mut self, node: usize) -> Played {
+        let step = self.now() - 1;
+        self.let_poll(node)?;
+        if self.standings[node] != Standing::Leading {
+            return Ok(());
+        }
+        let has_sent = self.trace().sent_in(step).any(|it| it.from == node);
+        self.pace.polling.has_prompt_calls |= has_sent;
+        if self.pace.polling.has_prompt_calls || self.has_output() {
+            return Ok(());
+        }
+        self.wait(node, self.pace.pulse_ms())
     }
 
     /// Lets a node find the input of the last step.
