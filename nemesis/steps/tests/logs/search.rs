@@ -225,6 +225,17 @@ fn an_isolated_leader_that_queues_calls_gets_the_time_to_append_them() {
 }
 
 #[test]
+fn a_heartbeat_that_coincides_with_a_call_does_not_hide_that_a_leader_queues_calls() {
+    let [.., queues_calls] = HABITS;
+    for seed in 1..=3 {
+        assert!(
+            run(queues_calls.with("stale-match"), seed, false).cost.is_some(),
+            "{seed}"
+        );
+    }
+}
+
+#[test]
 fn the_report_has_the_pace_of_the_program() {
     let [slow, _, _, sleeps, _] = HABITS.map(|style| run(style, 1, false).report.log.unwrap());
     assert!(

@@ -23,8 +23,8 @@ const SPINNING_TURNS: u64 = 3;
 pub(super) struct Polling {
     /// Whether a node has ever reacted to a message without a wait.
     is_ruled_out: bool,
-    /// Whether a call has ever made a leader send something without a wait.
-    has_prompt_calls: bool,
+    /// The calls at leaders without and with an immediate message. A single message may be an overdue heartbeat.
+    calls_at_leaders: [usize; 2],
     samples: usize,
     misses: usize,
     longest_ms: u64,
@@ -141,8 +141,9 @@ impl Player<'_> {
             return Ok(());
         }
         let has_sent = self.trace().sent_in(step).any(|it| it.from == node);
-        self.pace.polling.has_prompt_calls |= has_sent;
-        if self.pace.polling.has_prompt_calls || self.has_output() {
+        self.pace.polling.calls_at_leaders[usize::from(has_sent)] += 1;
+        let [silent, prompt] = self.pace.polling.calls_at_leaders;
+        if prompt >= silent || self.has_output() {
             return Ok(());
         }
         self.wait(node, self.pace.pulse_ms())
