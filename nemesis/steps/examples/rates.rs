@@ -53,6 +53,7 @@ impl Subject {
                 logs::styles::STYLES
                     .into_iter()
                     .chain(logs::styles::HABITS)
+                    .chain([logs::styles::CALLS_IN_TURN])
                     .flat_map(Setup::with_bugs)
                     .map(Subject::Log)
                     .collect(),

@@ -1,5 +1,6 @@
 //! A [`Stepper`] for simulated replicas. It panics if a step is not allowed.
 
+use std::collections::VecDeque;
 use std::fmt::Debug;
 
 use rand::{RngExt, SeedableRng};
@@ -15,7 +16,7 @@ pub struct Machine<P> {
     pub setup: Setup,
     pub now_ms: u64,
     rng: ChaCha8Rng,
-    packets: Vec<(usize, P)>,
+    packets: VecDeque<(usize, P)>,
     /// Each response, with the time from which a timer sends it. 0 sends it at once.
     responses: Vec<(usize, Outcome, u64)>,
 }
@@ -39,7 +40,7 @@ impl<P> Machine<P> {
     }
 
     pub fn send(&mut self, to: usize, packet: P) {
-        self.packets.push((to, packet));
+        self.packets.push_back((to, packet));
     }
 
     pub fn respond(&mut self, call: usize, outcome: Outcome) {
@@ -120,7 +121,7 @@ impl<R: Replica> Cluster<R> {
             setup: self.setup,
             now_ms: self.now_ms / self.setup.slowness(),
             rng: ChaCha8Rng::seed_from_u64(self.seed << 4 | id as u64),
-            packets: Vec::new(),
+            packets: VecDeque::new(),
             responses: Vec::new(),
         };
         (R::start(disk, &mut machine), machine)
@@ -130,31 +131,63 @@ impl<R: Replica> Cluster<R> {
         let (step, (replica, machine)) = (self.trace.steps.len(), &mut self.replicas[node]);
         machine.now_ms = self.now_ms / self.setup.slowness();
         event(replica, machine);
-        for (to, packet) in machine.packets.drain(..) {
-            let connection = match self.setup.transport {
-                Transport::Datagrams => None,
-                Transport::Streams => Some(self.streams[node][to]),
-                Transport::Calls => Some(self.packets.len() as u64),
-            };
-            self.trace.messages.push(Message {
-                from: node,
-                to,
-                text: Some(format!("{packet:?}")),
-                hex: None,
-                bytes: 1,
-                connection,
-                sent: step,
-                copy_of: None,
-                fate: Fate::Held,
-            });
-            self.packets.push(packet);
-        }
         for (call, outcome, _) in machine.responses.extract_if(.., |it| it.2 <= self.now_ms) {
             let call = &mut self.trace.calls[call];
             if call.ended.is_none() {
                 (call.ended, call.outcome) = (Some(step), outcome);
             }
         }
+        self.send_packets(node);
+    }
+
+    fn send_packets(&mut self, node: usize) {
+        while !self.is_blocked(node)
+            && let Some((to, packet)) = self.replicas[node].1.packets.pop_front()
+        {
+            let connection = match self.setup.transport {
+                Transport::Datagrams => None,
+                Transport::Streams => Some(self.streams[node][to]),
+                Transport::Calls => Some(self.packets.len() as u64),
+            };
+            self.send(node, to, packet, connection);
+        }
+    }
+
+    fn send(&mut self, from: usize, to: usize, packet: R::Packet, connection: Option<u64>) {
+        self.trace.messages.push(Message {
+            from,
+            to,
+            text: Some(format!("{packet:?}")),
+            hex: None,
+            bytes: 1,
+            connection,
+            sent: self.trace.steps.len(),
+            copy_of: None,
+            fate: Fate::Held,
+        });
+        self.packets.push(packet);
+    }
+
+    /// Whether a node that calls in turn has an open call. The number of a connection is the index of its request.
+    fn is_blocked(&self, node: usize) -> bool {
+        let messages = &self.trace.messages;
+        let is_open =
+            |it: &Message| it.fate == Fate::Held && messages[it.connection.unwrap() as usize].from == node;
+        self.setup.habit == Habit::CallsInTurn && messages.iter().any(is_open)
+    }
+
+    /// Delivers a request of a node that calls in turn. The response uses the connection of the request.
+    fn serve_call(&mut self, request: usize) {
+        let Message { from, to, .. } = self.trace.messages[request];
+        let (replica, machine) = &mut self.replicas[to];
+        let queued = machine.packets.len();
+        machine.now_ms = self.now_ms;
+        replica.receive(from, self.packets[request].clone(), machine);
+        if let Some((_, response)) = machine.packets.remove(queued) {
+            self.send(to, from, response, Some(request as u64));
+        }
+        self.handle(to, |_, _| {});
+        self.send_packets(from);
     }
 
     fn next_timer_ms(&self, node: usize) -> u64 {
@@ -191,7 +224,12 @@ impl<R: Replica> Cluster<R> {
 
     fn deliver(&mut self, message: usize) {
         self.trace.messages[message].fate = Fate::Delivered(self.trace.steps.len());
-        let Message { from, to, .. } = self.trace.messages[message];
+        let Message {
+            from, to, connection, ..
+        } = self.trace.messages[message];
+        if self.setup.habit == Habit::CallsInTurn && connection == Some(message as u64) {
+            return self.serve_call(message);
+        }
         self.input(to, Input::Packet(from, self.packets[message].clone()));
     }
 
@@ -232,6 +270,7 @@ impl<R: Replica> Cluster<R> {
                 self.streams[message.from][message.to] += 100;
             }
         }
+        (0..self.setup.nodes).for_each(|node| self.send_packets(node));
     }
 
     fn restart(&mut self, node: usize, disk: R::Disk) {

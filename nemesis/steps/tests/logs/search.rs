@@ -5,7 +5,7 @@ use steps::{Outcome, Script, Search, Shortfall, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::{SEARCH_BUDGET, options, run};
-use crate::styles::{HABITS, STYLES, Setup};
+use crate::styles::{CALLS_IN_TURN, HABITS, STYLES, Setup};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {
@@ -231,6 +231,19 @@ fn a_heartbeat_that_coincides_with_a_call_does_not_hide_that_a_leader_queues_cal
         assert!(
             run(queues_calls.with("stale-match"), seed, false).cost.is_some(),
             "{seed}"
+        );
+    }
+}
+
+#[test]
+fn a_leader_that_is_blocked_on_a_peer_is_not_taken_for_one_that_queues_calls() {
+    assert_eq!(run(CALLS_IN_TURN, 1, false).cost, None);
+    for seed in 1..=6 {
+        let run = run(CALLS_IN_TURN.with("longest-log"), seed, false);
+        assert!(
+            run.cost.is_some() && run.report.rounds <= 5,
+            "{seed}: {}",
+            run.report.rounds
         );
     }
 }

@@ -34,6 +34,8 @@ pub enum Habit {
     Sleeps,
     /// A leader takes calls from a queue when its heartbeat is due, and refuses them if it is deposed before.
     QueuesCalls,
+    /// A node sends one request at a time, and waits for its response without a timeout.
+    CallsInTurn,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -97,6 +99,8 @@ pub const HABITS: [Setup; 5] = [
     with_habit("sleeps", Habit::Sleeps),
     with_habit("queues-calls", Habit::QueuesCalls),
 ];
+/// Unlike the other habits, this one stalls while a peer is silent.
+pub const CALLS_IN_TURN: Setup = with_habit("calls-in-turn", Habit::CallsInTurn);
 
 const fn with_habit(name: &'static str, habit: Habit) -> Setup {
     Setup {

@@ -74,6 +74,11 @@ impl Player<'_> {
         Ok(self.pace.blocking.awaits_all)
     }
 
+    /// Whether a node that calls its peers in turn waits for one of them.
+    pub(super) fn is_blocked(&self, node: usize) -> bool {
+        self.pace.blocking.calls_in_turn && self.blocking_message(&[node]).is_some()
+    }
+
     fn has_sent_within(&self, group: &[usize], first_message: usize) -> bool {
         let mut new = self.trace().messages[first_message..].iter();
         new.any(|it| it.from != it.to && group.contains(&it.from) && group.contains(&it.to))

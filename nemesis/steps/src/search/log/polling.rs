@@ -137,7 +137,8 @@ impl Player<'_> {
     pub(super) fn let_accept_call(&mut self, node: usize) -> Played {
         let step = self.now() - 1;
         self.let_poll(node)?;
-        if self.standings[node] != Standing::Leading {
+        // A blocked leader is silent for another reason, and a wait would only lengthen its backlog.
+        if self.standings[node] != Standing::Leading || self.is_blocked(node) {
             return Ok(());
         }
         let has_sent = self.trace().sent_in(step).any(|it| it.from == node);
