@@ -62,12 +62,18 @@ const CALLS_IN_TURN: &str = r#"    node = Node()
     threading.Thread(target=serve, args=[socket.create_server(("127.0.0.1", 6000 + NUMBER))]).start()
 "#;
 
+/// The changes to the descriptor for [`CALLS_IN_TURN`]. Such a node stalls while a peer is silent, and a stall would end the
+/// search after a fixed time.
+const BLOCKING: [(&str, &str); 2] = [
+    ("\"500{index}\"", "'500{index}', '600{index}'"),
+    ("nodes = 3\n", "nodes = 3\ntolerated_failures = 0\n"),
+];
+
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn a_node_that_blocks_on_one_peer_is_steered() {
     let place = Place::new();
-    let ports = ("\"500{index}\"", "'500{index}', '600{index}'");
-    let test = raft(&place, example("raft.py"), &[(MAIN, CALLS_IN_TURN)], &[ports]);
+    let test = raft(&place, example("raft.py"), &[(MAIN, CALLS_IN_TURN)], &BLOCKING);
     place.expect(1, &format!("{test} {SEARCH}"));
     assert!(place.read("steps.json").contains(r#""do":"drop""#));
 }
@@ -101,9 +107,8 @@ const AWAITS_ALL: [(&str, &str); 4] = [
 #[ignore = "needs namespaces, Python"]
 fn a_node_that_awaits_the_responses_of_all_peers_is_steered() {
     let place = Place::new();
-    let ports = ("\"500{index}\"", "'500{index}', '600{index}'");
     let program = changed(example("raft.py"), &[(MAIN, CALLS_IN_TURN)]);
-    let test = raft(&place, program, &AWAITS_ALL, &[ports]);
+    let test = raft(&place, program, &AWAITS_ALL, &BLOCKING);
     place.expect(1, &format!("{test} {SEARCH}"));
     assert!(place.read("steps.json").contains(r#""do":"drop""#));
 }
