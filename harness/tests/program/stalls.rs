@@ -113,18 +113,46 @@ fn a_node_that_timed_faults_leave_down_is_named_with_or_without_a_stall() {
                   signal.signal(15, lambda *_: (open('state.json', 'w'), os._exit(0)))\n";
     let changes = [("COUNT // 2 + 1", "COUNT"), ("    node = Node()\n", damage)];
     let test = tutorial(&place, &changed(fixed_program(), &changes), &example("raft.toml"));
-    let options =
-        "--nemesis partition,terminate --steps on --time-limit 12 --recovery-time 1s --no-shrink --rate 20";
-    let text = place.expect_words(2, &format!("{test} {options} --seed 1"));
+    let options = "--nemesis partition,terminate --recovery-time 1s --no-shrink --rate 20 --seed 1";
+    let text = place.expect_words(2, &format!("{test} {options} --steps on --time-limit 24"));
     assert!(text.contains("The stall, step by step"), "{text}");
     assert!(text.contains("Under timed faults, terminate"), "{text}");
-    place.expect(
-        2,
-        &format!("{test} {} --seed 1", options.replace("steps on", "steps off")),
-    );
+    place.expect(2, &format!("{test} {options} --steps off --time-limit 12"));
     let headline = place.results()["reason"]["sentence"].to_string();
     assert!(
         headline.contains("ended during the start") && headline.contains("JSONDecodeError"),
         "{headline}"
     );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_hook_that_sleeps_causes_neither_a_leap_of_the_clocks_nor_endless_elections() {
+    require(&[NAMESPACES, PYTHON]);
+    let hook = "\n[[node.hook]]\non = 'ready'\ncommand = ['sleep', '4']\n";
+    // The nodes of the Paxos are silent during the hook, and the leader of the Raft sends heartbeats.
+    let checks_clock = [
+        (
+            "def main() -> None:\n",
+            "STARTED = time.monotonic()\ndef main() -> None:\n",
+        ),
+        (
+            "server.accept()\n",
+            "server.accept()\n        assert time.monotonic() - STARTED < 86400\n",
+        ),
+    ];
+    let checks_term = [(
+        "\"candidate in term\", self.term)",
+        "\"candidate\"); assert self.term < 15",
+    )];
+    for (name, program) in [
+        ("paxos", changed(example("paxos.py"), &checks_clock)),
+        ("raft", changed(fixed_program(), &checks_term)),
+    ] {
+        let place = Place::new();
+        place.write(&format!("{name}.py"), &program);
+        let descriptor = place.write("system.toml", &(example(&format!("{name}.toml")) + hook));
+        let steps = place.write("wait.json", r#"{"steps": [{"do": "wait", "node": "n1"}]}"#);
+        place.expect(0, &format!("test {descriptor} --schedule {steps}"));
+    }
 }

@@ -35,6 +35,8 @@ const STUCK_PERIODS: u32 = 10;
 const HELD_START_PERIODS: u32 = 2;
 /// The most time that passes at once for a node that sleeps before it is ready.
 const START_SLEEP_MAX: Duration = Duration::from_secs(1);
+/// The limit to which the pauses of a silent start grow. A hook may sleep in true time for hundreds of pauses.
+const START_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// After their start, the nodes get this many periods without faults to connect and to elect a leader.
 const WARM_UP_PERIODS: u32 = 10;
 const WARM_UP_MIN: Duration = Duration::from_secs(1);
@@ -237,10 +239,12 @@ impl<'a> Nodes<'a> {
     ///
     /// A node may sleep before it is ready. So time passes whenever everything has been idle for longer than the pause
     /// between two readiness probes. The amount does not depend on the speed of the machine, so a replay repeats it.
+    /// The pauses grow only while no message arrives. Followers would otherwise time out in every pause, and a hook
+    /// would never find a leader.
     fn start<T>(&mut self, start: impl Future<Output = T>, node: Option<usize>) -> Result<T> {
         let starting = node.map_or(0..self.logs.len(), |node| node..node + 1);
         let period = self.cluster.system().node.ready.stepped_interval + START_MARGIN;
-        let (mut idle, mut passed) = (Duration::ZERO, Duration::ZERO);
+        let (mut idle, mut passed, mut silence) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
         let (mut last_check, mut idle_periods) = (Instant::now(), 0);
         let mut start = std::pin::pin!(start);
         Handle::current().block_on(async {
@@ -259,8 +263,9 @@ impl<'a> Nodes<'a> {
                     idle += START_POLL_PAUSE;
                     if node.is_none() {
                         self.network.release_control();
-                        if !self.is_cold || passed >= HELD_START_PERIODS * period {
-                            self.deliver_new();
+                        let delivers = !self.is_cold || passed >= HELD_START_PERIODS * period;
+                        if delivers && self.deliver_new() {
+                            silence = Duration::ZERO;
                         }
                     }
                 }
@@ -277,9 +282,9 @@ impl<'a> Nodes<'a> {
                         .filter_map(|node| self.clocks.next_timer(node))
                         .min();
                     let sleep = timer.unwrap_or_default().min(4 * passed).min(START_SLEEP_MAX);
-                    let pause = period.max(passed / 4).max(sleep);
+                    let pause = period.max((silence / 4).min(START_PAUSE_MAX)).max(sleep);
                     idle_periods = 0;
-                    (idle, passed) = (Duration::ZERO, passed + pause);
+                    (idle, passed, silence) = (Duration::ZERO, passed + pause, silence + pause);
                     self.advance(pause);
                     self.clocks.wake(starting.clone());
                 }
