@@ -29,7 +29,7 @@ mod decrees {
 use std::process::ExitCode;
 
 use decrees::style::{Bug, Style};
-use logs::styles::Setup;
+use logs::styles::{CALLS_IN_TURN, EARLY_LEADER, SILENT_RIVALS, Setup};
 use steps::{Script, Search, Stepper, Trace};
 
 /// About as many rounds as a default run has.
@@ -53,7 +53,7 @@ impl Subject {
                 logs::styles::STYLES
                     .into_iter()
                     .chain(logs::styles::HABITS)
-                    .chain([logs::styles::CALLS_IN_TURN])
+                    .chain([CALLS_IN_TURN, SILENT_RIVALS, EARLY_LEADER])
                     .flat_map(Setup::with_bugs)
                     .map(Subject::Log)
                     .collect(),

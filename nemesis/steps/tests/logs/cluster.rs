@@ -262,6 +262,17 @@ impl<R: Replica> Cluster<R> {
         node
     }
 
+    /// Lets a node win an election that the trace does not show.
+    fn elect_unseen(&mut self, node: usize) {
+        self.now_ms = self.next_timer_ms(node);
+        self.fire_overdue_timers(node);
+        while let Some(message) = self.trace.messages.iter().position(|it| it.fate == Fate::Held) {
+            self.deliver(message);
+        }
+        self.trace.messages.clear();
+        self.packets.clear();
+    }
+
     /// Loses the held messages that pass a test, and ends their streams.
     fn lose(&mut self, test: impl Fn(usize, &Message) -> bool) {
         for (index, message) in self.trace.messages.iter_mut().enumerate() {
@@ -321,6 +332,9 @@ impl<R: Replica> Stepper for Cluster<R> {
             starts_cold: true,
             ..Trace::default()
         };
+        if self.setup.habit == Habit::EarlyLeader {
+            self.elect_unseen(self.seed as usize % nodes);
+        }
         Ok(())
     }
 

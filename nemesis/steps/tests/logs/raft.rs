@@ -546,7 +546,11 @@ impl Replica for Raft {
         if matches!(body, Body::Ask { is_trial: false, .. }) && self.has_embargo(m) {
             return;
         } else if term > self.state.term && !is_proposed {
+            let is_rival = self.role == Role::Candidate && matches!(body, Body::Ask { .. });
             self.follow(term, false, m);
+            if is_rival && m.setup.habit == Habit::SilentRivals {
+                return;
+            }
         }
         match (m.setup.bug, &mut body) {
             ("stale-vote", Body::Vote { is_trial: false, .. })

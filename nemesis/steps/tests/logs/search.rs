@@ -5,7 +5,7 @@ use steps::{Outcome, Script, Search, Shortfall, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::{SEARCH_BUDGET, options, run};
-use crate::styles::{CALLS_IN_TURN, HABITS, STYLES, Setup};
+use crate::styles::{CALLS_IN_TURN, EARLY_LEADER, HABITS, SILENT_RIVALS, STYLES, Setup};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {
@@ -245,6 +245,22 @@ fn a_leader_that_is_blocked_on_a_peer_is_not_taken_for_one_that_queues_calls() {
             "{seed}: {}",
             run.report.rounds
         );
+    }
+}
+
+#[test]
+fn few_rounds_end_without_a_leader_even_if_the_first_election_often_fails() {
+    for style in [SILENT_RIVALS, EARLY_LEADER] {
+        let mut cluster = Cluster::<Raft>::new(style, 1, 10 * SEARCH_BUDGET);
+        let mut search = Search::new(options(style), 1);
+        search.end_progress_checks();
+        let mut without_calls = 0;
+        for _ in 0..200 {
+            search.run_round(&mut cluster).unwrap();
+            assert!(!cluster.trace().has_finding(), "{}", style.name);
+            without_calls += usize::from(cluster.trace().calls.is_empty());
+        }
+        assert!(without_calls <= 45, "{}: {without_calls}", style.name);
     }
 }
 

@@ -36,6 +36,10 @@ pub enum Habit {
     QueuesCalls,
     /// A node sends one request at a time, and waits for its response without a timeout.
     CallsInTurn,
+    /// A candidate steps down for a later candidate, but does not respond.
+    SilentRivals,
+    /// The nodes elect a leader before the first step.
+    EarlyLeader,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -101,6 +105,12 @@ pub const HABITS: [Setup; 5] = [
 ];
 /// Unlike the other habits, this one stalls while a peer is silent.
 pub const CALLS_IN_TURN: Setup = with_habit("calls-in-turn", Habit::CallsInTurn);
+/// With these habits, the first election of a round often fails.
+pub const SILENT_RIVALS: Setup = Setup {
+    timers: Timers::BeforeInput,
+    ..with_habit("silent-rivals", Habit::SilentRivals)
+};
+pub const EARLY_LEADER: Setup = with_habit("early-leader", Habit::EarlyLeader);
 
 const fn with_habit(name: &'static str, habit: Habit) -> Setup {
     Setup {

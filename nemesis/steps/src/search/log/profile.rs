@@ -16,6 +16,8 @@ use crate::trace::{Action, Trace};
 const SAMPLES_MIN: usize = 3;
 /// The most rounds that look for a sign of victory.
 const SIGN_TRIALS_MAX: usize = 3;
+/// The further attempts of each election, in a system whose elections also fail by chance.
+const EXTRA_ATTEMPTS: usize = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct Profile {
@@ -30,6 +32,8 @@ pub(super) struct Profile {
     /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
     pub(super) has_had_long_fill: bool,
     pub(super) has_early_snapshots: bool,
+    /// Whether an election has failed that nothing should have prevented.
+    pub(super) has_unreliable_elections: bool,
     /// How many calls at a follower were not refused, and how many were.
     calls_at_followers: [usize; 2],
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
@@ -134,7 +138,7 @@ impl Profile {
 
     /// The methods of the attempts of an election. A candidate with an old term needs one attempt to learn that.
     pub(super) fn methods(&self, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Method> {
-        match self.usual_method().unwrap_or((Method::Timeout, 1)) {
+        let mut methods = match self.usual_method().unwrap_or((Method::Timeout, 1)) {
             (Method::Open, attempts) => vec![Method::Open; attempts + 2],
             (Method::VotersFirst(_), 2..) => vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3],
             (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
@@ -142,7 +146,11 @@ impl Profile {
             }
             (Method::Timeout, 1) => vec![Method::Timeout, Method::TwoTimeouts],
             _ => vec![Method::Timeout, Method::Timeout, Method::TwoTimeouts],
+        };
+        if self.has_unreliable_elections {
+            methods.extend([Method::Timeout; EXTRA_ATTEMPTS]);
         }
+        methods
     }
 
     /// Learns from an election of a survey. Only the first election of a round is easier than others.

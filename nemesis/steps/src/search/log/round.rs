@@ -275,7 +275,21 @@ impl<'a> Round<'a> {
                 .filter(|_| is_late && self.chance(0.2)),
             ..self.election(group, methods, self.profile.broadcasts())
         };
-        self.hold(election)
+        match self.hold(election)? {
+            None if self.ledger.reigns.is_empty() => self.repeat_first_election(group),
+            leader => Ok(leader),
+        }
+    }
+
+    /// No log lags in the first election of a round. If that election fails, then either the candidate has led since the
+    /// start of the nodes, or elections fail by chance, for example because the voters time out too.
+    fn repeat_first_election(&mut self, group: &[usize]) -> Played<Option<usize>> {
+        if let Some(leader) = self.hold(self.election(group, vec![Method::Held], None))? {
+            return Ok(Some(leader));
+        }
+        self.profile.has_unreliable_elections = true;
+        let methods = self.profile.methods(&self.player.pace, self.rng);
+        self.hold(self.election(group, methods, self.profile.broadcasts()))
     }
 
     /// Holds an election, and returns the winner.
