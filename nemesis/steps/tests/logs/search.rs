@@ -1,6 +1,6 @@
 //! What the search finds, reports and shrinks.
 
-use steps::{Outcome, Script, Search, Shortfall, Stepper};
+use steps::{Call, Outcome, Script, Search, Shortfall, Stepper};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
@@ -210,18 +210,22 @@ fn slow_and_lazy_programs_reach_the_plans_that_need_an_exact_moment() {
     }
 }
 
-#[test]
-fn an_isolated_leader_that_queues_calls_gets_the_time_to_append_them() {
-    let [.., queues_calls] = HABITS;
+/// The first plan finds `longest-log` if an isolated leader appends the entries of its calls.
+fn assert_first_plan_finds_longest_log(style: Setup) {
     for seed in 1..=6 {
-        // The first plan needs such entries.
-        let run = run(queues_calls.with("longest-log"), seed, false);
+        let run = run(style.with("longest-log"), seed, false);
         assert!(
             run.cost.is_some() && run.report.rounds <= 5,
             "{seed}: {}",
             run.report.rounds
         );
     }
+}
+
+#[test]
+fn an_isolated_leader_that_queues_calls_gets_the_time_to_append_them() {
+    let [.., queues_calls] = HABITS;
+    assert_first_plan_finds_longest_log(queues_calls);
 }
 
 #[test]
@@ -238,29 +242,22 @@ fn a_heartbeat_that_coincides_with_a_call_does_not_hide_that_a_leader_queues_cal
 #[test]
 fn a_leader_that_is_blocked_on_a_peer_is_not_taken_for_one_that_queues_calls() {
     assert_eq!(run(CALLS_IN_TURN, 1, false).cost, None);
-    for seed in 1..=6 {
-        let run = run(CALLS_IN_TURN.with("longest-log"), seed, false);
-        assert!(
-            run.cost.is_some() && run.report.rounds <= 5,
-            "{seed}: {}",
-            run.report.rounds
-        );
-    }
+    assert_first_plan_finds_longest_log(CALLS_IN_TURN);
 }
 
 #[test]
-fn few_rounds_end_without_a_leader_even_if_the_first_election_often_fails() {
-    for style in [SILENT_RIVALS, EARLY_LEADER] {
+fn most_rounds_have_a_successful_call_even_if_the_first_election_often_fails() {
+    for (style, limit) in [(SILENT_RIVALS, 90), (EARLY_LEADER, 40)] {
         let mut cluster = Cluster::<Raft>::new(style, 1, 10 * SEARCH_BUDGET);
         let mut search = Search::new(options(style), 1);
         search.end_progress_checks();
-        let mut without_calls = 0;
+        let mut without_success = 0;
         for _ in 0..200 {
             search.run_round(&mut cluster).unwrap();
             assert!(!cluster.trace().has_finding(), "{}", style.name);
-            without_calls += usize::from(cluster.trace().calls.is_empty());
+            without_success += usize::from(!cluster.trace().calls.iter().any(Call::is_ok));
         }
-        assert!(without_calls <= 45, "{}: {without_calls}", style.name);
+        assert!(without_success <= limit, "{}: {without_success}", style.name);
     }
 }
 
