@@ -6,7 +6,7 @@
 FROM docker.io/library/rust:1.95-slim AS build
 WORKDIR /src
 COPY . .
-RUN cargo build --release --locked -p harness --config 'profile.release.package.harness.opt-level="s"'
+RUN cargo build --release --locked -p harness
 
 FROM docker.io/library/debian:stable-slim AS base
 # The examples of the tutorials need Python.

@@ -39,10 +39,10 @@ jobs:
         run: |
           sudo apt-get update
           sudo apt-get install -y strace
-      # The test of hashicorp/raft is written for the library of Debian 12, so only .ci/run has it.
+      # The tests of libraries are written for the versions of Debian 12, so only .ci/run has them.
       - name: Run the live tests of stepped rounds
         run: |
-          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: stepped_settings:: habits:: logs:: resets:: search:: stalls:: stories:: --skip hashicorp
+          cargo test --workspace --no-fail-fast --test program --test faults -- --ignored stepped:: --skip hashicorp --skip libraries::
       - name: Compare the libraries' APIs with their release
         run: .ci/api/check.py --workspace
       - name: Use each library outside the workspace

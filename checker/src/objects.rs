@@ -17,6 +17,7 @@ pub mod recorded;
 pub mod rollback;
 pub mod stop;
 pub mod tally;
+pub mod visibility;
 
 // The check of one key.
 pub mod check;
@@ -28,6 +29,7 @@ pub mod job;
 
 // The verdict on all keys, and the explanation of its violations.
 mod algorithms;
+mod cause;
 mod findings;
 mod initial;
 mod keys;

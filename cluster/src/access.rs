@@ -2,6 +2,7 @@
 //! environment variables for programs, and the generated certificates.
 
 use crate::error::{Context, Error, failure};
+use crate::kernel::trace::Tracing;
 use crate::network::Network;
 use crate::threads::lock;
 use descriptor::text_file::read_text;
@@ -22,6 +23,7 @@ pub struct Access {
     pub connector: Connector,
     tls_variables: Variables,
     login_variables: Mutex<Variables>,
+    pub(crate) tracing: Mutex<Option<Tracing>>,
 }
 
 /// Environment variables without their prefix. A variable without a value is not set.
@@ -35,6 +37,11 @@ impl Access {
         variables
             .filter_map(|(name, value)| Some((format!("HARNESS_{name}"), value.clone()?)))
             .collect()
+    }
+
+    /// How client programs, probes and hooks get into the private view of the files, while the nodes have one.
+    pub fn tracing(&self) -> Option<Tracing> {
+        lock(&self.tracing).clone()
     }
 
     /// Applies `[node.login]`. There is no login until the hooks have captured all its values.
@@ -128,6 +135,7 @@ pub(crate) fn create(
             connector: Connector::new(tls, None),
             tls_variables: variables,
             login_variables: Mutex::default(),
+            tracing: Mutex::default(),
         }
     };
     Ok(layout.iter().map(access).collect())

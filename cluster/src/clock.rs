@@ -7,7 +7,7 @@
 //! ([`Clock::measure`]), and the mechanism reports whether the node has read the clock at all
 //! ([`ClockReading::node_read_clock`]).
 //!
-//! Read next: `setting` for the arithmetic, `vdso` for the way into the node's programs, `faketime` for the
+//! Read next: `clock_setting` for the arithmetic, `vdso` for the way into the node's programs, `faketime` for the
 //! fallback, `mechanism` for the choice between them, `strobe` for a clock that jumps back and forth,
 //! `stopped` for the stopped clocks of a cluster.
 
@@ -15,21 +15,21 @@ mod driver;
 mod faketime;
 mod mechanism;
 mod probe;
-mod setting;
 pub(crate) mod stopped;
 mod strobe;
 mod vdso;
 
+pub use crate::clock_setting::ClockScope;
 pub(crate) use mechanism::Mechanism;
-pub(crate) use vdso::{observer::Observer, resumed::ResumedClock};
+pub(crate) use vdso::resumed::ResumedClock;
 
+use crate::clock_setting::Setting;
 use crate::error::{Context, Error, Missing, failure};
 use crate::kernel::trace::Tracing;
 use crate::threads::{lock, run_blocking};
 use descriptor::{CommandLine, SharedDirectory};
 use driver::Driver;
 use history::fault::ClockEffect;
-use setting::Setting;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -41,15 +41,6 @@ const NS_IN_MS: i128 = 1_000_000;
 /// A command that begins with these words keeps the true time. They remove libfaketime, and mean the same for
 /// the vDSO.
 const EXEMPTION: [&str; 3] = ["env", "-u", "LD_PRELOAD"];
-
-/// The clocks that the faults of a run can change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
-pub enum ClockScope {
-    /// Only the time of day.
-    Wall,
-    /// Also the monotonic clock. Every wait with a timeout then passes through the node's tracer.
-    WallAndMonotonic,
-}
 
 /// A measurement of a clock's offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

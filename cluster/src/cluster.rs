@@ -9,7 +9,7 @@
 //! fault.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
-//! and `recording` for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
+//! and `private_files` for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
 //! where a node runs.
 
 mod database;
@@ -22,10 +22,10 @@ mod node;
 mod outcome;
 mod pause;
 mod primary;
+mod private_files;
 mod programs;
 mod proposers;
 mod readiness;
-mod recording;
 mod rejections;
 mod reset;
 mod start;
@@ -47,6 +47,7 @@ use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
 use crate::network::Network;
+use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use descriptor::{NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
@@ -110,9 +111,14 @@ struct Shared {
     is_set_up: AtomicBool,
     /// Whether [`Cluster::finish_setup`] has succeeded.
     is_setup_finished: AtomicBool,
-    recording: Mutex<Option<recording::Recording>>,
+    private_files: Mutex<Option<private_files::PrivateFiles>>,
+    node_files: Arc<NodeFiles>,
+    /// Held for reading by each start of several nodes, which goes on even if its caller has given up.
+    starts: Arc<tokio::sync::RwLock<()>>,
     /// The threads of the harness and its descendants.
     activity: Mutex<crate::process::Activity>,
+    /// See [`Cluster::repeat_readiness_probes`].
+    next_probe: tokio::sync::Notify,
 }
 
 impl Cluster {
@@ -129,13 +135,14 @@ impl Cluster {
         let mut start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
         proposers::exclude(&mut start_groups, &spec.system, &layout);
         let network = Arc::new(spec.site.start_network(&spec.system, &layout, spec.seed)?);
-        let nodes = (1..)
+        let nodes: Vec<Node> = (1..)
             .zip(access::create(&spec.system, &layout, &network, &dir)?)
             .map(|(number, access)| {
                 Node::new(&spec, &dir, &network, &layout, number, access, &create_machine)
             })
             .collect::<Result<_, _>>()?;
         drop(create_machine);
+        let node_files = Arc::new(NodeFiles::new(nodes.iter().map(|node| node.dir.join("data"))));
         let (exit_sender, exits) = unbounded_channel();
         let shared = Arc::new(Shared {
             spec,
@@ -146,8 +153,11 @@ impl Cluster {
             exit_sender,
             is_set_up: AtomicBool::new(false),
             is_setup_finished: AtomicBool::new(false),
-            recording: Mutex::default(),
+            private_files: Mutex::default(),
+            node_files,
+            starts: Arc::default(),
             activity: Mutex::default(),
+            next_probe: tokio::sync::Notify::new(),
         });
         shared.reset_hooks();
         Ok(Cluster {
@@ -172,11 +182,24 @@ impl Cluster {
     pub async fn start_together(&self, nodes: &[String]) -> Vec<(String, Result<Started, StartError>)> {
         let indices: Vec<usize> = nodes.iter().filter_map(|node| self.index_of(node)).collect();
         let shared = Arc::clone(&self.shared);
-        let results = run_to_completion(async move { shared.start_together(indices).await }).await;
+        let guard = Arc::clone(&shared.starts).read_owned().await;
+        let results = run_to_completion(async move {
+            let _guard = guard;
+            shared.start_together(indices).await
+        })
+        .await;
         let named = results
             .into_iter()
             .map(|(index, result)| (self.nodes()[index].clone(), result));
         named.collect()
+    }
+
+    /// Whether a socket is bound to a port of the node at this position in [`Cluster::nodes`].
+    pub fn has_occupied_port(&self, node: usize) -> bool {
+        let node = &self.shared.nodes[node];
+        self.shared
+            .network
+            .has_occupied_port(&node.name, &node.info.ports)
     }
 
     /// The start groups, in startup order. The nodes of a group start together, and must be ready before the

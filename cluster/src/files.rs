@@ -2,28 +2,101 @@
 
 use crate::error::{Error, failure};
 use crate::sandbox;
+use nix::sys::statfs::{FUSE_SUPER_MAGIC, statfs};
+use nix::unistd::{Whence, lseek};
 use sha2::{Digest, Sha256};
-use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
+use std::fs::{File, Metadata, Permissions};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
 
-/// Deletes everything in a directory and syncs it, so that the deletion survives a power failure.
-pub fn clear_dir(dir: &Path) -> io::Result<()> {
-    for entry in std::fs::read_dir(dir)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            std::fs::remove_dir_all(entry.path())?;
-        } else {
-            std::fs::remove_file(entry.path())?;
-        }
+/// Replaces a symbolic link that a program has put in the place of one of the run's directories. Emptying the directory
+/// would otherwise delete the user's files.
+///
+/// # Errors
+/// If the link cannot be replaced.
+pub fn ensure_dir(dir: &Path) -> io::Result<()> {
+    if dir.is_symlink() {
+        std::fs::remove_file(dir)?;
+        std::fs::create_dir(dir)?;
     }
-    File::open(dir)?.sync_all()
+    Ok(())
+}
+
+/// Deletes a file, or a directory with its content. Follows no symbolic link.
+pub fn remove(path: &Path) -> io::Result<()> {
+    if path.symlink_metadata()?.is_dir() {
+        std::fs::remove_dir_all(path)
+    } else {
+        std::fs::remove_file(path)
+    }
+}
+
+/// Deletes everything in a directory. On a simulated disk, the deletion survives a power failure.
+pub fn clear_dir(dir: &Path) -> io::Result<()> {
+    ensure_dir(dir)?;
+    for entry in std::fs::read_dir(dir)? {
+        remove(&entry?.path())?;
+    }
+    // On a real disk, the syncs of all clusters would wait for each other.
+    if statfs(dir).is_ok_and(|it| it.filesystem_type() != FUSE_SUPER_MAGIC) {
+        Ok(())
+    } else {
+        File::open(dir)?.sync_all()
+    }
+}
+
+/// The readable entries below a directory, with relative paths, parents first. Follows no symbolic link.
+pub fn walk(dir: &Path) -> impl Iterator<Item = (PathBuf, Metadata)> + use<> {
+    let (dir, mut pending) = (dir.to_owned(), vec![PathBuf::new()]);
+    let list_next = move || {
+        let parent = pending.pop()?;
+        let entries = dir.join(&parent).read_dir().into_iter().flatten().flatten();
+        let entries =
+            Vec::from_iter(entries.filter_map(|it| Some((parent.join(it.file_name()), it.metadata().ok()?))));
+        pending.extend(
+            entries
+                .iter()
+                .filter(|(_, it)| it.is_dir())
+                .map(|(path, _)| path.clone()),
+        );
+        Some(entries)
+    };
+    std::iter::from_fn(list_next).flatten()
+}
+
+/// Copies a file to a new path, and creates the directories for it. Keeps the holes of core dumps and logs.
+pub fn copy_sparse(mut from: File, to: &Path) -> io::Result<()> {
+    to.parent().map(std::fs::create_dir_all).transpose()?;
+    let (metadata, mut copy, mut end) = (from.metadata()?, File::create_new(to)?, 0);
+    copy.set_permissions(Permissions::from_mode(metadata.mode() & 0o777 | 0o600))?;
+    // Seeking fails if only a hole remains.
+    while (end as u64) < metadata.len()
+        && let Ok(start) = lseek(&from, end, Whence::SeekData)
+    {
+        end = lseek(&from, start, Whence::SeekHole)?;
+        from.seek(SeekFrom::Start(start as u64))?;
+        copy.seek(SeekFrom::Start(start as u64))?;
+        io::copy(&mut (&from).take((end - start) as u64), &mut copy)?;
+    }
+    copy.set_len(metadata.len())
+}
+
+/// A path that leads to an open file.
+pub fn path_of(file: &impl AsRawFd) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }
 
 /// Writes a file below `data` and syncs it and its parent directories, so that it survives a power failure
 /// even if the node never syncs.
 pub fn write_durably(path: &Path, content: &str, data: &Path) -> io::Result<()> {
     let below = path.strip_prefix(data).map_err(io::Error::other)?;
+    if data.is_symlink() {
+        return Err(io::Error::other(
+            "the node has replaced {data} with a symbolic link",
+        ));
+    }
     // The node may have created symlinks there, which must not lead out of `data`.
     sandbox::write_in(data, &Path::new("/").join(below), content)?;
     let parents = below.ancestors().skip(1);

@@ -190,7 +190,7 @@ pub struct NamespaceEntry {
 }
 
 /// The id maps of a user namespace, in the format of the kernel (user_namespaces(7)).
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct UserMaps {
     /// Content of `uid_map`.
     pub users: String,
@@ -323,6 +323,23 @@ pub fn isolate(command: &mut Command, entry: Option<NamespaceEntry>, parent: Opt
     unsafe { command.pre_exec(prepare) };
 }
 
+/// Makes the process of a command enter a mount namespace, and find its working directory there.
+fn enter_mounts(command: &mut Command, mounts: Arc<OwnedFd>) {
+    let dir = std::env::current_dir().unwrap_or_default();
+    let dir = dir.join(command.get_current_dir().unwrap_or(&dir));
+    let dir = CString::new(dir.into_os_string().into_encoded_bytes()).unwrap_or_default();
+    let enter = move || Ok(setns(&mounts, CloneFlags::CLONE_NEWNS).and_then(|()| chdir(dir.as_c_str()))?);
+    // SAFETY: between fork and exec the closure only makes system calls; it neither allocates nor locks.
+    unsafe { command.current_dir("/").pre_exec(enter) };
+}
+
+/// Gives a file an extended attribute without a value.
+pub fn set_attribute(file: &File, name: &CStr) -> Result<(), Errno> {
+    // SAFETY: the descriptor is open, the name is a C string, and a value of size zero is not read.
+    Errno::result(unsafe { libc::fsetxattr(file.as_raw_fd(), name.as_ptr(), c"".as_ptr().cast(), 0, 0) })
+        .map(drop)
+}
+
 /// Lets the process of a command inherit one further descriptor. Call it after [`isolate`].
 pub fn pass_descriptor(command: &mut Command, descriptor: RawFd) {
     // SAFETY: between fork and exec the closure only makes a system call, which takes only integers.
@@ -341,19 +358,6 @@ pub fn lack_input(descriptors: impl Iterator<Item = RawFd>) -> bool {
     // SAFETY: the pointer is to this many live requests. The call changes no file, so it need not own any.
     requests.is_empty()
         || unsafe { libc::poll(requests.as_mut_ptr(), requests.len() as libc::nfds_t, 0) } == 0
-}
-
-/// Whether any process has this file open for writing. False if the kernel does not say, as for another user's file.
-pub fn has_writer(file: File) -> bool {
-    const F_SETSIG: libc::c_int = 10;
-    // SAFETY: both commands below take only integers.
-    let set =
-        |command, value: libc::c_int| Errno::result(unsafe { libc::fcntl(file.as_raw_fd(), command, value) });
-    // A writer that arrives during the lease raises a signal. SIGIO would end this process, and SIGURG is ignored.
-    let leased = set(F_SETSIG, libc::SIGURG).and_then(|_| set(libc::F_SETLEASE, libc::F_RDLCK));
-    // A child that is being started may share the file, so closing the file is not enough.
-    let _ = set(libc::F_SETLEASE, libc::F_UNLCK);
-    leased == Err(Errno::EAGAIN)
 }
 
 /// Gives the process of a command a network with only a loopback interface, unless the machine refuses namespaces.

@@ -28,14 +28,17 @@
 mod access;
 mod capabilities;
 pub mod clock;
+mod clock_setting;
 pub mod cluster;
 mod error;
+mod file_kinds;
 mod files;
 pub mod hosts;
 mod kernel;
 pub mod log;
 pub mod machine;
 pub mod network;
+mod node_files;
 mod pod;
 pub mod probe;
 pub mod process;
@@ -43,7 +46,9 @@ mod procfs;
 pub mod sandbox;
 mod site;
 mod threads;
-mod undo;
+mod tracer;
+mod view;
+pub mod worker;
 
 pub use access::Access;
 pub use capabilities::{Capabilities, Need};
@@ -53,14 +58,16 @@ pub use cluster::{
     ReadinessError, Resumed, SlowStart, StartError, Started, StoppedClocks, Terminated, Tick, UnexpectedExit,
 };
 pub use error::{Error, Missing};
-pub use files::digest;
+pub use files::{digest, ensure_dir};
 pub use hosts::{HostList, Hosts};
 pub use log::{LogMatch, LogStream, LogWatch};
 pub use machine::remote::capabilities::RemoteCapabilities;
 pub use machine::{NodeBreakpoint, NodeClock, NodeDisk};
 pub use network::{Backend, LinkCounters, LinkRule, Network, RuleCounters, RuleId};
+pub use node_files::NodeFiles;
 pub use process::reaper;
 /// Pattern that [`Cluster::watch_log`] looks for in the lines of a log.
 pub use regex::bytes::Regex as LinePattern;
 pub use sandbox::{SandboxError, Side};
 pub use site::{Placement, Site};
+pub use view::{View, ViewError, ViewLayout};

@@ -69,6 +69,11 @@ pub(crate) trait Machine: Debug + Send + Sync {
         Ok(())
     }
 
+    /// Shows later processes the files of this mount namespace, or else the real files. The node must be down.
+    fn use_view(&self, _mounts: Option<Arc<OwnedFd>>) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Starts a process of the node. Must be called within a runtime.
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process>;
 
@@ -89,6 +94,11 @@ pub(crate) trait Machine: Debug + Send + Sync {
 
     /// The adjustable clock, if the run has such clocks.
     fn clock(&self) -> Option<&dyn NodeClock> {
+        None
+    }
+
+    /// The `TMPDIR` of a local node without a private `/tmp`.
+    fn temporary_dir(&self) -> Option<&Path> {
         None
     }
 

@@ -26,7 +26,7 @@ mod supervisor;
 mod tagged;
 mod tree;
 
-pub(crate) use activity::{Activity, Extent, Roots};
+pub(crate) use activity::{Activity, Extent, Roots, ignore_in_idle_test};
 pub use exit::{End, Exit, describe_status, ending};
 pub use load::ThreadTimes;
 pub(crate) use pause::ProcessCount;

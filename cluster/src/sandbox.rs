@@ -28,7 +28,7 @@ pub(crate) use host_name::HostName;
 pub use identity::Ids;
 pub(crate) use identity::{Identity, has_other_users, maps_of_user};
 pub(crate) use namespaces::{Files, Namespaces};
-pub(crate) use private::{Needs, SHARED_MEMORY, hidden_path, mount_own_shared_memory};
+pub(crate) use private::{Needs, SHARED_MEMORY, bind, hidden_path, mount_memory, mount_own_shared_memory};
 pub use root::path_in_image;
 pub(crate) use root::{Root, write_in};
 
@@ -53,7 +53,7 @@ pub(crate) const NAMESPACES: CloneFlags = CloneFlags::CLONE_NEWUSER
     .union(CloneFlags::CLONE_NEWNET);
 
 /// A placeholder for an unused argument of `mount`.
-const NONE: Option<&str> = None;
+pub(crate) const NONE: Option<&str> = None;
 
 static INSIDE: AtomicBool = AtomicBool::new(false);
 static HAS_SEPARATE_MOUNTS: AtomicBool = AtomicBool::new(false);
@@ -132,7 +132,10 @@ pub fn is_inside() -> bool {
 /// thread exists.
 ///
 /// An unprivileged user needs a user namespace for that, and keeps the same ID in it.
-pub(crate) fn separate_mounts() -> std::io::Result<()> {
+///
+/// # Errors
+/// If the machine refuses a namespace.
+pub fn separate_mounts() -> std::io::Result<()> {
     let (user, group) = (geteuid(), getegid());
     if !user.is_root() {
         unshare(CloneFlags::CLONE_NEWUSER)?;
@@ -143,6 +146,8 @@ pub(crate) fn separate_mounts() -> std::io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS)?;
     // The machine's mounts propagate into this namespace, but not the other way.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
+    // Later mounts must also reach the namespaces that are made from this namespace.
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
     HAS_SEPARATE_MOUNTS.store(true, Ordering::Release);
     Ok(())
 }
@@ -184,13 +189,18 @@ pub(crate) fn set_up_mounts() -> nix::Result<()> {
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE)?;
     // Disks that are mounted here later must also appear in the mount namespaces of nodes.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
+    mount_proc();
+    Ok(())
+}
+
+/// Mounts a `/proc` for the PID namespace of this process.
+pub(crate) fn mount_proc() {
     // This fails where parts of /proc are hidden, as in most containers. The machine's /proc then stays
     // mounted; the harness supports both cases.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     if let Err(error) = mount(Some("proc"), "/proc", Some("proc"), flags, NONE) {
         tracing::debug!("keeping the machine's /proc: {error}");
     }
-    Ok(())
 }
 
 /// Enables the loopback interface of the calling thread's network namespace.

@@ -1,5 +1,6 @@
 //! Helpers for locks and blocking work.
 
+use std::io;
 use std::sync::{Mutex, MutexGuard};
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -30,5 +31,13 @@ pub fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync)
         results
             .map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
             .collect()
+    })
+}
+
+/// Runs a closure on a new thread, which ends with it.
+pub fn on_new_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    std::thread::scope(|scope| {
+        let result = std::thread::Builder::new().spawn_scoped(scope, work)?.join();
+        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }

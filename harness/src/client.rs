@@ -62,6 +62,8 @@ pub struct Client {
     node: String,
     ip: String,
     process: u64,
+    /// The distance to the number of the client's next process.
+    process_step: u64,
     protocol: Box<dyn Protocol>,
     tap: Tap,
     workload: WorkloadState,
@@ -94,6 +96,7 @@ impl Client {
             node: node.to_owned(),
             ip: ip.to_owned(),
             process: number,
+            process_step: spec.clients,
             protocol,
             tap: Tap::new(spec.keeps_exchanges),
             workload: WorkloadState::default(),
@@ -161,7 +164,7 @@ impl Client {
             // The client was killed, so it restarts without state.
             self.ends = ends;
             self.workload.restart();
-            self.process += self.spec.clients;
+            self.process += self.process_step;
         }
         opened
     }
@@ -187,7 +190,7 @@ impl Client {
         self.last_result = (kind == EventType::Ok).then(|| value.clone());
         self.spec.recorder.complete(pending, kind, value, outcome.error);
         if kind == EventType::Info {
-            self.process += self.spec.clients;
+            self.process += self.process_step;
         }
         kind
     }

@@ -128,7 +128,11 @@ fn print_results_of_command(
             print(&results::final_block_of_command(
                 results,
                 directory,
-                BlockOptions { color, width },
+                BlockOptions {
+                    color,
+                    width,
+                    is_verbose: crate::ui::is_verbose(),
+                },
                 typed,
             ));
         }
@@ -164,7 +168,19 @@ fn history_file(path: &Path) -> Option<PathBuf> {
     if path.exists() && !path.is_dir() {
         return Some(path.to_owned());
     }
-    let is_own_run = path.join("history.jsonl").is_file();
+    let own = path.join("history.jsonl");
+    if own.is_file() {
+        // Results are written into a run. Any other directory may have the user's files of the same names.
+        let run = RunDir::at(path);
+        let is_run = run.file("harness.log").exists()
+            || run.check_version().is_err()
+            || run.info().is_some()
+            || run.results().is_some();
+        let has_other_files = path
+            .read_dir()
+            .is_ok_and(|entries| entries.count() > 1 + usize::from(run.file("model.jsonl").exists()));
+        return (!is_run && has_other_files).then_some(own);
+    }
     let candidates = ["history.edn", "history.txt"].map(|name| path.join(name));
-    candidates.into_iter().find(|file| !is_own_run && file.is_file())
+    candidates.into_iter().find(|file| file.is_file())
 }

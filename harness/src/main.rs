@@ -25,6 +25,7 @@ mod doctor;
 
 mod cli;
 
+mod analysis;
 mod batch;
 
 mod commands;
@@ -39,7 +40,10 @@ fn main() -> ExitCode {
         return code;
     }
     let code = match cli::parse() {
-        Ok(Parsed::Command(cli)) => commands::run(*cli),
+        Ok(Parsed::Command(cli)) => {
+            ui::set_verbose(cli.global.verbose > 0);
+            commands::run(*cli)
+        }
         Ok(Parsed::Text(text)) => stdout::exit_code(commands::print_text(&text)),
         Err(error) => error.print(),
     };

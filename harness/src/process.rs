@@ -9,6 +9,7 @@ pub mod exit;
 pub mod mutex;
 pub mod parent_death;
 pub mod redaction;
+pub mod resources;
 pub mod stdout;
 pub mod stop;
 pub mod terminal;

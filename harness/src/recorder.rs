@@ -7,13 +7,15 @@
 //! After a failed write, for example on a full disk, nothing more is written: the file stays a valid prefix
 //! of the history, and [`Recorder::failed`] ends the run.
 //!
-//! Read next: `subscriptions` for the events that subscribers receive; `extra_responses` for systems that
+//! Read next: `lines` for stepped rounds, which hold their events; `subscriptions` for the events that subscribers receive; `extra_responses` for systems that
 //! respond twice; `excerpt` for checks of the latest operations.
 
 mod excerpt;
 mod extra_responses;
+mod lines;
 mod subscriptions;
 
+use crate::plan::Plan;
 use crate::process::mutex::lock;
 pub use excerpt::Excerpt;
 use extra_responses::ExtraResponses;
@@ -22,6 +24,7 @@ use history::{
     Cause, Event, EventType, Fault, FaultName, FaultStep, Header, History, Note, Phase, Promises, Setup,
     Writer,
 };
+pub use lines::Line;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -66,8 +69,9 @@ struct State {
     failure: Option<io::Error>,
     /// Whether the history is complete. Clients may still finish after that.
     is_finished: bool,
-    /// Whether events are left out of the history and the counters.
-    is_discarding: bool,
+    /// The lines of a stepped round, which are in neither the history nor the counters yet.
+    held_lines: Option<Vec<Line>>,
+    last_line_ns: u64,
     /// The latest operations, even if the history leaves them out, and whether further operations are added.
     excerpt: Excerpt,
     keeps_excerpt: bool,
@@ -124,7 +128,8 @@ impl Recorder {
             writer: Writer::with_setup(file, header, promises, setup.clone())?,
             failure: None,
             is_finished: false,
-            is_discarding: false,
+            held_lines: None,
+            last_line_ns: 0,
             phase: Phase::Run,
             tally: Tally::default(),
             primary: None,
@@ -140,6 +145,21 @@ impl Recorder {
             notes,
             upgrades: watch::Sender::default(),
         })
+    }
+
+    /// A recorder for stepped rounds whose file in `dir` is never checked: in `doctor`, or on a further cluster.
+    pub fn of_side_run(plan: &Plan, dir: &Path, epoch: Instant) -> io::Result<Recorder> {
+        let header = plan.header(&plan.run_info(None, jiff::Timestamp::now()));
+        let promises = (plan.history_promises(), plan.history_setup());
+        let recorder = Recorder::create(
+            &dir.join("history.jsonl"),
+            &header,
+            promises,
+            epoch,
+            mpsc::unbounded_channel().0,
+        )?;
+        recorder.enter(Phase::SetUp);
+        Ok(recorder)
     }
 
     /// The origin of the run's clock.
@@ -161,8 +181,8 @@ impl Recorder {
     pub fn invoke(&self, process: u64, f: &str, key: u64, value: &Value, node: &str) -> PendingOperation {
         let mut event = invocation(process, f, Some(key), value.clone(), node);
         let mut state = lock(&self.state);
-        state.tally.operations.invoked += u64::from(!state.is_discarding);
-        self.write_now(&mut state, &mut event);
+        event.time = self.now_ns();
+        self.add(&mut state, Line::Invocation(event.clone()));
         if state.keeps_excerpt {
             state.excerpt.push(&event, None);
         }
@@ -190,38 +210,14 @@ impl Recorder {
         if state.keeps_excerpt {
             state.excerpt.push(&event, operation.cause);
         }
-        if state.is_discarding {
-            return;
-        }
-        match kind {
-            EventType::Ok => {
-                let latency = Duration::from_nanos(event.time - start_ns);
-                state.tally.operations.ok += 1;
-                state.tally.latencies.push(latency);
-            }
-            EventType::Fail => state.tally.operations.fail += 1,
-            EventType::Info | EventType::Invoke => state.tally.operations.info += 1,
-        }
-        let is_redelivery = operation.is_redelivery && kind == EventType::Ok;
-        let revision = operation.revision.filter(|_| kind == EventType::Ok);
-        if kind == EventType::Ok {
-            state.revisions.completed(&event, revision);
-        }
-        let cause = operation.cause.filter(|_| kind != EventType::Ok);
-        self.write(&mut state, |writer| match (revision, cause) {
-            (Some(revision), _) => writer.event_at(&mut event, revision),
-            (None, Some(cause)) => writer.event_with_cause(&mut event, cause),
-            (None, None) if is_redelivery => writer.redelivery(&mut event),
-            (None, None) => writer.event(&mut event),
-        });
-    }
-
-    /// Leaves the events during `work` out of the history. No operation may be open when `work` begins or ends.
-    pub fn discard_during<T>(&self, work: impl FnOnce() -> T) -> T {
-        lock(&self.state).is_discarding = true;
-        let result = work();
-        lock(&self.state).is_discarding = false;
-        result
+        let line = Line::Completion {
+            latency_ns: event.time - start_ns,
+            event,
+            revision: operation.revision,
+            cause: operation.cause,
+            is_redelivery: operation.is_redelivery,
+        };
+        self.add(&mut state, line);
     }
 
     pub fn enter(&self, phase: Phase) {
@@ -288,7 +284,7 @@ impl Recorder {
     }
 
     fn write(&self, state: &mut State, write: impl FnOnce(&mut Writer<File>) -> io::Result<()>) {
-        if state.failure.is_some() || state.is_finished || state.is_discarding {
+        if state.failure.is_some() || state.is_finished {
             return;
         }
         if let Err(failure) = write(&mut state.writer) {
@@ -356,15 +352,14 @@ impl Recorder {
 
     pub fn record_exit(&self, node: String, status: String) {
         let mut state = lock(&self.state);
-        let (time_ns, note) = (self.now_ns(), Note::Exit { node, status });
-        self.write(&mut state, |writer| writer.note(time_ns, &note));
+        self.add(&mut state, Line::Note(self.now_ns(), Note::Exit { node, status }));
     }
 
     /// Records a note of a kind that [`Note`] lacks.
     pub fn note_extension(&self, kind: &str, value: &impl Serialize) {
         let mut state = lock(&self.state);
-        let time_ns = self.now_ns();
-        self.write(&mut state, |writer| writer.extension_note(time_ns, kind, value));
+        let value = serde_json::value::to_raw_value(value).expect("a note is plain data");
+        self.add(&mut state, Line::Extension(self.now_ns(), kind.to_owned(), value));
     }
 }
 
@@ -412,7 +407,7 @@ impl nemesis::Journal for Recorder {
         if let Note::Primary { primary, .. } = &note {
             state.primary.clone_from(primary);
         }
-        self.write(&mut state, |writer| writer.note(time_ns, &note));
+        self.add(&mut state, Line::Note(time_ns, note.clone()));
         // Sent under the lock, so that a caller of `snapshot` can rely on having all notes up to the returned
         // time. The send fails if the display is gone, which is harmless because the file has the note.
         let _ = self.notes.send((time_ns, note));

@@ -3,68 +3,49 @@
 //! [`record`] is the experiment, in eleven steps. [`run`] stores its history and checks it, exactly as `harness
 //! check` does later.
 //!
-//! Read next: [`crate::plan`] for the plan that is fixed before the run, `testbed` for the phases, `analysis`
-//! for the verdict.
+//! Read next: [`crate::plan`] for the plan that is fixed before the run, `testbed` for the phases, [`crate::analysis`]
+//! for the verdict. The phases use `setup`, `stepped`, `timed` and `finish`, in that order, while the `monitors` watch.
 
-pub mod analysis;
-mod clients;
-mod crash_points;
-mod data_files;
-mod dead_start;
-mod detached;
-mod disks;
-mod fail_fast;
 mod files;
-mod final_ops;
-pub mod interrupt;
-mod key_handler;
-mod load;
-mod load_average;
-mod observations;
-mod old_state;
-pub mod open_files;
-mod operator;
-mod primary_monitor;
-mod program;
-mod rounds;
-mod scrub;
-pub mod site;
-mod stderr_tail;
+mod finish;
+pub mod monitors;
+pub mod setup;
 pub mod stepped;
-mod subscribers;
 mod testbed;
+mod timed;
 
-pub use detached::{DetachedCluster, PortForwards};
-pub use scrub::scrub;
+pub use finish::detached::{DetachedCluster, PortForwards};
+pub use finish::scrub::scrub;
 
+use crate::analysis::{self, CheckSettings, RunAnalysis};
 use crate::model_program;
 use crate::plan::Plan;
 use crate::plan::config::NamedModel;
 use crate::ui::events::{Event, Events};
 use crate::ui::progress::{DisplayOptions, Progress};
-use analysis::{CheckSettings, RunAnalysis};
 use anyhow::Result;
 use cluster::{Cluster, Site};
 use evidence::Writer;
 use files::{Measurements, RunFiles};
-use interrupt::Interrupt;
+use monitors::interrupt::Interrupt;
 use nemesis::Execution;
 use results::document::crash_points::CrashPoints;
 use results::observations::Observations;
 use results::{RunDir, RunInfo};
 use std::path::PathBuf;
 use std::sync::Arc;
+use stepped::Workers;
 use testbed::Testbed;
 
 /// Executes a plan and checks the recorded history.
-pub async fn run(plan: &Plan, context: &RunContext<'_>) -> Result<FinishedRun, FailedRun> {
+pub async fn run(plan: &Plan, context: &RunContext<'_>, workers: Workers) -> Result<FinishedRun, FailedRun> {
     let mut files = RunFiles::create(plan, &context.options).await?;
     let measurements = Measurements::start(plan);
     context.events.emit(Event::RunStarted {
         run: Box::new(files.info.redacted()),
         directory: files.directory.path().display().to_string(),
     });
-    let recording = record(plan, &files, context).await;
+    let recording = record(plan, &files, context, workers).await;
     context.events.end_run().await;
     files
         .complete(measurements, context.site, recording.as_ref().ok())
@@ -74,7 +55,12 @@ pub async fn run(plan: &Plan, context: &RunContext<'_>) -> Result<FinishedRun, F
 }
 
 /// Runs clients and faults against the system, and records the history.
-async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Recording> {
+async fn record(
+    plan: &Plan,
+    files: &RunFiles,
+    context: &RunContext<'_>,
+    workers: Workers,
+) -> Result<Recording> {
     // 1. Save the faults, so that the run can be replayed however it ends.
     files.write_schedule(&plan.schedule)?;
     // 2. Start the model if it is a program, the nodes and the clients.
@@ -84,7 +70,10 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
     testbed.run_setup_ops(plan).await?;
     // 4. Deliver the messages between the nodes one at a time. A violation, or a step file, ends the run.
     let mut executed = Execution::as_planned(&plan.schedule);
-    if let Some(timed) = testbed.run_stepped_rounds(plan, &files.directory).await? {
+    if let Some(timed) = testbed
+        .run_stepped_rounds(plan, &files.directory, workers)
+        .await?
+    {
         // 5. Run the clients while faults are injected and healed. A system with a single decree gets many
         // rounds, each of which includes steps 7 to 9.
         let plan = timed.paced.as_ref().unwrap_or(plan);
@@ -111,7 +100,7 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
         cluster,
         server_messages,
         observations,
-        crash_points: crash_points::coverage(&executed),
+        crash_points: finish::crash_points::coverage(&executed),
     })
 }
 

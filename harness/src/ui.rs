@@ -61,3 +61,14 @@ pub enum Format {
     Json,
     Ndjson,
 }
+
+static IS_VERBOSE: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
+
+/// Records whether the command has `-v`.
+pub fn set_verbose(is_verbose: bool) {
+    IS_VERBOSE.get_or_init(|| is_verbose);
+}
+
+pub fn is_verbose() -> bool {
+    IS_VERBOSE.get() == Some(&true)
+}

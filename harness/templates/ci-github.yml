@@ -43,6 +43,9 @@ jobs:
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 || true
           sudo chmod 0666 /dev/net/tun || true
           harness doctor || true
+      # Copy the steps.json of each bug that you have fixed into regressions/.
+      - name: Replay the regression suite
+        run: {regressions}
       # Adds an annotation for a violation, and a job summary.
       - name: Test under faults
         if: github.event_name == 'push' || github.event_name == 'pull_request'

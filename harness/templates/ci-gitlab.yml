@@ -25,13 +25,15 @@
       - $HARNESS_STORE/
       - harness-junit.xml
     reports:
-      junit: harness-junit.xml
+      junit: [harness-junit.xml, harness-regressions.xml]
 
 harness:
   extends: .harness
   rules:
     - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_PIPELINE_SOURCE != "merge_request_event"
   script:
+    # Copy the steps.json of each bug that you have fixed into regressions/.
+    - {regressions}
     - {run}
 
 # Many runs with new seeds. Add a schedule for every night under Build > Pipeline schedules.

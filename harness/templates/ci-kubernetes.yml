@@ -88,6 +88,6 @@ spec:
               ln -s $shard $store/merger 2>/dev/null || [ -L $store/merger ] || exit 255
               [ "$(readlink $store/merger)" = $shard ] || exit 0
               rm -rf /results/campaigns/*-$id
-              harness campaign --merge $store/campaigns/* --unknown pass \
+              harness campaign --merge $store/campaigns/* --unknown pass-weak \
                 --merge-into /results/campaigns/$(date -u +%Y%m%dT%H%M%SZ)-$id || exit
               exit "$(sort -n $store/ended/* | tail -n 1)"

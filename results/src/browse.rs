@@ -25,7 +25,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("../templates/browse.js")
 );
 
-use crate::document::Outcome;
+use crate::document::{Failure, Outcome};
 use askama::Template;
 
 /// A coloured label with the verdict of a run.
@@ -39,10 +39,10 @@ pub struct Badge {
 
 impl Badge {
     /// Returns the badge of a run. A run without a verdict is in progress or was killed.
-    pub fn new(verdict: Option<Outcome>, is_in_progress: bool) -> Badge {
+    pub fn new(verdict: Option<Outcome>, failure: Option<Failure>, is_in_progress: bool) -> Badge {
         let (word, class) = match verdict {
             _ if is_in_progress => ("RUNNING", "running"),
-            Some(verdict) => (verdict.word(), verdict.name()),
+            Some(verdict) => (verdict.label(failure), verdict.name()),
             None => ("NO VERDICT", "none"),
         };
         Badge { word, class }

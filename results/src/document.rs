@@ -25,10 +25,12 @@ pub mod crash_points;
 mod crashes;
 mod elements;
 mod errors;
+mod failure;
 mod faults;
 mod isolation;
 mod losses;
 mod mistakes;
+mod nemesis;
 pub mod observations;
 mod origin;
 mod outcome;
@@ -44,6 +46,7 @@ mod spans;
 mod stepped;
 mod undecided;
 mod unknown_updates;
+mod untested;
 mod verdict;
 pub mod versions;
 mod violation;
@@ -58,9 +61,11 @@ use crash_points::CrashPoints;
 pub use crashes::{CrashRow, crash_signature};
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::ErrorRow;
+pub use failure::Failure;
 pub use faults::FaultRow;
 pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
+pub use nemesis::NemesisRow;
 pub use origin::PositionRow;
 pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use phases::PhaseSpan;
@@ -123,6 +128,9 @@ pub struct Results {
     /// What the search of the stepped rounds recognised and reached. Absent if the run has no search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<steps::SearchReport>,
+    /// The rules of the protocol, and whether the stepped rounds have tested them. Absent without a search, or if it has a finding.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub protocol_rules: Vec<steps::Coverage>,
     /// Phases of the run, in order.
     pub phases: Vec<PhaseSpan>,
     /// Counts and latencies of operations.
@@ -135,6 +143,9 @@ pub struct Results {
     pub unknown_updates: Option<UnknownUpdatesRow>,
     /// Faults, ordered by request time.
     pub faults: Vec<FaultRow>,
+    /// The actions of the nemesis in the history file of another tool. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nemesis: Vec<NemesisRow>,
     /// Nodes that exited unexpectedly, except during a disk fault. Crashes that make the run invalid come
     /// first. Absent if no node crashed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

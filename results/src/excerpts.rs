@@ -265,7 +265,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     candidates.extend(others);
     let mut more = candidates.split_off(candidates.len().min(COLUMNS));
     for columns in [&mut candidates, &mut more] {
-        columns.sort_by_cached_key(|candidate| history.nodes.iter().position(|node| *node == candidate.node));
+        columns.sort_by_key(|candidate| history.nodes.iter().position(|node| *node == candidate.node));
     }
     let mut words = Palette::new(row).value_texts();
     words.push((key.clone(), KEY_CLASS.to_owned()));

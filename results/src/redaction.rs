@@ -109,7 +109,7 @@ impl Redaction {
             .map(|found| found.range())
             .filter(|range| !range.is_empty());
         let mut ranges: Vec<Range<usize>> = matches.chain(passwords::ranges(text)).collect();
-        ranges.sort_by_cached_key(|range| range.start);
+        ranges.sort_by_key(|range| range.start);
         ranges.dedup_by(|next, previous| {
             let overlaps = next.start < previous.end;
             if overlaps {
@@ -215,6 +215,7 @@ impl Redaction {
         }
         let mut redacted = history.clone();
         redacted.values = self.values(&history.values);
+        redacted.rename_clients(|name| self.apply(name).into_owned());
         for error in redacted.errors.values_mut() {
             *error = self.apply(error).into();
         }

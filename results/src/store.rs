@@ -30,6 +30,7 @@ mod scratch;
 mod version;
 
 pub use crate::document::{STEPS_FILE, TRACE_FILE};
+pub use disks::{CLUSTERS_DIR, FINDING_DIR};
 pub use index::{RunFilter, RunRow};
 pub use lock::RunLock;
 pub use retention::{DeletionPlan, Retention};
@@ -311,6 +312,10 @@ impl RunDir {
 
 /// Points a link to a target, atomically.
 fn link(link: &Path, target: &Path) -> Result<(), StoreError> {
+    // `--store .` may have a file of the user with this name.
+    if link.symlink_metadata().is_ok_and(|it| it.is_file()) {
+        return Ok(());
+    }
     // Concurrent runs share the link, so each needs a temporary name of its own.
     let directory = link.parent().unwrap_or(Path::new("."));
     tempfile::Builder::new()

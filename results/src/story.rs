@@ -5,10 +5,11 @@
 //!
 //! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours,
 //! `keys` for the names of keys, `log` for the nodes' output, `text` for the numbered list, `operator` for its requests,
-//! `ending` for stalls and crashes. `render::html::stepped` draws the diagram.
+//! `ending` for stalls and crashes, `folds` for long stories. `render::html::stepped` draws the diagram.
 
 mod check;
 mod ending;
+mod folds;
 mod json;
 pub mod keys;
 mod labels;
@@ -16,12 +17,14 @@ mod log;
 mod operator;
 mod outline;
 mod text;
+mod times;
 mod values;
 
 pub use check::check;
 pub use labels::whole_labels;
 pub(crate) use log::without_timestamp;
-pub use values::{Span, Style, columns};
+pub(crate) use times::with_times_of;
+pub use values::{Span, Style, columns, wrap};
 
 use history::text::{counted, visible};
 use labels::Labels;
@@ -127,7 +130,19 @@ impl<'a> Story<'a> {
             .iter()
             .any(|it| it.is_needed.is_none())
             .then(|| untested.to_owned());
-        let unfinished = "Shrinking ran out of time or did not replay, so some steps may be needless; `harness shrink RUN` continues it.";
+        let unfinished = if self.trace.replays_differed {
+            "Replays of these steps differed, so shrinking may have left needless steps."
+        } else {
+            "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it."
+        };
+        let reliability = self.trace.reliability.map(|it| {
+            let rate = format!("The step file failed in {} of {} replays", it.failed, it.replays);
+            match it.passes_needed() {
+                _ if it.failed == it.replays => format!("{rate}."),
+                Some(needed) => format!("{rate}, so a test replays it {needed} times."),
+                None => format!("{rate}, which is too seldom for a regression test."),
+            }
+        });
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values
             .into_iter()
@@ -136,6 +151,7 @@ impl<'a> Story<'a> {
             .chain(keys::note(self.trace))
             .chain(untested)
             .chain(self.labels.notes.clone())
+            .chain(reliability)
             .collect()
     }
 
@@ -313,11 +329,12 @@ impl<'a> Story<'a> {
         spans
     }
 
-    /// The time that passed in a step: `200 ms`, `1.50 s`.
-    pub fn elapsed(&self, step: usize) -> String {
-        match self.trace.steps[step].elapsed_ms {
-            short @ 0..1000 => format!("{short} ms"),
-            long => format!("{:.2} s", long as f64 / 1e3),
+    /// `waits 200 ms`
+    pub fn wait(&self, step: usize) -> String {
+        if self.trace.is_overdue_timer(step) {
+            "fires an overdue timer".to_owned()
+        } else {
+            format!("waits {}", times::duration(self.trace.steps[step].elapsed_ms))
         }
     }
 

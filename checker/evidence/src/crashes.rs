@@ -141,7 +141,7 @@ pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
             }),
         }
     }
-    crashes.sort_by_cached_key(|crash| !crash.is_bug);
+    crashes.sort_by_key(|crash| !crash.is_bug);
     crashes
 }
 

@@ -40,7 +40,8 @@ pub use finished::{RunFacts, Writer};
 pub use operator::{OperatorNote, futile_operator_requests};
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
-pub use rounds::{STEPS_FIT, is_clear_stall, search_report, stepped_stall};
+pub use recorded::search_report;
+pub use rounds::{STEPS_FIT, STEPS_REPEATED, is_clear_stall, protocol_rules, stepped_stall};
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;
 
@@ -66,6 +67,7 @@ pub fn rules(
     rules.extend(operations::nothing_answered(history));
     rules.extend(finished::run_finished(history, analysis, run, coverage, writer));
     rules.extend(rounds::steps_fit(history));
+    rules.extend(rounds::steps_repeated(history));
     let stall = stepped_stall(history);
     rules.extend(stall.as_ref().map(rounds::stalled));
     rules.extend(rounds::messages_held(history, has_main_phase));

@@ -22,6 +22,15 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
     timeline::phase_start_ns(history, Phase::Final)
 }
 
+/// What the search of stepped rounds has reported. `None` if the history has no such note.
+pub fn search_report(history: &History) -> Option<steps::SearchReport> {
+    let mut notes = history.extension_notes().iter();
+    notes
+        .rfind(|note| note.kind == steps::SearchReport::NOTE)?
+        .value()
+        .ok()
+}
+
 /// Whether only the primary serves clients.
 pub(crate) fn is_served_by_primary(history: &History) -> bool {
     history.header.as_ref().is_some_and(|it| it.served_by_primary)

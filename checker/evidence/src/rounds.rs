@@ -2,14 +2,21 @@
 //! because the cluster of a round is too short-lived for those rules.
 
 use crate::Rule;
+use crate::recorded::search_report;
 use history::text::{count, counted, listed, visible};
 use history::{Cause, History, Operation, Outcome};
-use steps::{MISFIT_NOTE, SearchReport, Shortfall, StallNote};
+use steps::{MISFIT_NOTE, Shortfall, StallNote, UNRELIABLE_NOTE};
 
-/// What the search of stepped rounds has reported. `None` if the history has no such note.
-pub fn search_report(history: &History) -> Option<SearchReport> {
-    let mut notes = history.extension_notes().iter();
-    notes.rfind(|note| note.kind == SearchReport::NOTE)?.value().ok()
+/// The rules of the protocol that the stepped rounds have tested, and those that they have not.
+pub fn protocol_rules(history: &History) -> Vec<steps::Coverage> {
+    let notes = history
+        .extension_notes()
+        .iter()
+        .filter(|note| note.kind == steps::Coverage::NOTE);
+    notes
+        .filter_map(|note| note.value::<Vec<_>>().ok())
+        .flatten()
+        .collect()
 }
 
 /// Fails if the search of a replicated log has reached few of its plans.
@@ -35,6 +42,20 @@ pub fn steps_fit(history: &History) -> Option<Rule> {
             "the step file does not fit this program: {}",
             visible(&reason, 400)
         ),
+    ))
+}
+
+/// Name of the rule that a step file was replayed as often as its reliability needs.
+pub const STEPS_REPEATED: &str = "steps-repeated";
+
+/// Fails if a step file may have passed by luck.
+pub fn steps_repeated(history: &History) -> Option<Rule> {
+    let mut notes = history.extension_notes().iter();
+    let reason: String = notes.rfind(|note| note.kind == UNRELIABLE_NOTE)?.value().ok()?;
+    Some(Rule::new(
+        STEPS_REPEATED,
+        false,
+        format!("the step file may have passed by luck: {}", visible(&reason, 400)),
     ))
 }
 
@@ -131,7 +152,7 @@ pub fn writes_read(history: &History, has_main_phase: bool) -> Rule {
         }
         Some((log, _)) => {
             let writes = counted(log.writes_read_again, "acknowledged write");
-            (true, format!("{writes} read again after a change of leader"))
+            (true, format!("{writes} read again after a leader change"))
         }
         None => {
             let mut successes = vec![0; history.keys.len()];

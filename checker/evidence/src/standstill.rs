@@ -8,7 +8,7 @@ use crate::{Rule, operations, recorded};
 use checker::AnyModel;
 use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const NAME: &str = "objects-answered";
 /// The name of the failed rule for a file of another tool. Such a file may end at any time, so only
@@ -80,12 +80,15 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
     let mut open: Vec<Standstill> = vec![Standstill::default(); history.keys.len()];
     let mut has_final_response = vec![false; history.keys.len()];
     let mut longest = Standstill::default();
+    // The nodes that have served a final operation, and the weight of the failures for each node and key.
+    let (mut servers, mut failures) = (BTreeSet::new(), BTreeMap::new());
     for (_, operation) in recorded::sent_operations(history) {
         let key = operation.key as usize;
         let standstill = &mut open[key];
         let is_final = operation.start_ns >= end.from_ns;
         if operations::is_answered(history, operation) {
             has_final_response[key] |= is_final;
+            servers.extend(is_final.then_some(operation.node));
             if standstill.unanswered > 0 {
                 if !standstill.is_idle_before(operation) {
                     standstill.until_ns = operation.known_end_ns();
@@ -109,17 +112,37 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
             }
             (standstill.from_ns, standstill.was_idle) = (operation.start_ns, true);
         }
+        if is_final {
+            let weight = if operation.outcome == Outcome::Info {
+                1
+            } else {
+                TIMEOUTS_MIN
+            };
+            *failures.entry((operation.node, key)).or_default() += weight;
+        }
         standstill.unanswered += 1;
         standstill.timed_out += usize::from(operation.outcome == Outcome::Info);
         standstill.is_final |= is_final && history.header.is_some();
         standstill.until_ns = standstill.until_ns.max(operation.known_end_ns());
         standstill.nodes.insert(operation.node);
     }
+    // The final operations can run out of time before the primary is asked, or asked again after a timeout. The other
+    // nodes refuse by design.
+    let has_primary = recorded::is_served_by_primary(history) && !servers.is_empty();
+    let was_asked = |key: usize| {
+        !has_primary
+            || servers
+                .iter()
+                .any(|&node| failures.get(&(node, key)) >= Some(&TIMEOUTS_MIN))
+    };
     let is_still = |standstill: &&Standstill| {
-        standstill.is_certain() && !has_final_response[standstill.key] && standstill.until_ns >= end.used_ns
+        standstill.is_certain()
+            && was_asked(standstill.key)
+            && !has_final_response[standstill.key]
+            && standstill.until_ns >= end.used_ns
     };
     let mut still: Vec<&Standstill> = open.iter().filter(is_still).collect();
-    still.sort_by_cached_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
+    still.sort_by_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
     if let Some(first) = still.first() {
         let others = match still.len() - 1 {
             0 => String::new(),
@@ -216,6 +239,24 @@ mod tests {
             rule.value,
             "none of the last 9 operations on queue 2 through n2 succeeded (from 1.0 s on)"
         );
+    }
+
+    #[test]
+    fn failures_at_followers_count_only_if_the_primary_was_asked_too() {
+        let mut history = history(99);
+        let header = serde_json::json!({"schema": "harness.history/v1", "run": "r", "system": "s", "workload": "queue",
+            "model": "queue", "seed": 1, "nodes": ["n1", "n2"], "clients": 2, "nemesis": [], "client_timeout_ns": 1,
+            "started_at": "2026-11-23T06:45:12Z", "served_by_primary": true});
+        history.header = Some(serde_json::from_value(header).unwrap());
+        let phases = [(0, history::Phase::SetUp), (5_000_000_000, history::Phase::Final)];
+        history
+            .notes
+            .extend(phases.map(|(time_ns, phase)| (time_ns, history::Note::Phase(phase))));
+        assert!(objects_answered(&history, Model::Queue.any()).is_none());
+        history.operations[19].node = history.operations[0].node;
+        assert!(objects_answered(&history, Model::Queue.any()).is_none());
+        history.operations[17].node = history.operations[0].node;
+        assert!(!objects_answered(&history, Model::Queue.any()).unwrap().ok);
     }
 
     #[test]

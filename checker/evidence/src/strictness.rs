@@ -36,6 +36,7 @@ impl Strictness {
                 "checker-finished"
                     | "something-judged"
                     | crate::STEPS_FIT
+                    | crate::STEPS_REPEATED
                     | "every-operation-worked"
                     | "final-reads"
                     | "upgrades-succeeded"
@@ -50,6 +51,7 @@ impl Strictness {
                 "checker-finished"
                     | "something-judged"
                     | crate::STEPS_FIT
+                    | crate::STEPS_REPEATED
                     | "final-reads"
                     | standstill::NAME
                     | elements::NAME

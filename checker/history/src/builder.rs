@@ -4,6 +4,7 @@ mod append;
 mod chores;
 mod extra_answers;
 mod final_reads;
+mod nemesis;
 mod other_fields;
 mod processes;
 mod subscriptions;
@@ -109,6 +110,8 @@ pub struct Builder {
     mapped_outcomes: FxHashMap<u32, Outcome>,
     /// The event that invokes the first read with Jepsen's mark `final?`.
     pub first_final_read: Option<usize>,
+    /// The events of another tool's nemesis.
+    pub nemesis_events: Vec<nemesis::NemesisEvent>,
 }
 
 /// The state of a process after a completion of this type.
@@ -354,6 +357,10 @@ impl Builder {
             }
             EventType::Info | EventType::Invoke => {}
         }
+        // A client of Jepsen can add fields only to its completion. Too many names do not make the file unreadable.
+        if operation.node == u16::MAX && event.node.is_some() {
+            self.history.operations[index as usize].node = self.node(event.node).unwrap_or(u16::MAX);
+        }
         if let Some(error) = event.error {
             self.history.errors.insert(index, error.into());
         }
@@ -421,6 +428,9 @@ impl Builder {
         extra_answers::apply(&mut self.history);
         if let Some(event) = self.first_final_read {
             final_reads::begin_final_phase(&mut self.history, event);
+        }
+        if !self.nemesis_events.is_empty() {
+            nemesis::apply(&mut self.history, &self.nemesis_events);
         }
         Ok(Parsed {
             has_split_pairs: false,

@@ -51,7 +51,7 @@ pub use events::jepsen::Independent;
 pub use fault::{ClientSet, Fault, Flap, SlowStart};
 pub use fields::mapping::Mapping;
 pub use import::{Alternatives, Imported, Order, Reading, Types};
-pub use note::{ExtensionNote, FaultName, FaultNote, FaultStep, Note, Phase, StopReason};
+pub use note::{ExtensionNote, FaultName, FaultNote, FaultStep, NemesisAction, Note, Phase, StopReason};
 pub use operation::{History, Operation, OutOfOrderEvent, TornTail};
 pub use outcome::{NEVER, Outcome};
 pub use promises::{DeliveryOrder, EventPromise, Promises, Redelivery};

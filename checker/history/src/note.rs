@@ -195,3 +195,19 @@ impl FaultName {
     /// The [`ExtensionNote::kind`] of a name.
     pub const NOTE: &str = "fault-name";
 }
+
+/// An action of the nemesis in the history of another tool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NemesisAction {
+    /// The function, followed by the value as JSON unless it is null. The text may have any characters.
+    pub text: String,
+    /// Time of the request, in nanoseconds.
+    pub start_ns: u64,
+    /// Time of the completion, or of the request if the action has only one event.
+    pub end_ns: u64,
+    /// The [positions](crate::SourceLines::position) of both events, if they were recorded.
+    pub positions: Option<[usize; 2]>,
+    /// Numbers of the faults that the action starts or ends. Empty if its meaning is unknown.
+    pub faults: Vec<u32>,
+}

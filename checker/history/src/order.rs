@@ -189,7 +189,7 @@ pub fn sort_by(
     }
     history.operations = operations;
     history.renumber_details(|index| Some(new_indices[index as usize]));
-    history.notes.sort_by_cached_key(|(time_ns, _)| *time_ns);
+    history.notes.sort_by_key(|(time_ns, _)| *time_ns);
     history.backwards.clear();
 }
 

@@ -1,14 +1,29 @@
-//! A history in the terms of its file: the positions of its events, and the names of its clients.
+//! A history in the terms of its file: the positions of its events, the names of its clients, and the actions of
+//! its nemesis.
 
 use crate::syntax::json;
 use crate::text::visible;
-use crate::{History, Operation, SourceLines};
+use crate::{History, NemesisAction, Operation, SourceLines};
 use std::sync::Arc;
 
 /// Long enough for a UUID.
 const NAME_CHARS_MAX: usize = 40;
 
 impl History {
+    /// The actions of another tool's nemesis, in the order of their lines.
+    pub fn nemesis_actions(&self) -> &[NemesisAction] {
+        &self.setup.nemesis_actions
+    }
+
+    /// Replaces the names that the file gives to its clients. Numbers stay.
+    pub fn rename_clients(&mut self, mut new_name: impl FnMut(&str) -> String) {
+        for json in self.setup.client_names.values_mut() {
+            if let Some(name) = json::string(json).map(|name| new_name(&name)) {
+                *json = serde_json::Value::from(name).to_string().into();
+            }
+        }
+    }
+
     /// The positions of the events in the file. Only [`Import`](crate::Import) records them.
     pub fn source_lines(&self) -> &SourceLines {
         &self.setup.lines
@@ -17,6 +32,9 @@ impl History {
     /// Drops the positions, so that explanations do not refer to the file.
     pub fn forget_source_lines(&mut self) {
         self.setup.lines = SourceLines::default();
+        for action in &mut self.setup.nemesis_actions {
+            action.positions = None;
+        }
     }
 
     /// The printable name or number of an operation's client in the file, to follow the word "client". A record

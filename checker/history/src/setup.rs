@@ -51,6 +51,8 @@ pub struct Setup {
     #[serde(skip)]
     pub(crate) has_own_model: bool,
     #[serde(skip)]
+    pub(crate) nemesis_actions: Vec<crate::NemesisAction>,
+    #[serde(skip)]
     pub(crate) lines: crate::SourceLines,
 }
 
@@ -85,6 +87,7 @@ impl Setup {
                 causes: self.causes.clone(),
                 client_names: self.client_names.clone(),
                 has_own_model: self.has_own_model,
+                nemesis_actions: self.nemesis_actions.clone(),
                 lines: self.lines.clone(),
                 ..Setup::default()
             }

@@ -158,6 +158,25 @@ pub fn phase_start_ns(history: &History, phase: Phase) -> Option<u64> {
     start.map(|(start_ns, _)| *start_ns)
 }
 
+/// The [kind](crate::ExtensionNote::kind) of the note that precedes the final reads of a stepped round. Its content is
+/// the key that is read.
+pub const FINAL_READS_NOTE: &str = "final-reads";
+
+/// The time in nanoseconds from which the reads of an object are final: all faults are over, and the system has
+/// recovered. `u64::MAX` if the run ended before that, and `None` if the history does not mark its final reads.
+pub fn final_reads_ns(history: &History, key: u32) -> Option<u64> {
+    let mut notes = history.extension_notes().iter();
+    let of_round = notes.find(|note| note.kind == FINAL_READS_NOTE && note.json == history.key_name(key));
+    let has_phases = history
+        .notes
+        .iter()
+        .any(|(_, note)| matches!(note, Note::Phase(_)));
+    of_round
+        .map(|note| note.time_ns)
+        .or(phase_start_ns(history, Phase::Final))
+        .or(has_phases.then_some(u64::MAX))
+}
+
 /// The unexpected exits of nodes, as (time in nanoseconds, node, status).
 pub fn exits(history: &History) -> impl Iterator<Item = (u64, &str, &str)> {
     history.notes.iter().filter_map(|(at_ns, note)| match note {

@@ -72,8 +72,8 @@ fn partitions_of_jepsens_nemesis_are_faults_with_times() {
         steps,
         [
             (1_600_000, FaultStep::Requested),
-            (1_900_000, FaultStep::Installed),
-            (7_300_000, FaultStep::Healing),
+            (1_600_000, FaultStep::Installed),
+            (7_400_000, FaultStep::Healing),
             (7_400_000, FaultStep::Healed),
         ]
     );

@@ -23,7 +23,7 @@ pub(crate) fn first_candidate(accesses: &Accesses<'_>) -> Candidate {
     // Components are in reverse topological order, so the deadlines of a transaction's successors are
     // computed first.
     let mut order: Vec<u32> = (0..deadlines.len() as u32).collect();
-    order.sort_by_cached_key(|member| components.of[*member as usize]);
+    order.sort_by_key(|member| components.of[*member as usize]);
     for member in &order {
         let later = known.edges.targets(*member).iter();
         let earliest = later.map(|later| deadlines[*later as usize]).min();
@@ -31,7 +31,7 @@ pub(crate) fn first_candidate(accesses: &Accesses<'_>) -> Candidate {
         *deadline = earliest.map_or(*deadline, |earliest| earliest.min(*deadline));
     }
     order.reverse();
-    order.sort_by_cached_key(|member| deadlines[*member as usize]);
+    order.sort_by_key(|member| deadlines[*member as usize]);
     let order = order.into_iter().map(|member| known.members[member as usize]);
     Candidate::from_order(order.collect())
 }

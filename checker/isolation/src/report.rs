@@ -337,7 +337,7 @@ impl Check<'_, '_> {
             held.retain(|held| !held.implies(level));
         }
         let mut anomalies = self.anomalies;
-        anomalies.sort_by_cached_key(|anomaly| anomaly.level as usize);
+        anomalies.sort_by_key(|anomaly| anomaly.level as usize);
         Report {
             level,
             verdict: match (&order, broken.contains(&level)) {

@@ -73,6 +73,6 @@ pub(super) fn with_earlier_reads<S: SequentialSpec + ?Sized>(
             moved[index].complete = event;
         }
     }
-    moved.sort_by_cached_key(|call| call.invoke);
+    moved.sort_by_key(|call| call.invoke);
     moved
 }

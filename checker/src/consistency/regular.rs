@@ -49,7 +49,7 @@ fn distinct<'a, S: SequentialSpec + ?Sized>(
     };
     let mut sorted: Vec<((usize, usize), &CallOf<S>)> =
         reads.iter().map(|read| (position(read), *read)).collect();
-    sorted.sort_by_cached_key(|(position, _)| *position);
+    sorted.sort_by_key(|(position, _)| *position);
     let mut kept: Vec<((usize, usize), &CallOf<S>)> = Vec::new();
     for (position, read) in sorted {
         let mut same_position = kept.iter().rev().take_while(|(other, _)| *other == position);

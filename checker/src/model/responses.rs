@@ -53,7 +53,7 @@ impl AnyModel {
         self.run(history, settings, |checker, task| {
             let mut responses = results::malformed(task);
             responses.extend(checker.malformed_responses(task)?);
-            responses.sort_by_cached_key(|response| response.operation);
+            responses.sort_by_key(|response| response.operation);
             responses.dedup_by_key(|response| response.operation);
             Ok(responses)
         })

@@ -17,9 +17,11 @@ mod explain;
 mod lists;
 
 use crate::objects::elements::{Elements, array_text};
+use crate::objects::indices::counts;
 use crate::objects::indices::{indices, scan_line};
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::tally::{Observation, Tally};
+use crate::objects::visibility::{Effect, Visibility, guaranteed_sizes};
 use crate::proof::explain::Explanation;
 use crate::search::slots::{Line, Role};
 use crate::verdict::elements::ElementSummary;
@@ -221,6 +223,22 @@ impl<'h> Append<'h> {
 
 impl<'h> Object<'h> for Append<'h> {
     const ALGORITHM: &'static str = "append list, one scan";
+
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        let appends = counts(calls.iter().filter_map(element_of));
+        let lengths = guaranteed_sizes(calls, |call| element_of(call).map(|_| 1));
+        Some(Box::new(move |update, observer| {
+            let (element, list) = (element_of(update)?, list_of(observer)?);
+            // Only the length shows that one of several equal elements is missing.
+            let is_unique = appends[&element] == 1;
+            let is_long_enough =
+                is_unique || u128::from(self.lists.length(list)) >= lengths[&update.complete];
+            Some(Effect::new(
+                is_long_enough && self.lists.contains(list, element),
+                is_unique,
+            ))
+        }))
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let input = if operation.f == self.append {

@@ -18,6 +18,7 @@ use crate::model::responses;
 use crate::objects::indices::positions;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop;
+use crate::objects::visibility::Visibility;
 use crate::proof::format::{plain, plain_beside};
 use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings, search};
 use history::functions::{self, Returns};
@@ -215,6 +216,10 @@ impl<'h> AppendString<'h> {
 }
 
 impl<'h> Object<'h> for AppendString<'h> {
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        Some(explain::visibility(calls))
+    }
+
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let text = |value| self.texts.get(&value).cloned();
         let argument = || text(operation.input).ok_or("the argument of put and append must be a string");

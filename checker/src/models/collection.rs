@@ -32,6 +32,7 @@ use crate::objects::indices::{counts, first_of_each_kind, positions};
 use crate::objects::names;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::stop::{self, Stop};
+use crate::objects::visibility::Visibility;
 use crate::proof::explain::Explanation;
 use crate::proof::format;
 use crate::search::{self, SearchResult};
@@ -236,6 +237,15 @@ impl<'h, D: Discipline> Collection<'h, D> {
 
 impl<'h, D: Discipline> Object<'h> for Collection<'h, D> {
     const ALGORITHM: &'static str = D::MONITOR;
+
+    fn visibility(&self, calls: &[CollectionCall]) -> Option<Visibility<'_, Self>> {
+        Some(explain::visibility::<D>(calls))
+    }
+
+    fn describe_loss(&self, _: &str, evidence: &[CollectionCall]) -> Option<String> {
+        let ([added, removed], shown) = (D::PAST, self.show_value(element(evidence.first()?)?));
+        Some(format!("{shown} was {added} but never {removed}."))
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let input = if !self.adds[operation.f as usize] {

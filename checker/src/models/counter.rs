@@ -19,6 +19,7 @@ mod summary;
 
 use crate::objects::indices::scan_line;
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
+use crate::objects::visibility::Visibility;
 use crate::proof::explain::Explanation;
 use crate::proof::shrink::{Core, distinct};
 use crate::search::slots::{Line, Role};
@@ -169,6 +170,10 @@ impl<'h> Counter<'h> {
 
 impl<'h> Object<'h> for Counter<'h> {
     const ALGORITHM: &'static str = "counter, one scan";
+
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        evidence::visibility(calls)
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];

@@ -288,7 +288,7 @@ impl SumBounds {
 fn possible_sums(sum: i128, mut optional: Vec<i128>) -> Option<RangeInclusiveSet<i128>> {
     const RANGES_MAX: usize = 100_000;
     // Small amounts close the gaps, so that few ranges remain.
-    optional.sort_by_cached_key(|amount| amount.unsigned_abs());
+    optional.sort_by_key(|amount| amount.unsigned_abs());
     let (mut sums, mut ranges) = (RangeInclusiveSet::from_iter([sum..=sum]), 0);
     for amount in optional {
         ranges += sums.len() - 1;

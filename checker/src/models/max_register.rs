@@ -18,11 +18,13 @@ use crate::objects::indices::{indices, positions};
 use crate::objects::names::upper_first;
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::recorded::wait;
+use crate::objects::visibility::{Effect, Visibility};
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Budget, Call, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
 use definition::kinds;
 use history::{History, Operation, Outcome};
+use rustc_hash::FxHashMap;
 use rustc_hash::FxHashSet;
 use std::cmp::Reverse;
 
@@ -126,18 +128,18 @@ impl SequentialSpec for MaxRegister<'_> {
         let (kind, shown) = match (core.len(), greatest.input) {
             (1, _) => (
                 kinds::READ_FROM_NOWHERE,
-                format!("{returned}, which had never been written"),
+                format!("{returned}, which had not been written"),
             ),
             (2, Op::Read) => {
                 let wait = wait(self.history, greatest, read);
                 (kinds::GOING_BACK, format!("{other} and,{wait} later, {returned}"))
             }
             (2, Op::Write(_)) => (
-                kinds::STALE_READ,
+                kinds::MISSED_UPDATE,
                 format!("{returned} after {other} had been written"),
             ),
             _ => (
-                kinds::STALE_READ,
+                kinds::MISSED_UPDATE,
                 format!("{returned}, which was written only after {other}"),
             ),
         };
@@ -166,6 +168,20 @@ impl<'h> MaxRegister<'h> {
 
 impl<'h> Object<'h> for MaxRegister<'h> {
     const ALGORITHM: &'static str = "max register, by number";
+
+    fn visibility(&self, calls: &[MaxRegisterCall]) -> Option<Visibility<'_, Self>> {
+        // For each number, the first invocation of a write, and the number of writes.
+        let mut writes: FxHashMap<Option<i64>, (u32, usize)> = FxHashMap::from_iter([(None, (0, 0))]);
+        for call in calls.iter().filter(|call| call.input != Op::Read) {
+            writes.entry(number(call)).or_insert((call.invoke, 0)).1 += 1;
+        }
+        Some(Box::new(move |update, observer| {
+            let (written, read) = (number(update), number(observer));
+            let (first, count) = *writes.get(&read)?;
+            let effect = Effect::new(read >= written, read == written && count == 1);
+            (observer.input == Op::Read && first < observer.complete).then_some(effect)
+        }))
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let input = if self.write == Some(operation.f) {
@@ -211,7 +227,7 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     // A read without a response says nothing.
     let mut indices = indices(calls, |call| call.is_required() || call.input != Op::Read);
     // The sort is stable: calls with the same number stay in the order of their invocations.
-    indices.sort_by_cached_key(|index| Reverse(number(call(*index))));
+    indices.sort_by_key(|index| Reverse(number(call(*index))));
     let mut placed = Vec::with_capacity(indices.len());
     // The first call to complete among those with greater numbers.
     let mut exceeded: Option<u32> = None;

@@ -21,6 +21,7 @@ use super::register::{self, op_table::OpTable};
 use crate::objects::indices::first_of_each_kind;
 use crate::objects::names::abridged;
 use crate::objects::object::{Object, ParsedCall};
+use crate::objects::visibility::{Visibility, Writes};
 use crate::proof::format::value;
 use crate::search::{self, beam};
 use crate::{Budget, Call, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
@@ -205,6 +206,23 @@ impl<'h> MultiRegister<'h> {
 }
 
 impl<'h> Object<'h> for MultiRegister<'h> {
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        let initial = self.initial_values(calls);
+        let mut registers = Vec::from_iter(initial.iter().map(|_| Writes::default()));
+        for call in calls {
+            writes(&call.input).for_each(|(register, value)| registers[register as usize].add(call, value));
+        }
+        Some(Box::new(move |update, observer| {
+            let mut found = reads(observer);
+            found.retain(|(read, _)| writes(&update.input).any(|(written, _)| written == *read));
+            let effects = found.into_iter().map(|(register, value)| {
+                let initial = initial[register as usize].unwrap_or(Value::NULL);
+                registers[register as usize].effect((update, None), (observer, value), initial)
+            });
+            effects.min()
+        }))
+    }
+
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let op = self.transactions.op(operation.input).ok_or(NO_TRANSACTION)?;
         Ok(match operation.outcome {

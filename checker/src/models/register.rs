@@ -28,6 +28,7 @@ pub(crate) mod zones;
 
 use crate::objects::object::{Access, Object, ParsedCall};
 use crate::objects::stop;
+use crate::objects::visibility::{Visibility, Writes};
 use crate::proof::explain::Explanation;
 use crate::proof::format::{value, value_beside};
 use crate::proof::shrink;
@@ -203,6 +204,18 @@ fn mismatches(history: &History, options: &Settings) -> FxHashSet<u32> {
 }
 
 impl<'h> Object<'h> for Register<'h> {
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        let writes = Writes::new(calls, explain::value_written);
+        Some(Box::new(move |update, observer| {
+            let (replaced, found) = (explain::value_found(update), explain::value_found(observer)?);
+            Some(writes.effect((update, replaced), (observer, found), self.initial))
+        }))
+    }
+
+    fn describe_loss(&self, name: &str, evidence: &[CallOf<Self>]) -> Option<String> {
+        explain::describe_loss(self, name, &Vec::from_iter(evidence))
+    }
+
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
         let input = self.op(operation).ok_or(CAS_ARGUMENT)?;

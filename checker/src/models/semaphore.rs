@@ -168,7 +168,7 @@ fn cancelled_until(core: &[&SemaphoreCall], others: &[&SemaphoreCall]) -> u32 {
         core.iter().map(|call| (call.complete, true, *call)).collect();
     ends.extend(others.iter().map(|call| (call.complete, false, *call)));
     ends.retain(|(complete, ..)| *complete < until);
-    ends.sort_by_cached_key(|(complete, ..)| *complete);
+    ends.sort_by_key(|(complete, ..)| *complete);
     let (mut cancelled, mut taken, mut kept) = (0, 0i64, 0);
     for (complete, is_core, call) in ends {
         match (is_core, call.input.acquire) {

@@ -20,6 +20,7 @@ use crate::model::responses;
 use crate::objects::elements::{Elements, array_elements, array_text};
 use crate::objects::object::{Object, ParsedCall};
 use crate::objects::tally::{Observation, Tally};
+use crate::objects::visibility::Visibility;
 use crate::proof::explain::Explanation;
 use crate::verdict::elements::{ElementSummary, Latencies};
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
@@ -199,6 +200,10 @@ impl<'h> Set<'h> {
 
 impl<'h> Object<'h> for Set<'h> {
     const ALGORITHM: &'static str = "set, one scan by element and read";
+
+    fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        Some(self.element_visibility(calls))
+    }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];

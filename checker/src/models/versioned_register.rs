@@ -18,6 +18,7 @@ mod relevant;
 mod values;
 
 use crate::objects::object::{Object, ParsedCall};
+use crate::objects::visibility::{Effect, Visibility, Writes};
 use crate::proof::format::value;
 use crate::{Budget, Call, CheckError, Explanation, SearchResult, SequentialSpec, Settings, Violation};
 use history::{History, Operation, Value};
@@ -251,6 +252,21 @@ impl<'h> VersionedRegister<'h> {
 }
 
 impl<'h> Object<'h> for VersionedRegister<'h> {
+    fn visibility(&self, calls: &[VersionedCall]) -> Option<Visibility<'_, Self>> {
+        let writes = Writes::new(calls, written_value);
+        Some(Box::new(move |update, observer| {
+            let found = needed_value(observer)?;
+            let by_value = writes.effect((update, needed_value(update)), (observer, found), self.initial);
+            // An equal value may be the result of an older write.
+            Some(match (shown_version(update), shown_version(observer)) {
+                (Some((_, created)), Some((_, read))) if by_value == Effect::Visible && read < created => {
+                    Effect::Missing
+                }
+                _ => by_value,
+            })
+        }))
+    }
+
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         self.parser.parse(operation)
     }

@@ -1,15 +1,16 @@
 //! A type-erased check of one history against one object.
 
-use super::damage::Damage;
+use super::damage::{Damage, is_read};
 use super::earliest;
 use super::object::{Access, KeyHistory, Object};
+use super::visibility::Observations;
 use crate::proof::counterexample::{Context, events};
 use crate::proof::{shrink, verify};
-use crate::search::erased::ErasedCalls;
+use crate::search::erased::{ErasedCalls, retyped};
 use crate::spec::is_pure;
 use crate::verdict::elements::ElementSummary;
 use crate::{Algorithm, Budget, Call, CallOf, CheckError, SearchResult, Undecided, Violation, search};
-use history::{Event, History, NEVER, Note, Operation, Outcome, Phase, Value, timeline};
+use history::{Event, History, NEVER, Operation, Outcome, Value};
 use rustc_hash::FxHashSet;
 use std::time::Duration;
 
@@ -17,16 +18,6 @@ pub(crate) type BoxedCheck<'h> = Box<dyn ObjectCheck + 'h>;
 
 pub(crate) fn boxed<'h>(history: &'h History, model: impl Object<'h> + 'h) -> BoxedCheck<'h> {
     Box::new(ModelCheck { history, model })
-}
-
-/// Reads from this time on show the final state. It is the start of the final phase, or 0 in a history
-/// without phases. `None` if the run was stopped before its final phase.
-pub(crate) fn final_phase_start_ns(history: &History) -> Option<u64> {
-    let has_phases = history
-        .notes
-        .iter()
-        .any(|(_, note)| matches!(note, Note::Phase(_)));
-    timeline::phase_start_ns(history, Phase::Final).or((!has_phases).then_some(0))
 }
 
 pub(crate) enum KeyVerdict {
@@ -146,6 +137,12 @@ pub(crate) trait ObjectCheck: Sync {
 
     /// See [`Object::limit_time`].
     fn limit_time(&self, time: Duration);
+
+    /// See [`Object::visibility`].
+    fn observations(&self, operations: &[u32]) -> Option<Observations<'_>>;
+
+    /// See [`Object::describe_loss`]. `evidence` has the numbers of the operations.
+    fn describe_loss(&self, key: u32, evidence: &[u32]) -> Option<String>;
 
     /// See [`Object::access`].
     fn access(&self, operation: &Operation) -> Access;
@@ -292,6 +289,22 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
 
     fn limit_time(&self, time: Duration) {
         self.model.limit_time(time);
+    }
+
+    fn observations(&self, operations: &[u32]) -> Option<Observations<'_>> {
+        let calls = self.parse_calls(operations).ok()?;
+        let visibility = self.model.visibility(&calls)?;
+        let erased =
+            |call: &CallOf<M>| retyped(call, is_read(&self.model, call), call.output.as_ref().map(|_| ()));
+        Some(Observations {
+            calls: calls.iter().map(erased).collect(),
+            visibility: Box::new(move |update, observer| visibility(&calls[update], &calls[observer])),
+        })
+    }
+
+    fn describe_loss(&self, key: u32, evidence: &[u32]) -> Option<String> {
+        let name = self.model.name(self.history, key);
+        self.model.describe_loss(&name, &self.parse_calls(evidence).ok()?)
     }
 
     fn access(&self, operation: &Operation) -> Access {

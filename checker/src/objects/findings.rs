@@ -7,10 +7,9 @@ use rustc_hash::FxHashMap;
 
 /// Counts the invalid objects of a model by kind: the worst kind first, then the most frequent.
 ///
-/// The damage that an object's last reads show takes precedence over its counterexample, which is the
-/// smallest one and may concern an earlier stale read. The exception is a visible failed update, which
-/// contradicts the acknowledged updates even if none of them was lost. Objects with neither a counterexample
-/// nor permanent damage are omitted. `damages` holds the damage of each invalid key.
+/// Permanent damage takes precedence over the counterexample, which may show only one of its symptoms. The exception is
+/// a counterexample with surplus data, which no loss explains. Objects with neither a counterexample nor permanent
+/// damage are omitted. `damages` holds the damage of each invalid key.
 pub(super) fn findings(analysis: &AnyAnalysis, damages: &FxHashMap<u32, Damage>) -> Vec<Finding> {
     let (model, violations) = (analysis.model, analysis.violations.iter());
     let families: FxHashMap<u32, &Family> = violations.map(|it| (it.key, model.kind(it).family)).collect();
@@ -22,7 +21,8 @@ pub(super) fn findings(analysis: &AnyAnalysis, damages: &FxHashMap<u32, Damage>)
             Damage::Updates | Damage::Reads => None,
         };
         let family = families.get(key).copied();
-        let outranks = |it: &&Family| it.severity == Severity::DataLost || **it == Family::FAILED_UPDATE;
+        let surplus = [Family::FAILED_UPDATE, Family::FROM_NOWHERE, Family::ELEMENT_TWICE];
+        let outranks = |it: &&Family| it.severity == Severity::DataLost || surplus.contains(it);
         if let Some(family) = family.filter(outranks).or(lasting).or(family) {
             severity::add(&mut findings, *family);
         }
@@ -68,7 +68,8 @@ mod tests {
                     ("ok", value),
                 ] {
                     lines += &format!(
-                        r#"{{"process":{process},"type":"{kind}","f":"{f}","key":{key},"value":{value},"node":"n{process}"}}"#
+                        r#"{{"process":{process},"type":"{kind}","f":"{f}","key":{key},"value":{value},"node":"n{process}","final?":{}}}"#,
+                        f == "read"
                     );
                     lines.push('\n');
                 }

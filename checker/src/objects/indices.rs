@@ -36,7 +36,7 @@ pub(crate) fn first_of_each_kind<'a, T, K: Eq + Hash>(
 /// The indices of all items in the order of their keys.
 pub(crate) fn sorted_indices<T, K: Ord>(items: &[T], key: impl Fn(&T) -> K) -> Vec<u32> {
     let mut indices: Vec<u32> = (0..items.len() as u32).collect();
-    indices.sort_by_cached_key(|index| key(&items[*index as usize]));
+    indices.sort_by_key(|index| key(&items[*index as usize]));
     indices
 }
 

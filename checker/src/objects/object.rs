@@ -1,6 +1,7 @@
 //! The adapter from histories to specifications: parses the operations in a file, and selects the
 //! fastest algorithm for them.
 
+use super::visibility::Visibility;
 pub(crate) use crate::consistency::process_order::Access;
 use crate::model::responses;
 use crate::proof::explain;
@@ -85,6 +86,18 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
     /// For an object whose state is the last value written, the values of an operation.
     fn access(&self, _operation: &Operation) -> Access {
         Access::default()
+    }
+
+    /// Which responses show which updates, given all calls of one key. Without this evidence, no violation is
+    /// called a stale read or a loss.
+    fn visibility(&self, _calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
+        None
+    }
+
+    /// The marked sentence for an update that is missing permanently. `evidence` has the update, a last read that
+    /// misses it, and the last read of another node if that read does not. `None` keeps the sentence of the core.
+    fn describe_loss(&self, _name: &str, _evidence: &[CallOf<Self>]) -> Option<String> {
+        None
     }
 
     /// Summary of the elements in the history; `None` for objects that hold no elements.

@@ -227,7 +227,7 @@ impl<'h> Tally<'h> {
             in_all_later.entry(*key).or_default().push(*element);
         }
         let mut responses: Vec<_> = self.reads.drain().collect();
-        responses.sort_by_cached_key(|(_, [_, start])| std::cmp::Reverse(*start));
+        responses.sort_by_key(|(_, [_, start])| std::cmp::Reverse(*start));
         for ((key, response), [end, start]) in responses {
             let mut returned = elements(response);
             returned.sort_unstable();

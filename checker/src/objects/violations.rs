@@ -3,14 +3,15 @@
 //! A history can have a hundred thousand invalid objects, which is far too many counterexamples to read. The
 //! objects with the worst damage are explained first, and among them the objects with the fewest suspects.
 //!
-//! Read next: `damage` for assessing the damage, `earliest` for finding the earliest
+//! Read next: `damage` and `cause` for assessing the damage, `earliest` for finding the earliest
 //! contradiction, `findings` for the order of the result, [`crate::proof::explain`] for one
 //! explanation, `brief` for a check that explains few objects.
 
 mod brief;
 
-use super::check::{Contradiction, final_phase_start_ns};
-use super::damage::{self, Damage, Reader};
+use super::cause::Causes;
+use super::check::Contradiction;
+use super::damage::{self, Damage};
 use super::earliest;
 use super::findings::findings;
 use super::job::Job;
@@ -43,7 +44,8 @@ pub(super) fn explain(
     {
         job.check.limit_time(time);
     }
-    let mut cases = assess(job, contradictions);
+    let causes = Causes::new(job, contradictions.iter().map(|it| it.key).collect());
+    let mut cases = assess(job, &causes, contradictions);
     let damages = cases.iter().map(|(it, _)| (it.key, it.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
     cases.sort_by_key(|(it, _)| (it.damage, it.suspects.len(), it.last_invoke));
@@ -54,6 +56,7 @@ pub(super) fn explain(
         .map(|time| (time / 10).min(GRACE_PERIOD_MAX));
     let explainer = Explainer {
         job,
+        causes,
         objects: cases.len().min(Analysis::VIOLATIONS_MAX),
         // The steps are only counted, so that no explanation is cut off halfway.
         budget: explanation_budget(job, grace_period).with_step_limit(u64::MAX),
@@ -78,6 +81,7 @@ type Case<'a> = (Contradiction, OnceCell<ErasedCalls<'a>>);
 
 struct Explainer<'j, 'a> {
     job: &'j Job<'a>,
+    causes: Causes<'j, 'a>,
     /// The maximum number of objects to explain.
     objects: usize,
     budget: Budget,
@@ -133,7 +137,10 @@ impl<'a> Explainer<'_, 'a> {
         let violation = job
             .check
             .explain(found, job.by_key.get(found.key), self.erased(case), true, budget);
-        violation.map_err(|problem| CheckError::disagreement(job.history, found.key, problem))
+        let mut violation =
+            violation.map_err(|problem| CheckError::disagreement(job.history, found.key, problem))?;
+        self.causes.name(&mut violation);
+        Ok(violation)
     }
 
     /// Checks the weaker consistency models. That counts towards the time for shrinking.
@@ -186,16 +193,8 @@ fn refinement_steps(operations: usize, objects: usize) -> u64 {
 
 /// Assesses the worst damage behind each contradiction. If all contradictions will be explained, keeps their
 /// type-erased calls for that, because interning the values of a long history takes as long as deciding it.
-fn assess<'a>(job: &Job<'a>, contradictions: &[Contradiction]) -> Vec<Case<'a>> {
-    let (history, check, objects) = (job.history, job.check, contradictions.len());
-    let end_ns = final_phase_start_ns(history);
-    let reader_at_end = |call: &ErasedCall| {
-        let operation = &history.operations[call.number as usize];
-        (operation.start_ns >= end_ns?).then(|| match history.node_name(operation) {
-            Some(_) => Reader::Node(operation.node),
-            None => Reader::Client(history.client(operation)),
-        })
-    };
+fn assess<'a>(job: &Job<'a>, causes: &Causes<'_, 'a>, contradictions: &[Contradiction]) -> Vec<Case<'a>> {
+    let (check, objects) = (job.check, contradictions.len());
     let operations = |index: usize| job.by_key.get(contradictions[index].key);
     let steps = |index: usize| Some(refinement_steps(operations(index).len(), objects));
     let assess = |index: usize, budget: &Budget| {
@@ -205,7 +204,11 @@ fn assess<'a>(job: &Job<'a>, contradictions: &[Contradiction]) -> Vec<Case<'a>> 
         }
         let erased = check.erased(operations(index));
         let (spec, calls) = (erased.spec(), erased.calls());
-        let (damage, suspects) = damage::assess(spec, calls, &found.suspects, &reader_at_end, budget);
+        let loss = causes.any_loss(found.key).map(|loss| {
+            let damage = loss.dissent.map_or(Damage::Lost, |_| Damage::Diverged);
+            (damage, loss.misses.iter().map(|read| *read as u32).collect())
+        });
+        let (damage, suspects) = damage::assess(spec, calls, &found.suspects, loss, budget);
         found.damage = damage;
         // Some algorithms return no suspects, and find the contradiction only when explaining it.
         if !found.suspects.is_empty() {
@@ -280,11 +283,14 @@ mod tests {
     use super::*;
     use crate::check;
 
-    /// Registers that were written twice and then returned the first value.
-    fn stale_registers(count: usize) -> history::History {
+    /// Registers that were written twice, and returned the first value in their final reads.
+    fn lossy_registers(count: usize) -> history::History {
         let mut lines = String::new();
         let mut event = |key: usize, kind: &str, f: &str, value: &str| {
-            lines += &format!(r#"{{"process":0,"type":"{kind}","f":"{f}","key":{key},"value":{value}}}"#);
+            lines += &format!(
+                r#"{{"process":0,"type":"{kind}","f":"{f}","key":{key},"value":{value},"final?":{}}}"#,
+                f == "read"
+            );
             lines.push('\n');
         };
         for key in 0..count {
@@ -300,7 +306,7 @@ mod tests {
 
     #[test]
     fn every_invalid_key_is_classified_however_many_there_are() {
-        let analysis = check(&stale_registers(2_000), crate::Model::CasRegister).unwrap();
+        let analysis = check(&lossy_registers(2_000), crate::Model::CasRegister).unwrap();
         let counts: Vec<usize> = analysis.findings.iter().map(|finding| finding.objects).collect();
         assert_eq!(counts, [2_000]);
     }
@@ -308,7 +314,7 @@ mod tests {
     #[test]
     fn all_invalid_keys_are_listed_and_some_are_explained() {
         let count = Analysis::VIOLATIONS_MAX * 3;
-        let analysis = check(&stale_registers(count), crate::Model::CasRegister).unwrap();
+        let analysis = check(&lossy_registers(count), crate::Model::CasRegister).unwrap();
         assert_eq!(analysis.violations.len(), Analysis::VIOLATIONS_MAX);
         assert_eq!(analysis.keys.invalid, count);
         let explained = analysis.violations.iter().map(|violation| violation.key);

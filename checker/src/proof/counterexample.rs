@@ -89,7 +89,7 @@ pub(crate) fn events(
         }
         events.push((u64::from(operation.invoke) + 1, invoke));
     }
-    events.sort_by_cached_key(|(order, _)| *order);
+    events.sort_by_key(|(order, _)| *order);
     let numbered = events.into_iter().zip(0..).map(|((_, mut event), index)| {
         event.index = index;
         event

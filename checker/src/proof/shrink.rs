@@ -267,7 +267,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         relaxed.extend(core);
         self.effort.checks += 1;
         self.effort.calls_searched += relaxed.len();
-        relaxed.sort_by_cached_key(|call| call.invoke);
+        relaxed.sort_by_key(|call| call.invoke);
         self.budget.add_steps(self.calls.len());
         match metered_search(self.spec, &relaxed, self.budget) {
             SearchResult::Illegal { .. } => Ok(true),

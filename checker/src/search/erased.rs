@@ -74,7 +74,7 @@ impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> SpecValues<'_, S> {
 }
 
 /// The same call with another input and output.
-fn retyped<I, O, J, P>(call: &Call<I, O>, input: J, output: Option<P>) -> Call<J, P> {
+pub(crate) fn retyped<I, O, J, P>(call: &Call<I, O>, input: J, output: Option<P>) -> Call<J, P> {
     Call {
         input,
         output,

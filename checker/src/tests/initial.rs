@@ -68,7 +68,7 @@ fn an_exported_counterexample_writes_the_initial_value() {
         .unwrap();
     let analysis = check(&history, model).unwrap();
     let violation = &analysis.violations[0];
-    assert_eq!(violation.code, "register.lost-write");
+    assert_eq!(violation.code, "register.missed-update");
     let held = |line: &String| line.contains("At first, key 1 held 0.");
     assert!(violation.detail.iter().any(held), "{violation:#?}");
     let events = counterexample_events(&history, model, &Options::default(), violation).unwrap();
@@ -81,7 +81,7 @@ fn an_exported_counterexample_writes_the_initial_value() {
         check(&history, model).unwrap()
     };
     // The export starts with a write of 0, so the read value counts as written.
-    assert_eq!(alone(&lines).violations[0].code, "register.lost-write");
+    assert_eq!(alone(&lines).violations[0].code, "register.missed-update");
     assert_eq!(alone(&lines[..2]).verdict, Verdict::Valid);
 }
 

@@ -44,6 +44,7 @@ macro_rules! compare {
             fn the_checker_and_brute_force_agree() {
                 agree::compare(stringify!($name), &$spec);
                 lost::is_classified_as_data_loss(&$spec);
+                lost::needs_evidence(&$spec);
             }
 
             #[test]

@@ -94,6 +94,16 @@ impl<M> Analysis<M> {
         self.findings.clone()
     }
 
+    /// The [`ElementSummary::sentence`]. It calls elements lost only if a finding shows a loss.
+    pub fn element_sentence(&self) -> Option<String> {
+        let has_loss = self
+            .findings
+            .iter()
+            .any(|it| it.severity == crate::Severity::DataLost);
+        let lost = if has_loss { "lost" } else { "missing at the end" };
+        Some(self.census.as_ref()?.sentence_with(lost))
+    }
+
     /// Whether the check reached its time limit. The analysis can depend on the speed of the machine only in
     /// that case, or if shrinking ended with [`ShrinkEnd::Time`].
     pub fn reached_time_limit(&self) -> bool {

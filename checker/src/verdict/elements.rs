@@ -139,8 +139,13 @@ impl Latencies {
 impl ElementSummary {
     /// Summarises the problems in one sentence, which also covers the case without problems.
     pub fn sentence(&self) -> String {
+        self.sentence_with("lost")
+    }
+
+    /// `lost` describes the elements of [`ElementSummary::lost`].
+    pub(super) fn sentence_with(&self, lost: &str) -> String {
         let problems = [
-            (&self.lost, "lost"),
+            (&self.lost, lost),
             (&self.unaccounted, "gone, perhaps by a removal of unknown outcome"),
             (&self.duplicated, "duplicated"),
             (&self.unexpected, "unexpected"),

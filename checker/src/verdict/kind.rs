@@ -81,6 +81,12 @@ const NODES_DIVERGE: &str = "nodes diverge permanently";
 impl Family {
     /// Reads returned an update that was rolled back later.
     pub const DIRTY_READ: Family = Family::new(UpdateUndone, "had dirty reads").missing();
+    /// Reads missed an update that later responses show.
+    pub const STALE_READ: Family = Family::new(StaleRead, "had stale reads").missing();
+    /// Responses missed an acknowledged update, and the history does not show whether it was late or lost.
+    pub const MISSED_UPDATE: Family = Family::new(StaleRead, "returned results that miss an update")
+        .missing()
+        .titled("an acknowledged update is missing from a later result");
 
     pub(crate) const LOST_WRITE: Family = Family::new(DataLost, "lost acknowledged writes")
         .missing()
@@ -103,7 +109,9 @@ impl Family {
     pub(crate) const NOT_HELD: Family = Family::new(UpdateUndone, "were released without being held");
     pub(crate) const FAILED_UPDATE: Family = Family::new(UpdateUndone, "showed the effect of failed updates")
         .titled("a failed update takes effect");
-    pub(crate) const FROM_NOWHERE: Family = Family::new(UpdateUndone, "returned values from nowhere");
+    pub(crate) const FROM_NOWHERE: Family =
+        Family::new(UpdateUndone, "returned values that had not been written")
+            .titled("a result has a value that had not been written");
     pub(crate) const WRONG_ORDER: Family = Family::new(UpdateUndone, "showed updates in the wrong order");
     pub(crate) const DIVERGING: Family = Family::WRONG_ORDER
         .missing()
@@ -111,7 +119,6 @@ impl Family {
     pub(crate) const IMPOSSIBLE_SUM: Family = Family::new(UpdateUndone, "returned impossible sums");
     pub(crate) const WRONG_RESULT: Family = Family::new(UpdateUndone, "returned wrong results");
     pub(crate) const UNEXPLAINED: Family = Family::new(Unclassified, "returned impossible results");
-    pub(crate) const STALE_READ: Family = Family::new(StaleRead, "had stale reads").missing();
     pub(crate) const REFUSED: Family = Family::new(StaleRead, "refused valid requests");
 
     pub(crate) const fn new(severity: Severity, description: &'static str) -> Family {

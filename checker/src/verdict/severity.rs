@@ -12,7 +12,7 @@ pub enum Severity {
     UpdateUndone,
     /// The violation has no specific kind.
     Unclassified,
-    /// Reads or refusals were based on a stale state.
+    /// Reads or refusals were based on an outdated state, and nothing shows that data was lost.
     StaleRead,
 }
 

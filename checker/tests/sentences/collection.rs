@@ -79,7 +79,7 @@ fn a_counterexample_leaves_the_other_elements_out() {
     }
     let it = violation(Model::Queue, &script);
     let sentence = "20 was enqueued but never dequeued, although 21, enqueued later, was.";
-    assert_explained(&it, "queue.lost", sentence, 3);
+    assert_explained(&it, "queue.missed-update", sentence, 3);
     let few =
         checker::counterexample_events(&history(&script), Model::Queue, &checker::Options::default(), &it)
             .unwrap();

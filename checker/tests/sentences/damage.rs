@@ -4,7 +4,7 @@ use checker::{Analysis, Model, check};
 use history::read_bytes;
 
 /// Checks registers. Each line has a client, its node, a key, then `write` or `read` with the value.
-/// No operation overlaps another.
+/// No operation overlaps another, and all reads count as final.
 fn analysis(script: &str) -> Analysis {
     let mut events = String::new();
     for (number, line) in (1u64..).zip(script.lines().map(str::trim)) {
@@ -18,7 +18,7 @@ fn analysis(script: &str) -> Analysis {
                 value
             };
             events += &format!(
-                r#"{{"process":{client},"node":"{node}","type":"{kind}","f":"{f}","key":"{key}","value":{value},"time":{time}000000}}"#
+                r#"{{"process":{client},"node":"{node}","type":"{kind}","f":"{f}","key":"{key}","value":{value},"time":{time}000000,"final?":true}}"#
             );
             events.push('\n');
         }
@@ -97,7 +97,7 @@ fn a_value_that_was_replaced_is_not_called_lost() {
     assert_eq!(
         sentences(&found),
         [(
-            "register.stale-read",
+            "register.missed-update",
             "Client 1 read 1 from x, 5 ms after the write of 2 had completed."
         )]
     );

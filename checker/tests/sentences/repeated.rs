@@ -81,6 +81,6 @@ fn few_operations_are_enough_where_values_are_written_once() {
     let script = rounds()
         + "1 invoke write 7\n1 ok write 7\n1 invoke write 8\n1 ok write 8\n2 invoke read\n2 ok read 7";
     let found = violation(Model::CasRegister, &script);
-    assert_eq!((found.code, found.core.len()), ("register.lost-write", 3));
+    assert_eq!((found.code, found.core.len()), ("register.missed-update", 3));
     assert_eq!(found.possible, None);
 }

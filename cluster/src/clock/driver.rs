@@ -1,7 +1,7 @@
 //! The interface between a node's clock and the two mechanisms that apply it, `vdso` and `faketime`.
 
 use super::probe::Sample;
-use super::setting::Setting;
+use crate::clock_setting::Setting;
 use crate::error::{Error, Missing};
 use crate::kernel::trace::Tracing;
 use crate::sandbox::SHARED_MEMORY;

@@ -16,7 +16,7 @@ pub use library::Library;
 
 use super::driver::{ClockDirectory, Driver};
 use super::probe::{self, Sample};
-use super::setting::Setting;
+use crate::clock_setting::Setting;
 use crate::error::{Error, Missing};
 use crate::threads::lock;
 use compatibility::Programs;

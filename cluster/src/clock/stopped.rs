@@ -15,14 +15,13 @@ pub use assistance::Sleep;
 
 use super::ResumedClock;
 use super::faketime::OVERRIDE;
-use super::setting::NS;
 use super::vdso::Redirection;
 use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, StoppedClock, StoppedTime};
+use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
 use crate::process::ProcessSpec;
 use crate::threads::lock;
-use crate::undo::{IfUnsaved, UndoLog};
 use assistance::Assistance;
 use file_times::FileTimes;
 use nix::unistd::Pid;
@@ -30,6 +29,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::io;
 use std::ops::Range;
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -43,6 +43,8 @@ const PHASE_NS: i128 = 13;
 /// The part of a millisecond in which a step can begin. The rest is for the reads of the step.
 const JITTER_NS: i128 = 200_000;
 
+/// Each start in a round gets this share of its node's process IDs.
+const PIDS_PER_MILLE: u64 = 37;
 /// Programs use waits longer than this in place of waits without a timeout.
 const ENDLESS_NS: i128 = 365 * 24 * 3600 * NS;
 
@@ -81,6 +83,7 @@ pub fn create(nodes: &[String], redirection: &Redirection, in_sandbox: bool) -> 
         start_wall_ns: time.start_wall_ns(),
         moment_ns: 0,
         seed: 0,
+        has_one_processor: false,
         file_times: FileTimes::new()?,
     };
     clocks.advance_to(0)?;
@@ -107,6 +110,7 @@ pub struct Clocks {
     /// The latest time to which the harness has set a clock.
     moment_ns: i128,
     seed: u64,
+    pub has_one_processor: bool,
     file_times: FileTimes,
 }
 
@@ -145,13 +149,17 @@ impl NodeTime {
                 .prepare_start(shared_memory, &start, &all.file_times.marks)?;
             (node.assistance, node.is_paused) = (Assistance::default(), false);
         }
-        Ok((!super::is_exempt(spec.command)).then(|| all.nodes[self.node].clock.tracing().clone()))
+        let node = &all.nodes[self.node];
+        let pid_per_mille = (node.starts * PIDS_PER_MILLE + all.seed % PIDS_PER_MILLE) % 1000;
+        Ok((!super::is_exempt(spec.command)).then(|| Tracing {
+            has_one_processor: all.has_one_processor,
+            pid_per_mille: spec.companion.is_none().then_some(pid_per_mille as u32),
+            ..node.clock.tracing().clone()
+        }))
     }
 
-    pub fn report_to(&self, undo_log: &Arc<UndoLog>, name: &str) -> io::Result<()> {
-        self.all().nodes[self.node]
-            .clock
-            .report_to(&undo_log.connect(IfUnsaved::Block, Some(name.to_owned()))?)
+    pub fn report_to(&self, reports: &UnixStream) -> io::Result<()> {
+        self.all().nodes[self.node].clock.report_to(reports)
     }
 
     /// Lets the syncs of later processes succeed without waiting for the disk.
@@ -194,6 +202,16 @@ impl NodeTime {
         self.all().nodes[self.node].clock.expire(Expiry::All)
     }
 
+    pub fn next_poller_timeout(&self) -> Option<Duration> {
+        let status = self.all().nodes[self.node].clock.status();
+        let left_ns = status.usage.deadlines.poller_ns? - status.now_ns;
+        Some(Duration::from_nanos(left_ns.clamp(0, ENDLESS_NS) as u64))
+    }
+
+    pub fn wake_pollers(&self) -> io::Result<()> {
+        self.all().nodes[self.node].clock.expire(Expiry::Pollers)
+    }
+
     pub fn unserved_source(&self) -> Option<&'static str> {
         self.all().nodes[self.node].unserved_source
     }
@@ -223,12 +241,13 @@ impl NodeTime {
 
 /// The public methods are documented in `StoppedClocks`.
 impl Clocks {
-    pub fn begin_round(&mut self, seed: u64) -> io::Result<()> {
-        // The wall clock never goes back, because clients outlive a round. It leads the true time, so that no file
+    pub fn begin_round(&mut self, seed: u64, wall_time_s: Option<u32>) -> io::Result<u32> {
+        // By default, the wall clock never goes back. It leads the true time, so that no file
         // from before the round lies in the future.
         let wall_ns = (self.start_wall_ns + self.latest_ns()).max(StoppedTime::now().start_wall_ns() + NS);
         let offset_ms = ChaCha8Rng::seed_from_u64(seed).random_range(0..HOUR_MS);
-        self.start_wall_ns = (wall_ns / NS + 1) * NS + offset_ms * MS % NS;
+        let wall_time_s = wall_time_s.map_or(wall_ns / NS + 1, i128::from);
+        self.start_wall_ns = wall_time_s * NS + offset_ms * MS % NS;
         let time = StoppedTime::at(self.start_wall_ns, (HOUR_MS + offset_ms) * MS);
         for (index, node) in (0..).zip(&mut self.nodes) {
             node.clock.restart_at(time.shifted(index * PHASE_NS))?;
@@ -236,7 +255,7 @@ impl Clocks {
         }
         self.seed = seed;
         self.file_times.marks.clear();
-        self.advance_to(0).map(drop)
+        self.advance_to(0).map(|_| wall_time_s as u32)
     }
 
     pub fn advance(&mut self, by: Duration) -> io::Result<bool> {

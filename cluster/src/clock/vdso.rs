@@ -1,44 +1,28 @@
 //! Changes the clocks of any program by redirecting its vDSO, the library through which programs in all
 //! languages read the time. This needs x86-64, ptrace and seccomp, but no privileges.
 //!
-//! Read next: `page` for the shared state, `redirect` and `code.s` for the changes to a program, `tracer` for the
-//! process that makes them, `calls` and `translate` for timed waits, `stopped` and `emulation` for a clock
-//! that stands still.
+//! Read next: `tracer` for the process that changes the programs, `stopped` for a clock that stands still, `resumed` for
+//! a clock that runs on from there.
 
-mod calls;
-mod emulation;
-mod filters;
-mod handler;
-pub mod observer;
-mod page;
-mod processes;
-mod random;
-mod redirect;
 pub mod resumed;
-mod signals;
-mod sources;
 pub mod stopped;
-mod table;
-mod timeouts;
-mod tracer;
-mod translate;
 
 use super::ClockScope;
 use super::driver::{ClockDirectory, Driver};
 use super::probe::{self, Sample};
-use super::setting::{NS, Setting};
+use crate::clock_setting::{NS, Setting};
 use crate::error::{Context, Error, Missing, failure};
 use crate::kernel::trace::Tracing;
 use crate::threads::lock;
+pub use crate::tracer::Redirection;
+use crate::tracer::page::PageWriter;
+use crate::tracer::{Tracer, calls};
 use descriptor::{CommandLine, SharedDirectory};
-use page::PageWriter;
-pub use redirect::Redirection;
 use std::io;
 use std::os::unix::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
-use tracer::Tracer;
 
 const PAGE_FILE: &str = "page";
 

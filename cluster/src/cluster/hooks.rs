@@ -95,7 +95,7 @@ impl Shared {
                 }
             }
         }
-        selected.sort_by_cached_key(|(position, ..)| *position);
+        selected.sort_by_key(|(position, ..)| *position);
         selected.into_iter().map(|(_, node, hook)| (node, hook)).collect()
     }
 
@@ -279,9 +279,10 @@ impl Shared {
             log: &node.dir.join("hook.stderr.log"),
             epoch: self.spec.epoch,
             name: &format!("{} hook", node.name),
+            tracing: node.access.tracing(),
         };
-        let call = ClientCall::start_traced(&node.access.environment(), &spec, self.observer().as_ref())
-            .map_err(|error| failure!("{error}"))?;
+        let call =
+            ClientCall::start(&node.access.environment(), &spec).map_err(|error| failure!("{error}"))?;
         let output = call.communicate("").await.map_err(|error| failure!("{error}"))?;
         let status = describe_status(output.status);
         match String::from_utf8_lossy(&output.stderr).lines().last() {

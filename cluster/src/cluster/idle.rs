@@ -49,6 +49,17 @@ impl Cluster {
         })
     }
 
+    /// While the clocks are stopped, a node that has said that it is not ready is asked again only after this call, or much later.
+    /// Constant probes would keep the node from becoming idle, and so its clock from moving.
+    pub fn repeat_readiness_probes(&self) {
+        self.shared.next_probe.notify_waiters();
+    }
+
+    /// The memory of the processes that [`Cluster::is_harness_idle`] has last examined, in bytes.
+    pub fn memory_bytes(&self) -> u64 {
+        lock(&self.shared.activity).memory_bytes()
+    }
+
     /// Whether all threads of the node at this position in [`Cluster::nodes`] sleep. Does not wait. A node that is
     /// down is idle, and a node on a remote host never is.
     ///

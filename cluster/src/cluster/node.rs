@@ -9,6 +9,7 @@ use super::values::Values;
 use super::{ClusterSpec, NodeState, StartError};
 use crate::access::Access;
 use crate::error::{Error, failure};
+use crate::files::ensure_dir;
 use crate::log::Watches;
 use crate::machine::{Machine, MachineSpec, NodeDisk};
 use crate::network::Network;
@@ -313,6 +314,7 @@ impl Node {
         members: &Membership,
     ) -> Result<(), Error> {
         let recipe = self.recipe(spec);
+        ensure_dir(&self.dir).map_err(Error::directory(&self.dir))?;
         self.machine.clear_data(recipe)?;
         let files = recipe.files(&self.values(network, members).variables());
         self.machine.write_files(recipe, files)
@@ -357,6 +359,7 @@ impl Node {
                 log: &self.dir.join(format!("{question}.log")),
                 epoch,
                 name: &format!("{} {question}?", self.name),
+                tracing: self.access.tracing(),
             },
         )
         .map_err(|error| failure!("{}: {error}", argv[0]))?;

@@ -45,7 +45,7 @@ impl Shared {
             requests.spawn(async move { (index, shared.is_primary(index).await) });
         }
         let mut answers = requests.join_all().await;
-        answers.sort_by_cached_key(|(index, _)| *index);
+        answers.sort_by_key(|(index, _)| *index);
         answers
             .into_iter()
             .map(|(index, answer)| PrimaryAnswer {

@@ -25,6 +25,8 @@ const HANDSHAKES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause between two looks for an open port grows up to this length.
 const BOUND_PAUSE_MAX: Duration = Duration::from_millis(20);
+/// The longest wait for [`super::Cluster::repeat_readiness_probes`].
+const STEPPED_PAUSE_MAX: Duration = Duration::from_millis(200);
 
 /// The readiness probes of a node.
 #[derive(Debug)]
@@ -98,11 +100,16 @@ pub(super) async fn wait(
     let mut last_try = ReadinessError::TimedOut(try_timeout);
     let mut rejections = Rejections::new(shared, node);
     let begin = Instant::now();
-    let interval = if super::idle::stopped_time(node).is_some() {
+    let is_stepped = super::idle::stopped_time(node).is_some();
+    let interval = if is_stepped {
         ready.stepped_interval
     } else {
         ready.interval
     };
+    let is_request = matches!(
+        probe,
+        ReadyProbe::Get { .. } | ReadyProbe::Command { .. } | ReadyProbe::Text { .. }
+    );
     let probing = async {
         loop {
             let attempt = probe_once(node, shared.spec.epoch, probe);
@@ -114,6 +121,12 @@ pub(super) async fn wait(
             let pause = match &last_try {
                 ReadinessError::Rejected(rejection) if rejections.is_fatal(rejection) => return false,
                 ReadinessError::Rejected(_) => interval.max(RETRY_PAUSE),
+                ReadinessError::UnexpectedStatus { .. } | ReadinessError::UnexpectedResponse(_)
+                    if is_stepped && is_request =>
+                {
+                    let _ = tokio::time::timeout(STEPPED_PAUSE_MAX, shared.next_probe.notified()).await;
+                    continue;
+                }
                 // This probe examines all processes of the node, which takes processor time from a slow start.
                 _ if matches!(probe, ReadyProbe::Bound(_)) => {
                     interval.max((begin.elapsed() / 8).min(BOUND_PAUSE_MAX))

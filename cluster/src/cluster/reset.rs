@@ -3,11 +3,16 @@
 use super::Cluster;
 use super::node::Membership;
 use crate::error::{Context, Error, failure};
+use crate::files::remove;
 use crate::threads::{lock, run_blocking};
 use futures_util::future::try_join_all;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
+
+/// How often a reset kills the nodes again, until a start that its caller has given up has ended.
+const ABANDONED_START_POLL: Duration = Duration::from_millis(50);
 
 impl Cluster {
     /// Starts all nodes group by group, waits until they are ready, and calls [`Cluster::finish_setup`].
@@ -28,17 +33,28 @@ impl Cluster {
     }
 
     /// Kills all nodes, and deletes their files, shared memory and queued packets. No fault may be active.
-    /// The next start behaves like a first start. See [`Cluster::begin_recording`] for files in other places.
+    /// The next start behaves like a first start. See [`Cluster::begin_private_view`] for files in other places.
     ///
     /// # Errors
     /// If the data of a node cannot be deleted.
     pub async fn reset(&self) -> Result<(), Error> {
+        let view = self.shared.view();
+        // Builds differ from servers in that they have exited by now.
+        if let Some(view) = &view {
+            view.note_running_processes();
+        }
         self.stop_all().await;
+        while tokio::time::timeout(ABANDONED_START_POLL, self.shared.starts.write())
+            .await
+            .is_err()
+        {
+            self.stop_all().await;
+        }
         self.shared.network.flush();
-        let undo_log = self.shared.undo_log();
-        let is_recording = undo_log.is_some();
-        if let Some(undo_log) = undo_log {
-            run_blocking(move || undo_log.undo()).await;
+        self.shared.node_files.forget_round();
+        let (has_view, shared) = (view.is_some(), Arc::clone(&self.shared));
+        if let Some(view) = view {
+            run_blocking(move || if view.reset() { shared.show_view() } else { Ok(()) }).await?;
         }
         let resets = (0..self.nodes().len()).map(|index| {
             let shared = Arc::clone(&self.shared);
@@ -47,7 +63,7 @@ impl Cluster {
                 node.forget_joins();
                 let members = Membership::all(&shared.layout);
                 node.restore_data(&shared.spec, &shared.network, &members)?;
-                if is_recording {
+                if has_view {
                     let values = node.values(&shared.network, &members);
                     node.machine
                         .change_version(node.recipe(&shared.spec), &values.variables())?;
@@ -55,7 +71,9 @@ impl Cluster {
                 if let Some(devices) = node.machine.devices() {
                     *lock(&devices.resumed) = None;
                 }
-                let cleared = remove_program_files(&node.dir).and_then(|()| shared.lose_memory(index));
+                let cleared = program_files(&node.dir)
+                    .and_then(|paths| paths.iter().try_for_each(|path| remove(path)))
+                    .and_then(|()| shared.lose_memory(index));
                 node.lock().has_been_ready = false;
                 node.lock().proposal = None;
                 node.lock().reset_ns =
@@ -77,8 +95,8 @@ impl Cluster {
     }
 }
 
-/// Removes the files that a program has written to the node's directory, its default working directory.
-fn remove_program_files(dir: &Path) -> io::Result<()> {
+/// The files that a program has written to the node's directory, its default working directory.
+pub(super) fn program_files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     const HARNESS_FILES: [&str; 6] = [
         "data",
         "removed",
@@ -87,6 +105,7 @@ fn remove_program_files(dir: &Path) -> io::Result<()> {
         "ready.log",
         "primary.log",
     ];
+    let mut paths = Vec::new();
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -94,11 +113,7 @@ fn remove_program_files(dir: &Path) -> io::Result<()> {
         if is_log || name.split('-').next() == Some("image") || HARNESS_FILES.contains(&name.as_str()) {
             continue;
         }
-        if entry.file_type()?.is_dir() {
-            std::fs::remove_dir_all(entry.path())?;
-        } else {
-            std::fs::remove_file(entry.path())?;
-        }
+        paths.push(entry.path());
     }
-    Ok(())
+    Ok(paths)
 }

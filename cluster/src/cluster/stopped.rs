@@ -28,10 +28,8 @@ impl Cluster {
     /// Stops the clocks of all nodes at the true time. They keep their time across restarts of a node.
     ///
     /// # Errors
-    /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met. Also as
-    /// [`Cluster::check_recording`].
+    /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met.
     pub fn stop_clocks(&self) -> Result<StoppedClocks, Error> {
-        self.check_recording()?;
         let mut slots = Vec::new();
         for node in &self.shared.nodes {
             let Some(devices) = node.machine.devices() else {
@@ -60,8 +58,9 @@ impl Cluster {
             if self.shared.spec.disks.is_none() {
                 time.skip_syncs();
             }
-            if let (Some(undo_log), None) = (self.shared.undo_log(), &node.recipe(&self.shared.spec).image) {
-                time.report_to(&undo_log, &node.name)
+            if let Some(reports) = self.shared.serve_file_calls(node) {
+                reports
+                    .and_then(|reports| time.report_to(&reports))
                     .context("cannot trace the nodes")?;
             }
         }
@@ -77,9 +76,30 @@ impl Cluster {
 
 impl StoppedClocks {
     /// Begins a round, while all nodes are down and without data. The seed determines the random bytes of each later
-    /// start, the monotonic clocks, and the fraction of the second on the wall clocks.
-    pub fn begin_round(&self, seed: u64) {
-        self.change(|clocks| clocks.begin_round(seed));
+    /// start, its addresses and process ID, the monotonic clocks, and the fraction of the second on the wall clocks.
+    ///
+    /// Returns the Unix time on the wall clocks: `wall_time_s`, or else a new time.
+    pub fn begin_round(&self, seed: u64, wall_time_s: Option<u32>) -> u32 {
+        self.change(|clocks| clocks.begin_round(seed, wall_time_s))
+    }
+
+    /// Lets each later start see one processor, or all. With one, a runtime has the same threads on any machine.
+    pub fn use_one_processor(&self, has_one: bool) {
+        if let Some(time) = self.nodes.first() {
+            time.all().has_one_processor = has_one;
+        }
+    }
+
+    /// Like [`StoppedClocks::next_timer`], for the node's *pollers*. In runtimes such as Go's and tokio, these threads
+    /// wait for input and for timers at once, and pass both on to other threads.
+    pub fn next_poller_timeout(&self, node: usize) -> Option<Duration> {
+        self.nodes[node].next_poller_timeout()
+    }
+
+    /// Like [`StoppedClocks::fire_timers`], for the node's pollers.
+    pub fn wake_pollers(&self, node: usize) {
+        // An error means that the tracer has died, which the exit of its node reports.
+        let _ = self.nodes[node].wake_pollers();
     }
 
     /// Sets all clocks to the latest time that any node has reached, plus a duration. No wait ends, even if its

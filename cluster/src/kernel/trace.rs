@@ -2,10 +2,12 @@
 //!
 //! This file compiles everywhere, but the registers and the code are for x86-64: on other architectures
 //! [`clock_code`] returns `None`, and nothing is traced. No function allocates, so all of them work in a
-//! clone. The caller is `clock::vdso`.
+//! clone. The caller is `tracer`.
 
 use nix::errno::Errno;
 use nix::libc::{self, c_long};
+use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
+use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
 use nix::sys::uio::{RemoteIoVec, process_vm_writev};
@@ -18,9 +20,9 @@ use std::process::Command;
 use std::sync::Arc;
 
 #[cfg(target_arch = "x86_64")]
-std::arch::global_asm!(include_str!("../clock/vdso/code.s"));
+std::arch::global_asm!(include_str!("../tracer/code.s"));
 
-/// The machine code in `clock/vdso/code.s`.
+/// The machine code in `tracer/code.s`.
 #[cfg(target_arch = "x86_64")]
 pub fn clock_code() -> Option<&'static [u8]> {
     // SAFETY: the assembly defines this symbol as read-only data, and pads it to this size.
@@ -47,13 +49,27 @@ pub fn time_stamp_counter() -> u64 {
     0
 }
 
+/// The registers `eax`, `ebx`, `ecx` and `edx` after a `cpuid` instruction.
+#[cfg(target_arch = "x86_64")]
+pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
+    let result = std::arch::x86_64::__cpuid_count(leaf, subleaf);
+    [result.eax, result.ebx, result.ecx, result.edx]
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+pub fn cpuid(_: u32, _: u32) -> [u32; 4] {
+    [0; 4]
+}
+
 /// `struct user_regs_struct` of x86-64.
 #[repr(C)]
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Registers {
     r15_r14_r13: [u64; 3],
     pub r12: u64,
-    rbp_rbx_r11: [u64; 3],
+    rbp: u64,
+    rbx: u64,
+    r11: u64,
     r10: u64,
     r9: u64,
     r8: u64,
@@ -91,6 +107,13 @@ impl Registers {
             self.rcx = 0;
         }
         self.instruction += instruction_bytes;
+    }
+
+    /// Completes a `cpuid` instruction with the result of a function like [`cpuid`].
+    pub fn finish_cpuid(&mut self, execute: impl FnOnce(u32, u32) -> [u32; 4]) {
+        [self.result, self.rbx, self.rcx, self.rdx] =
+            execute(self.result as u32, self.rcx as u32).map(u64::from);
+        self.instruction += 2;
     }
 
     pub fn set_argument(&mut self, index: usize, value: u64) {
@@ -399,16 +422,34 @@ pub struct Tracing {
     pub socket: SocketAddr,
     /// The seccomp filter that selects the system calls for the tracer.
     pub filter: Arc<[libc::sock_filter]>,
-    /// Whether reading the processor's time stamp counter raises SIGSEGV, so that the tracer can serve it.
+    /// Whether reading the processor's time stamp counter raises SIGSEGV, so that the tracer can serve it. The
+    /// tracer then also chooses the program's addresses.
     pub traps_counter: bool,
+    /// Whether the program stays on the processor on which it starts.
+    pub has_one_processor: bool,
+    /// The place of the program's process ID in the range of its node.
+    pub pid_per_mille: Option<u32>,
     /// A descriptor that the program must inherit.
     pub descriptor: Option<RawFd>,
+    /// The mount namespace of a private view, for a program that does not enter the namespaces of a node.
+    pub mounts: Option<Arc<OwnedFd>>,
 }
 
 impl Tracing {
     /// Makes the command's process a tracee. Call it before [`super::isolate`], because the socket is not
     /// visible in a node's mount namespace.
     pub fn apply_to(&self, command: &mut Command) {
+        // LeakSanitizer traces its own process at the exit, and fails if the process has a tracer already.
+        let options = command.get_envs().find(|(name, _)| *name == "LSAN_OPTIONS");
+        let mut options = options
+            .and_then(|(_, value)| value)
+            .unwrap_or_default()
+            .to_owned();
+        options.push(":detect_leaks=0");
+        command.env("LSAN_OPTIONS", options);
+        if let Some(mounts) = &self.mounts {
+            super::enter_mounts(command, Arc::clone(mounts));
+        }
         let tracing = self.clone();
         // SAFETY: between fork and exec the closure only makes system calls; it neither allocates nor locks.
         unsafe { command.pre_exec(move || tracing.enter()) };
@@ -442,6 +483,26 @@ impl Tracing {
             let (mode, unused) = (libc::PR_TSC_SIGSEGV as libc::c_ulong, 0 as libc::c_ulong);
             // SAFETY: the call takes only integers.
             Errno::result(unsafe { libc::prctl(libc::PR_SET_TSC, mode, unused, unused, unused) })?;
+            // Some containers refuse this. A replay then has other addresses.
+            let _ = personality::get().and_then(|own| personality::set(own | Persona::ADDR_NO_RANDOMIZE));
+        }
+        if self.has_one_processor {
+            let mut own = CpuSet::new();
+            // After a failure, a replay is only less exact.
+            let _ = sched_getcpu()
+                .and_then(|cpu| own.set(cpu))
+                .and_then(|()| sched_setaffinity(Pid::from_raw(0), &own));
+            // A thread that wakes up then lets the running thread finish its work.
+            let priority: libc::c_int = 0;
+            // SAFETY: the kernel's `struct sched_param` is one integer, which it only reads.
+            unsafe {
+                libc::syscall(
+                    libc::SYS_sched_setscheduler,
+                    0,
+                    libc::SCHED_BATCH,
+                    &raw const priority,
+                )
+            };
         }
         Ok(())
     }

@@ -33,6 +33,8 @@ pub struct LogMatch {
     pub at_ns: u64,
     /// The line's text without colours, safe to print on a terminal and truncated to 300 characters.
     pub line: String,
+    /// The same without the truncation, if the line is long.
+    pub long_line: Option<String>,
 }
 
 /// A subscription to the next matching line. Dropping it cancels the subscription.
@@ -140,7 +142,7 @@ impl Watches {
     /// The lines that have begun but not ended, in the form of [`LogMatch::line`].
     pub fn unfinished(&self) -> Vec<String> {
         let lines = self.0.unfinished.iter();
-        let lines = lines.map(|line| printable(&lock(line)));
+        let lines = lines.map(|line| printable(&lock(line), LINE_CHARS));
         lines.filter(|line| !line.is_empty()).collect()
     }
 
@@ -148,7 +150,8 @@ impl Watches {
         let found = || LogMatch {
             stream,
             at_ns: u64::try_from(at.as_nanos()).unwrap_or(u64::MAX),
-            line: printable(line),
+            line: printable(line, LINE_CHARS),
+            long_line: (line.len() > LINE_CHARS).then(|| printable(line, super::LINE_BYTES_MAX)),
         };
         let mut waiting = lock(&self.0.waiting);
         waiting.retain(|waiter| {
@@ -162,11 +165,8 @@ impl Watches {
     }
 }
 
-fn printable(line: &[u8]) -> String {
-    visible(
-        &without_terminal_codes(&String::from_utf8_lossy(line)),
-        LINE_CHARS,
-    )
+fn printable(line: &[u8], chars_max: usize) -> String {
+    visible(&without_terminal_codes(&String::from_utf8_lossy(line)), chars_max)
 }
 
 #[cfg(test)]

@@ -159,7 +159,7 @@ pub struct Devices {
     pub stopped: Mutex<Option<NodeTime>>,
     /// Replaces the clock from the end of the stopped clocks until the next reset.
     pub resumed: Mutex<Option<ResumedClock>>,
-    /// During a recording, traces the programs that have neither of these two clocks.
+    /// In a private view, traces the programs that have neither of these two clocks.
     pub observer: Mutex<Option<Tracing>>,
 }
 

@@ -15,13 +15,14 @@ use crate::probe::{self, Capability};
 use crate::process::reaper::{self, TemporaryDirectory};
 use crate::process::{self, OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::{self, Files, HostName, Namespaces, Needs, SandboxError};
+use crate::threads::lock;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, host_files};
 use nix::unistd::geteuid;
 use std::cell::OnceCell;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// The temporary directory of nodes in the sandbox.
 const TMP: &str = "/tmp";
@@ -39,7 +40,8 @@ pub struct Local {
     /// The entries of the machine's `/tmp` and `/dev/shm` that the node sees.
     needs: Needs,
     /// `None` until [`Machine::install`].
-    namespaces: Option<Arc<Namespaces>>,
+    namespaces: Mutex<Option<Arc<Namespaces>>>,
+    user: Option<UserMaps>,
 }
 
 impl Local {
@@ -58,15 +60,17 @@ impl Local {
                 directory: PathBuf::from(&paths.descriptor),
                 has_user: spec.recipe.user.is_some(),
                 host_name: None,
+                view: None,
             },
             paths,
-            namespaces: None,
+            namespaces: Mutex::default(),
+            user: None,
         })
     }
 
-    fn namespaces(&self) -> &Arc<Namespaces> {
-        self.namespaces
-            .as_ref()
+    fn namespaces(&self) -> Arc<Namespaces> {
+        lock(&self.namespaces)
+            .clone()
             .expect("`install` comes before the first start")
     }
 }
@@ -101,10 +105,20 @@ impl Machine for Local {
         self.needs
             .texts
             .extend(commands.iter().flat_map(|command| words(command)));
-        let user = recipe.user.as_deref().map(maps_of_user).transpose()?;
-        let (network, files) = (Arc::clone(&self.network), Files::Machine(self.needs.clone()));
-        let namespaces = Namespaces::new(self.number, self.node_count, network, &files, user);
-        self.namespaces = Some(Arc::new(
+        self.user = recipe.user.as_deref().map(maps_of_user).transpose()?;
+        self.use_view(None)
+    }
+
+    fn use_view(&self, view: Option<Arc<OwnedFd>>) -> Result<(), Error> {
+        let (network, files) = (
+            Arc::clone(&self.network),
+            Files::Machine(Needs {
+                view,
+                ..self.needs.clone()
+            }),
+        );
+        let namespaces = Namespaces::new(self.number, self.node_count, network, &files, self.user.clone());
+        *lock(&self.namespaces) = Some(Arc::new(
             namespaces.context(format_args!("cannot isolate {}", self.node))?,
         ));
         Ok(())
@@ -113,7 +127,7 @@ impl Machine for Local {
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
         // The node uses its own /tmp instead of the TMPDIR of the harness.
         let temporary = std::env::var_os("TMPDIR").map(|_| Path::new(TMP));
-        self.devices.spawn(spec, self.namespaces(), temporary, on_exit)
+        self.devices.spawn(spec, &self.namespaces(), temporary, on_exit)
     }
 
     fn lose_memory(&self, next: &CommandLine) -> io::Result<()> {
@@ -160,6 +174,7 @@ pub struct Unsandboxed {
     scope: ProcessScope,
     devices: Devices,
     temporary: TemporaryDirectory,
+    view: Mutex<Option<Arc<OwnedFd>>>,
 }
 
 impl Unsandboxed {
@@ -176,6 +191,7 @@ impl Unsandboxed {
             paths: spec.local_paths()?,
             scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
             devices: Devices::default(),
+            view: Mutex::default(),
             temporary: reaper
                 .temporary_directory(spec.node)
                 .map_err(Error::directory(spec.dir))?,
@@ -197,7 +213,10 @@ impl Machine for Unsandboxed {
     }
 
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
-        let tracing = self.devices.tracing(spec, None)?;
+        let mut tracing = self.devices.tracing(spec, None)?;
+        if let Some(tracing) = &mut tracing {
+            tracing.mounts.clone_from(&lock(&self.view));
+        }
         Process::start(
             spec,
             &self.scope,
@@ -209,6 +228,15 @@ impl Machine for Unsandboxed {
 
     fn devices(&self) -> Option<&Devices> {
         Some(&self.devices)
+    }
+
+    fn use_view(&self, mounts: Option<Arc<OwnedFd>>) -> Result<(), Error> {
+        *lock(&self.view) = mounts;
+        Ok(())
+    }
+
+    fn temporary_dir(&self) -> Option<&Path> {
+        Some(&self.temporary.0)
     }
 
     fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {

@@ -19,6 +19,7 @@ mod wait;
 use super::{ProcessTree, marked};
 use crate::kernel::{self, trace};
 use crate::procfs::Stat;
+use crate::threads::lock;
 use nix::sys::time::TimeSpec;
 use nix::time::{ClockId, clock_getcpuclockid};
 use nix::unistd::Pid;
@@ -29,8 +30,8 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{LazyLock, Mutex};
 use thread::{ProcFile, Sleep, Thread};
 
 /// Processes whose threads keep changing for this many passes are busy.
@@ -41,6 +42,14 @@ static STARTS: AtomicU64 = AtomicU64::new(0);
 
 pub fn count_start() {
     STARTS.fetch_add(1, Ordering::Relaxed);
+}
+
+/// The children that run other clusters.
+static IGNORED: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+
+/// Leaves a child and its descendants out of all later tests.
+pub fn ignore_in_idle_test(child: Pid) {
+    lock(&IGNORED).push(number_in_proc(child));
 }
 
 /// The processes to examine, together with their descendants.
@@ -150,6 +159,16 @@ impl Activity {
         false
     }
 
+    /// The memory that the processes of the last test use, in bytes. Each counts its share of shared pages.
+    pub fn memory_bytes(&self) -> u64 {
+        let kib = |number: &u32| {
+            let summary = fs::read_to_string(format!("/proc/{number}/smaps_rollup")).ok()?;
+            let line = summary.lines().find_map(|line| line.strip_prefix("Pss:"))?;
+            line.trim().trim_end_matches(" kB").parse::<u64>().ok()
+        };
+        1024 * self.processes.keys().filter_map(kib).sum::<u64>()
+    }
+
     /// Whether no other process has woken a thread of the harness since everything last slept.
     pub fn is_harness_undisturbed(&self) -> bool {
         let Some((harness, caller)) = CALLER.with(|caller| *caller).filter(|_| self.has_all_slept) else {
@@ -209,6 +228,7 @@ impl Activity {
             self.listed_at = starts;
             found.extend(self.list(roots)?);
         }
+        found.retain(|number| !lock(&IGNORED).contains(number));
         for number in found {
             if let Entry::Vacant(entry) = self.processes.entry(number) {
                 has_changed |= entry

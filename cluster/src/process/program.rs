@@ -44,6 +44,8 @@ pub struct ProgramSpec<'a> {
     pub epoch: Instant,
     /// Name for threads and the process marker.
     pub name: &'a str,
+    /// From [`crate::Access::tracing`], for a program that has to see the same files as the nodes.
+    pub tracing: Option<Tracing>,
 }
 
 /// A started program. Dropping it kills the program and all its descendants.
@@ -132,14 +134,13 @@ impl Program {
     /// # Errors
     /// As [`Program::start`].
     pub fn start_with(env: &BTreeMap<String, String>, spec: &ProgramSpec<'_>) -> io::Result<Program> {
-        Program::start_observed(env, spec, None, log::LINE_BYTES_MAX, |_, _| {})
+        Program::start_observed(env, spec, log::LINE_BYTES_MAX, |_, _| {})
     }
 
     /// Like [`Program::start_with`]. `on_line` gets each line of stderr, up to `line_bytes_max` bytes.
     fn start_observed(
         env: &BTreeMap<String, String>,
         spec: &ProgramSpec<'_>,
-        tracing: Option<&Tracing>,
         line_bytes_max: usize,
         on_line: impl FnMut(&[u8], Duration) + Send + 'static,
     ) -> io::Result<Program> {
@@ -161,7 +162,7 @@ impl Program {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(stderr_end);
-        if let Some(tracing) = tracing {
+        if let Some(tracing) = &spec.tracing {
             tracing.apply_to(&mut command);
         }
         let scope = match reaper::get() {
@@ -303,6 +304,7 @@ mod tests {
             log: &dir.path().join("log"),
             epoch: Instant::now(),
             name: "client-0",
+            tracing: None,
         })
         .unwrap();
         assert_eq!(program.output_state().now_or_never(), Some(OutputState::Quiet));

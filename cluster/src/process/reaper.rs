@@ -31,14 +31,14 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::PermissionsExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// How long the reaper keeps looking for new processes.
 const SWEEP_MAX: Duration = Duration::from_secs(5);
 
-static REAPER: OnceLock<Reaper> = OnceLock::new();
+static REAPER: Mutex<Option<&'static Reaper>> = Mutex::new(None);
 
 /// The harness's connection to the reaper.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ pub fn start() -> Result<(), SandboxError> {
 /// # Errors
 /// As [`start`].
 pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
-    if REAPER.get().is_some() {
+    if get().is_some() {
         return Ok(());
     }
     refuse_threads()?;
@@ -85,14 +85,12 @@ pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
         }));
         kernel::exit_now(0);
     };
-    REAPER
-        .set(Reaper {
-            pid,
-            run,
-            temporary_root,
-            writer: Mutex::new(Some(writer)),
-        })
-        .expect("the only thread has seen that it is empty");
+    *lock(&REAPER) = Some(Box::leak(Box::new(Reaper {
+        pid,
+        run,
+        temporary_root,
+        writer: Mutex::new(Some(writer)),
+    })));
     Ok(())
 }
 
@@ -110,7 +108,14 @@ pub fn finish() {
 
 /// The reaper, if it was started.
 pub(crate) fn get() -> Option<&'static Reaper> {
-    REAPER.get()
+    *lock(&REAPER)
+}
+
+/// In a clone of the harness: leaves the reaper to the original process.
+pub(crate) fn forget() {
+    if let Some(reaper) = lock(&REAPER).take() {
+        lock(&reaper.writer).take();
+    }
 }
 
 /// Returns the reaper, which every run outside the sandbox requires.

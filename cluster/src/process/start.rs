@@ -43,6 +43,9 @@ impl Process {
         let mut command = spec.to_command(temporary);
         if let Some(tracing) = tracing {
             tracing.apply_to(&mut command);
+            if let (ProcessScope::Namespaces(namespaces), Some(place)) = (scope, tracing.pid_per_mille) {
+                namespaces.continue_pids_at(place)?;
+            }
         }
         if spec.messages.is_some() {
             // Such a node runs without the sandbox, but needs no network.
@@ -184,6 +187,8 @@ pub(super) fn spawn(
     let runtime = tokio::runtime::Handle::current();
     match scope {
         ProcessScope::Namespaces(namespaces) => {
+            // The working directory may exist only in the node's mount namespace.
+            command.current_dir("/");
             let started = namespaces.start(dir, |entry| {
                 kernel::isolate(&mut command, Some(entry), None);
                 let _in_the_runtime = runtime.enter();

@@ -17,7 +17,7 @@ use super::root::{self, Root};
 use crate::error::Missing;
 use crate::kernel::{self, NamespaceEntry, UserMaps};
 use crate::procfs;
-use crate::threads::lock;
+use crate::threads::{lock, on_new_thread};
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open, openat};
 use nix::mount::{MsFlags, mount};
@@ -25,13 +25,16 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::stat::Mode;
+use nix::sys::uio::pwrite;
 use nix::sys::wait::waitpid;
-use nix::unistd::{Pid, chdir, pause, sethostname, setpgid, write};
+use nix::unistd::{Pid, chdir, pause, read, sethostname, setpgid, write};
 use std::ffi::CString;
 use std::fs;
-use std::io::{self, PipeWriter, Read};
+use std::io::{self, Read, Write};
+use std::ops::Range;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -54,6 +57,9 @@ pub struct Namespaces {
     mounts: Arc<OwnedFd>,
     processes: OwnedFd,
     init: Pid,
+    /// Carries the requests to `init` to set the last pid.
+    init_requests: Mutex<UnixStream>,
+    pids: Range<u32>,
     memory: Mutex<VolatileMemory>,
     /// If set, the node's processes appear as another user.
     user: Option<Arc<UserMaps>>,
@@ -86,9 +92,10 @@ impl Namespaces {
         user: Option<UserMaps>,
     ) -> Result<Namespaces, Missing> {
         let title = format!("harness: init of node {index}");
-        let last_pid = index as u32 * pid_distance(nodes);
+        let distance = pid_distance(nodes);
+        let pids = index as u32 * distance..(index as u32 + 1) * distance;
         let user = user.map(Arc::new);
-        on_new_thread(|| build(&title, last_pid, network, files, user)).map_err(|error| {
+        on_new_thread(|| build(&title, pids, network, files, user)).map_err(|error| {
             match error.raw_os_error().map(Errno::from_raw) {
                 Some(limit @ (Errno::ENOSPC | Errno::EUSERS | Errno::EPERM)) => diagnose_namespaces(limit),
                 _ => match files {
@@ -149,6 +156,14 @@ impl Namespaces {
         let mut pid = [0; size_of::<i32>()];
         pid_reader.read_exact(&mut pid)?;
         Ok((result, Pid::from_raw(i32::from_ne_bytes(pid))))
+    }
+
+    /// Lets the pids of later processes begin at this place in the node's range.
+    pub(crate) fn continue_pids_at(&self, per_mille: u32) -> io::Result<()> {
+        set_last_pid(
+            &lock(&self.init_requests),
+            self.pids.start + self.pids.len() as u32 * per_mille / 1000,
+        )
     }
 
     fn working_dir<'a>(&'a self, dir: &'a Path) -> &'a Path {
@@ -214,18 +229,22 @@ impl VolatileMemory {
 
 fn build(
     title: &str,
-    last_pid: u32,
+    pids: Range<u32>,
     network: Arc<OwnedFd>,
     files: &Files,
     user: Option<Arc<UserMaps>>,
 ) -> io::Result<Namespaces> {
     let own = open_own_namespaces()?;
+    if let Files::Machine(Needs { view: Some(view), .. }) = files {
+        unshare(CloneFlags::CLONE_FS)?;
+        setns(view, CloneFlags::CLONE_NEWNS)?;
+    }
     unshare(CloneFlags::CLONE_NEWNS)?;
     // Disks that the harness mounts later propagate into this namespace, but not the other way.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     let mounts = Arc::new(namespace(&own, "mnt")?);
     unshare(CloneFlags::CLONE_NEWPID)?;
-    let init = start_init(title, last_pid)?;
+    let (init, init_requests) = start_init(title, pids.start)?;
     let setup = || {
         let host_name = match files {
             Files::Machine(needs) => match &needs.host_name {
@@ -249,6 +268,8 @@ fn build(
         mounts,
         processes,
         init,
+        init_requests: Mutex::new(init_requests),
+        pids,
         memory: Mutex::new(memory),
         user,
         host_name,
@@ -267,27 +288,33 @@ fn set_host_name(own: &OwnedFd, name: &str) -> io::Result<Arc<OwnedFd>> {
 }
 
 /// Starts PID 1 of the PID namespace for the calling thread's children, and waits until it is ready.
-fn start_init(title: &str, last_pid: u32) -> io::Result<Pid> {
+fn start_init(title: &str, last_pid: u32) -> io::Result<(Pid, UnixStream)> {
     let arguments = procfs::own_arguments();
-    let last_pid = last_pid.to_string();
-    let (mut ready, ready_writer) = io::pipe()?;
+    let (requests, init_end) = UnixStream::pair()?;
     let Some(init) = kernel::clone_process(CloneFlags::empty())? else {
         if let Some(arguments) = arguments {
             kernel::set_title(arguments, title.as_bytes());
         }
-        run_init(ready_writer, last_pid.as_bytes())
+        run_init(init_end)
     };
-    drop(ready_writer);
-    if let Err(error) = ready.read_exact(&mut [0]) {
+    drop(init_end);
+    // Each node numbers its processes from a different start, so a lock file with another node's pid never
+    // names a process of this node.
+    if let Err(error) = set_last_pid(&requests, last_pid) {
         let _ = waitpid(init, None);
         return Err(error);
     }
-    Ok(init)
+    Ok((init, requests))
+}
+
+fn set_last_pid(mut init: &UnixStream, pid: u32) -> io::Result<()> {
+    init.write_all(pid.to_string().as_bytes())?;
+    init.read_exact(&mut [0])
 }
 
 /// Main function of a node's PID 1. It is cloned from a multi-threaded process, so it only makes system
 /// calls; it neither allocates nor locks.
-fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
+fn run_init(requests: UnixStream) -> ! {
     // Errors are ignored: init works well enough without any of these steps.
     let _ = SigSet::all().thread_block();
     let _ = kernel::ignore_signal(Signal::SIGCHLD);
@@ -296,17 +323,23 @@ fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
     let _ = setpgid(own_group, own_group);
     let _ = chdir("/");
     // Pipes and devices of the harness must close when the harness ends.
-    let ready_writer = kernel::close_all_but(ready_writer.into());
+    let requests = kernel::close_all_but(requests.into());
     // Refused where parts of /proc are hidden, as in most containers; see `set_up_mounts`.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     let _ = mount(Some("proc"), "/proc", Some("proc"), flags, NONE);
-    // Each node numbers its processes from a different start, so a lock file with another node's pid never
-    // names a process of this node. On kernels without this file, pids start at 2.
-    let path = "/proc/sys/kernel/ns_last_pid";
-    if let Ok(counter) = open(path, OFlag::O_WRONLY | OFlag::O_CLOEXEC, Mode::empty()) {
-        let _ = write(&counter, last_pid);
+    // On kernels without this file, pids start at 2.
+    let counter = open(
+        "/proc/sys/kernel/ns_last_pid",
+        OFlag::O_WRONLY | OFlag::O_CLOEXEC,
+        Mode::empty(),
+    );
+    let mut last_pid = [0; 16];
+    while let Ok(length @ 1..) = read(&requests, &mut last_pid) {
+        if let Ok(counter) = &counter {
+            let _ = pwrite(counter, &last_pid[..length], 0);
+        }
+        let _ = write(&requests, &[0]);
     }
-    let _ = write(&ready_writer, &[0]);
     kernel::close_all();
     loop {
         pause();
@@ -332,12 +365,4 @@ fn open_own_namespaces() -> io::Result<OwnedFd> {
 fn namespace(own: &OwnedFd, name: &str) -> io::Result<OwnedFd> {
     let flags = OFlag::O_RDONLY | OFlag::O_CLOEXEC;
     Ok(openat(own, name, flags, Mode::empty())?)
-}
-
-/// Runs a closure on a new thread, which ends with it.
-fn on_new_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
-    std::thread::scope(|scope| {
-        let result = std::thread::Builder::new().spawn_scoped(scope, work)?.join();
-        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-    })
 }

@@ -21,7 +21,7 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 const TEMPORARY: &str = "/tmp";
 
@@ -47,6 +47,8 @@ pub struct Needs {
     pub has_user: bool,
     /// The node's name. Without it, the node has the name of the machine.
     pub host_name: Option<HostName>,
+    /// The mount namespace of a private view, whose files the node sees in place of the machine's.
+    pub view: Option<Arc<OwnedFd>>,
 }
 
 /// Mounts a fresh `/tmp`, `/dev/shm` and service directories for the calling thread. Returns a handle

@@ -17,7 +17,7 @@ tests![
     symlinks_cannot_escape_an_image,
     a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure: [FUSE],
     a_node_in_an_image_starts_with_a_stopped_clock,
-    a_recorded_reset_discards_the_changes_to_an_image,
+    a_reset_in_a_private_view_discards_the_changes_to_an_image,
     a_node_in_an_image_loses_unsynced_data: [FUSE],
 ];
 
@@ -201,12 +201,12 @@ fn a_node_in_an_image_starts_with_a_stopped_clock() {
     });
 }
 
-fn a_recorded_reset_discards_the_changes_to_an_image() {
+fn a_reset_in_a_private_view_discards_the_changes_to_an_image() {
     run(async |dir| {
         let cluster = cluster(dir, None, |root| {
             fs::write(root.join("state"), "old ").unwrap();
         });
-        cluster.begin_recording().unwrap();
+        cluster.begin_private_view(None).unwrap();
         let _clocks = cluster.stop_clocks().unwrap();
         for _ in 0..3 {
             cluster.start("n1").await.unwrap();

@@ -20,13 +20,22 @@ use std::ffi::OsStr;
 use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::OnceLock;
 use std::time::Duration;
+use tokio::io::AsyncReadExt;
 use tokio::process::{Child, Command};
 
 /// Time limit of a run in addition to its main phase: for the start, recovery, final reads and the check.
 pub const EXTRA_TIME: Duration = Duration::from_secs(180);
 /// Time that a process gets to exit after SIGTERM.
 const TERMINATION_TIMEOUT: Duration = Duration::from_secs(5);
+
+static CLUSTERS: OnceLock<usize> = OnceLock::new();
+
+/// Sets the default `--jobs` of all later runs, because they share this machine.
+pub fn limit_clusters(count: usize) {
+    CLUSTERS.get_or_init(|| count);
+}
 
 /// Output and exit code of a process that has ended.
 #[derive(Debug)]
@@ -89,6 +98,7 @@ pub fn harness_with_exact_args(arguments: &[String], added: &[&OsStr]) -> Result
     for variable in variables_set() {
         command.env_remove(variable);
     }
+    command.envs(CLUSTERS.get().map(|count| ("HARNESS_JOBS", count.to_string())));
     Ok(command)
 }
 
@@ -192,6 +202,38 @@ fn send(child: &Child, signal: Signal) {
         // Fails only if the process has already exited.
         let _ = kill(Pid::from_raw(id), signal);
     }
+}
+
+/// Runs a command to its end. Returns `None` if the user stops it.
+pub async fn capture(mut command: Command, mut stop: Stop) -> Result<Option<Output>> {
+    async fn read(pipe: Option<impl AsyncReadExt + Unpin>) -> std::io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        pipe.expect("the output is piped")
+            .read_to_end(&mut bytes)
+            .await
+            .map(|_| bytes)
+    }
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
+    let mut child = command.spawn().context("cannot start a run")?;
+    let (stdout, stderr) = (read(child.stdout.take()), read(child.stderr.take()));
+    let end = async {
+        tokio::select! {
+            status = child.wait() => status.map(Some),
+            () = stop.wait() => {
+                terminate(&mut child).await;
+                Ok(None)
+            }
+        }
+    };
+    let (status, stdout, stderr) = tokio::try_join!(end, stdout, stderr).context("cannot wait for a run")?;
+    Ok(status.map(|status| Output {
+        code: status.code(),
+        stdout,
+        stderr: String::from_utf8_lossy(&stderr).into_owned(),
+    }))
 }
 
 /// Deletes the directory of a run, and its parent if that becomes empty. Errors are ignored: a leftover run

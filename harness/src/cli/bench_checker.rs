@@ -47,7 +47,7 @@ pub struct CheckerBenchOptions {
 
 const AFTER_HELP: &str = "\
 Histories are generated from a seed, and their verdicts are known.
-How to read the table: harness docs measurements.
+How to read the table: harness docs contributing.
 
 Exit codes: 0 success, 254 invalid arguments, 255 wrong verdict or failed measurement, 130 and 143
 stopped.";

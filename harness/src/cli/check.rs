@@ -2,8 +2,8 @@
 
 use super::values::{parse_duration, parse_lease, parse_size};
 use super::{Evidence, InputOptions, ShrinkOptions};
+use crate::analysis::CheckSettings;
 use crate::plan::config::{EventPromises, NamedModel};
-use crate::run::analysis::CheckSettings;
 use crate::ui::Format;
 use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};

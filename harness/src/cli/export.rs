@@ -89,7 +89,7 @@ pub struct InitOptions {
     #[arg(long, value_name = "WORKLOAD", value_parser = parse_workload)]
     pub clients_do: Option<String>,
 
-    /// Write an example service with its own workload, and a model program in Python or, with --lang go, in Go
+    /// Write an example service with a custom workload, and a model program in Python or, with --lang go, in Go
     #[arg(long, conflicts_with_all = ["ci", "compose", "start", "clients_do"])]
     pub own_model: bool,
 

@@ -29,7 +29,7 @@ pub struct GlobalOptions {
     #[arg(short, long, global = true, hide_short_help = true)]
     pub quiet: bool,
 
-    /// Print faults and warnings too; -vv for everything
+    /// Print faults, warnings, and all output of each step; -vv for everything
     #[arg(short, long, action = clap::ArgAction::Count, global = true, hide_short_help = true)]
     pub verbose: u8,
 

@@ -57,7 +57,7 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
     ("nemesis", "Faults to inject"),
     (
         "steps",
-        "Search orders of messages for wrong answers, stalls and crashes",
+        "Search orders of messages for violations, stalls and crashes",
     ),
     ("schedule", "Take the faults from a file or scenario"),
     ("fail_fast", "Stop at the first violation"),

@@ -18,7 +18,7 @@ pub struct ReportOptions {
     )]
     pub run: String,
 
-    /// File to write [default: FILE.html; report.html in the directory of a run]
+    /// File to write, or - for stdout [default: FILE.html; report.html in the directory of a run]
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
 

@@ -246,9 +246,9 @@ pub struct RunArgs {
     )]
     pub steps: crate::plan::config::StepsChoice,
 
-    /// Take the faults from a schedule file, such as the schedule.json of a run, or from a built-in scenario
-    /// (see `harness list scenarios`)
-    #[arg(long, value_name = "FILE|SCENARIO", conflicts_with_all = ["nemesis", "nemesis_interval"], help_heading = "Faults")]
+    /// Take the faults from the steps.json or schedule.json of a run, from each such file in a directory, or from a
+    /// built-in scenario (see `harness list scenarios`)
+    #[arg(long, value_name = "PATH|SCENARIO", conflicts_with_all = ["nemesis", "nemesis_interval"], help_heading = "Faults")]
     pub schedule: Option<PathBuf>,
 
     /// Time that the system may take to recover after the last fault, in addition to its

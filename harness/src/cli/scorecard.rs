@@ -95,7 +95,7 @@ pub struct ScorecardOptions {
 
 const AFTER_HELP: &str = "\
 Every seed is also run without a bug (`scenario` then takes the scenarios of all bugs in turn): the
-correct system must be valid in every run. How to read the table: harness docs measurements.
+correct system must be valid in every run. How to read the table: harness docs contributing.
 
 Exit codes: 0 no violation in the correct system and no failed run, 1 violation in the correct
 system, 2 a run of the correct system is unknown, 254 invalid arguments, 255 a run failed, 130 and

@@ -1,6 +1,7 @@
 //! Options of `harness test`: the definition of a run ([`RunArgs`]), and repetition and output.
 
 use super::RunArgs;
+use super::values::{Jobs, parse_jobs};
 use crate::run::RunOptions;
 use crate::ui::progress::DisplayOptions;
 use crate::ui::{Format, ProgressKind};
@@ -34,6 +35,10 @@ pub struct TestOptions {
     /// Inject faults on --hosts without confirmation
     #[arg(short, long, help_heading = "Faults")]
     pub yes: bool,
+
+    /// Number of clusters that play stepped rounds at once; auto follows the processors and the memory
+    #[arg(long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Faults")]
+    pub jobs: Jobs,
 
     /// Number of runs, each with a new seed unless --seed is set. The series stops at the first violation or
     /// error
@@ -120,6 +125,15 @@ pub enum UnknownIs {
     Fail,
     /// Exit code 0
     Pass,
+    /// Exit code 0 if the test was only too weak, and 2 for a STALL or a CRASH
+    PassWeak,
+}
+
+impl UnknownIs {
+    /// Whether unknown runs pass, given whether one of them is a stall or a crash.
+    pub fn passes(self, has_failure: bool) -> bool {
+        self == UnknownIs::Pass || self == UnknownIs::PassWeak && !has_failure
+    }
 }
 
 const AFTER_HELP: &str = "\

@@ -1,6 +1,7 @@
 //! Parsers for option values. Their errors name the accepted forms or the nearest known name.
 
 use crate::plan::config::{Concurrency, Seed};
+pub use crate::process::resources::{JOBS_MAX, Jobs};
 use anyhow::{Result, anyhow, bail};
 use descriptor::suggest;
 use nemesis::Interval;
@@ -106,16 +107,6 @@ pub fn parse_readers(text: &str) -> Result<Concurrency> {
         "0" => Ok(Concurrency::Clients(0)),
         _ => parse_concurrency(text),
     }
-}
-
-pub const JOBS_MAX: usize = 64;
-
-/// The value of `--jobs`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Jobs {
-    /// As many as this machine bears.
-    Auto,
-    Number(usize),
 }
 
 pub fn parse_jobs(text: &str) -> Result<Jobs> {

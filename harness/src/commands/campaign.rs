@@ -9,7 +9,7 @@ use crate::batch::campaign::{junit, page, summary, workers};
 use crate::batch::series::capacity::Capacity;
 use crate::batch::series::display::Display;
 use crate::batch::{child, replay};
-use crate::cli::{CampaignFormat, CampaignOptions, UnknownIs};
+use crate::cli::{CampaignFormat, CampaignOptions};
 use crate::process::{error_text, exit, redaction};
 use crate::ui::{ProgressKind, ci};
 use anyhow::{Context, Result, ensure};
@@ -207,5 +207,6 @@ fn exit_code(options: &CampaignOptions, finished: &Finished) -> u8 {
         return exit::UNKNOWN;
     }
     let code = exit::or_stopped(tally.exit_code(), finished.stop_code);
-    exit::with_expectations(code, false, options.unknown == UnknownIs::Pass)
+    let has_failure = finished.campaign.runs.iter().any(|run| run.failure().is_some());
+    exit::with_expectations(code, false, options.unknown.passes(has_failure))
 }

@@ -1,15 +1,15 @@
 //! `harness check`: checks the history of a stored run or a file, or a single object of it.
 //!
-//! Read next: `several` for more than one history, `stream` for `--stream`, `crate::run::analysis` for the
+//! Read next: `several` for more than one history, `stream` for `--stream`, `crate::analysis` for the
 //! check itself.
 
 mod several;
 mod stream;
 
 use super::{find_history, print_results_of_command};
+use crate::analysis::{self, RunAnalysis};
 use crate::cli::CheckOptions;
 use crate::process::mutex::lock;
-use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use crate::ui::ci;
 use crate::ui::events::{Event, Events};
 use crate::ui::heartbeat::with_heartbeat;
@@ -107,12 +107,7 @@ fn analyse(options: &CheckOptions, what: &str, watch: &Watch) -> Result<RunAnaly
         return analysis::check_key(&file, &import, key, settings, watch);
     }
     let Some(run) = &run else {
-        // A summary shows one counterexample. `harness report`, `--key` and `--shrink-budget` ask for more.
-        let settings = &CheckSettings {
-            is_brief: options.settings.shrink.shrink_budget.is_none(),
-            ..settings.clone()
-        };
-        return analysis::check_file(&file, &import, settings, watch);
+        return analysis::check_file(&file, &import, &settings.for_summary(), watch);
     };
     let writer = run.writer();
     let mut analysis = analysis::check_run(run, settings, writer, watch)?;

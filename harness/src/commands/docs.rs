@@ -20,7 +20,8 @@ pages! {
     "how-to/own-model"
 
     "reference/command-line" "reference/descriptor" "reference/rounds" "reference/faults"
-    "reference/power-failures"
+    "reference/power-failures" "reference/steps" "reference/evidence"
+    "reference/client-protocol" "reference/output-formats"
     "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"
     "reference/watches" "reference/history-format" "reference/glossary"
 
@@ -49,7 +50,7 @@ const ALIASES: [(&str, &str); 27] = [
     ("hunting", "ci"),
     ("cargo-test", "own-history"),
     ("roles", "descriptor"),
-    ("stopped-clocks", "rounds"),
+    ("stopped-clocks", "steps"),
     ("crash-points", "power-failures"),
     ("queues-and-locks", "checking"),
     ("valkey", "redis"),

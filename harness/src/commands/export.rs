@@ -4,9 +4,9 @@
 
 mod issue;
 
+use crate::analysis::{self, CheckSettings, RunAnalysis};
 use crate::cli::{ExportFormat, ExportOptions, ModelArgs};
 use crate::process::ci_commands::EscapingWriter;
-use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use anyhow::{Context, Result, bail};
 use checker::Watch;
 use history::{History, Import};
@@ -33,7 +33,7 @@ fn convert(options: &ExportOptions) -> Result<()> {
     let source = Source::find(options)?;
     // Creates the document before the file, so that an error leaves an existing file untouched.
     let document = Document::new(options, &source)?;
-    let Some(path) = &options.output else {
+    let Some(path) = options.output.as_ref().filter(|path| *path != Path::new("-")) else {
         return document.write(&mut EscapingWriter::new(io::stdout().lock()));
     };
     let file = File::create(path).with_context(|| format!("cannot write --output {}", path.display()))?;

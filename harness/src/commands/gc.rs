@@ -100,7 +100,7 @@ fn may_delete(subject: &str, options: &GcOptions) -> Result<bool> {
 fn describe(plan: &DeletionPlan, store: &str) -> String {
     let mut text = String::new();
     for (row, bytes) in plan.delete.iter().take(LISTED_MAX) {
-        let verdict = row.verdict.map_or("-", results::Outcome::word);
+        let verdict = row.verdict.map_or("-", |it| it.label(row.failure));
         text += &format!(
             "  {}  {verdict:7}  {:>8}  {}\n",
             row.id,

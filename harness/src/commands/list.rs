@@ -92,7 +92,7 @@ fn run_cells(row: RunRow) -> Vec<String> {
         [] => "none".to_owned(),
         kinds => kinds.join(","),
     };
-    let verdict = row.verdict.map_or("-", results::Outcome::word);
+    let verdict = row.verdict.map_or("-", |it| it.label(row.failure));
     vec![
         visible(&row.id, 60),
         system,
@@ -256,11 +256,11 @@ const CHECKS: [(&str, &str); 25] = [
     ),
     (
         "stepped writes read",
-        "in a run of a store with only stepped rounds, an acknowledged write was read after a change of leader",
+        "in a run of a key-value store with only stepped rounds, an acknowledged write was read after a leader change",
     ),
     (
         "stepped plans reached",
-        "in a run of a store with only stepped rounds, the search reached a third of its plans",
+        "in a run of a key-value store with only stepped rounds, the search reached a third of its plans",
     ),
     (
         "stepped messages held",

@@ -6,12 +6,12 @@
 //! Read next: `crate::batch::replay` for the command line of a replay, `results::replays` for the counts.
 
 use super::{fail, json, print};
+use crate::analysis;
 use crate::batch::child;
 use crate::batch::series::Tally;
 use crate::cli::{ListFormat, Part, ReplayOptions, TestOptions};
 use crate::plan::systems;
 use crate::process::{exit, redaction};
-use crate::run::analysis;
 use crate::ui::{Format, confirmation};
 use anyhow::{Context, Result, bail};
 use checker::is_same_bug;
@@ -68,7 +68,7 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
     if is_verbose {
         print(&format!(
             " run      {shown}\n {:8} {}\n again    harness {}\n{}\n",
-            results.verdict.word(),
+            results.label(),
             line(&results.reason.sentence),
             visible(&command(&redaction::arguments(&arguments)), 2000),
             note.unwrap_or_default(),
@@ -260,7 +260,10 @@ fn row(number: &str, replay: &Replay, results: Option<&Results>, code: &str, too
         Outcome::Invalid => "   (another kind of violation)",
         _ => "",
     };
-    let prefix = format!(" {number:>7}  {:8} ", replay.verdict.word());
+    let prefix = format!(
+        " {number:>7}  {:8} ",
+        replay.verdict.label(results.and_then(Results::failure))
+    );
     let (indent, width) = (prefix.len(), crate::ui::text_width(std::io::stdout()));
     let lines = results::text::wrap(&format!("{prefix}{sentence}{other}"), indent, width).join("\n");
     format!(

@@ -1,8 +1,9 @@
 //! `harness report`: writes the HTML report of a stored run or a history file.
 
 use super::{find_history, print};
+use crate::analysis;
 use crate::cli::{PageOptions, ReportOptions};
-use crate::run::analysis;
+use crate::process::ci_commands;
 use crate::ui::browser;
 use anyhow::{Context, Result, ensure};
 use checker::Watch;
@@ -11,11 +12,26 @@ use results::{Outcome, Redaction, Results, RunDir, RunInfo, Store};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+const STDOUT: &str = "-";
+
 pub fn report(options: &ReportOptions) -> Result<ExitCode> {
-    let path = match find_history(&options.run, &Store::at(&options.store))? {
-        (_, Some(run)) if !options.asks_for_new_check() => regenerate(&run, &options.page)?,
+    let is_stdout = options.output.as_deref() == Some(Path::new(STDOUT));
+    ensure!(
+        !(is_stdout && options.open),
+        "--open needs a file; choose one with --output"
+    );
+    let (path, results) = match find_history(&options.run, &Store::at(&options.store))? {
+        (_, Some(run)) if !options.asks_for_new_check() => {
+            (run.file("report.html"), regenerate(&run, &options.page)?)
+        }
         (file, run) => write_standalone(&file, run.as_ref(), options)?,
     };
+    // Scripts take the path or the page from stdout.
+    let headline = results::text::line(&results.reason.sentence);
+    eprintln!("{}  {}", results.label(), ci_commands::escape(&headline));
+    if is_stdout {
+        return Ok(ExitCode::SUCCESS);
+    }
     print(&format!("{}\n", path.display()));
     if options.open {
         browser::open(path.as_os_str());
@@ -24,7 +40,7 @@ pub fn report(options: &ReportOptions) -> Result<ExitCode> {
 }
 
 /// Replaces the report in the directory of a run.
-fn regenerate(run: &RunDir, page: &PageOptions) -> Result<PathBuf> {
+fn regenerate(run: &RunDir, page: &PageOptions) -> Result<Results> {
     match run.results().filter(|results| results.verdict == Outcome::Error) {
         // Keeps the error as the result. `harness check` can still judge the incomplete history.
         Some(mut results) => {
@@ -32,18 +48,23 @@ fn regenerate(run: &RunDir, page: &PageOptions) -> Result<PathBuf> {
             override_options(&mut results, page);
             let history = history::read_file(&run.file("history.jsonl")).unwrap_or_default();
             analysis::write_report_without_verdict(&results, &history, run)?;
+            Ok(results)
         }
         None => {
             let mut judgement = analysis::check_again(run)?;
             override_options(&mut judgement.results, page);
             judgement.write_report(run)?;
+            Ok(judgement.results)
         }
     }
-    Ok(run.file("report.html"))
 }
 
 /// Checks a history with the options of the command, and writes its report as a single file.
-fn write_standalone(file: &Path, run: Option<&RunDir>, options: &ReportOptions) -> Result<PathBuf> {
+fn write_standalone(
+    file: &Path,
+    run: Option<&RunDir>,
+    options: &ReportOptions,
+) -> Result<(PathBuf, Results)> {
     let path = options.output.clone().unwrap_or_else(|| default_path(file));
     let is_history = path
         .canonicalize()
@@ -51,6 +72,11 @@ fn write_standalone(file: &Path, run: Option<&RunDir>, options: &ReportOptions) 
     ensure!(
         !is_history,
         "the report would overwrite the history; choose another file with --output"
+    );
+    ensure!(
+        options.output.is_some() || path.symlink_metadata().is_err() || is_report(&path),
+        "{} exists, and is no report of the harness; choose a file with --output",
+        path.display()
     );
     let (settings, watch) = (&options.settings.to_settings(), &Watch::default());
     let import = if run.is_some() {
@@ -61,7 +87,7 @@ fn write_standalone(file: &Path, run: Option<&RunDir>, options: &ReportOptions) 
     let mut analysis = match (&options.key, run) {
         (Some(key), _) => analysis::check_key(file, &import, key, settings, watch)?,
         (None, Some(run)) => analysis::check_run(run, settings, run.writer(), watch)?,
-        (None, None) => analysis::check_file(file, &import, settings, watch)?,
+        (None, None) => analysis::check_file(file, &import, &settings.for_summary(), watch)?,
     };
     let results = &mut analysis.results;
     // The check of a single key does not know the options of its run.
@@ -75,8 +101,20 @@ fn write_standalone(file: &Path, run: Option<&RunDir>, options: &ReportOptions) 
             path.display()
         )
     };
-    std::fs::write(&path, analysis.standalone_report()?).with_context(problem)?;
-    Ok(path)
+    let page = analysis.standalone_report()?;
+    if path == Path::new(STDOUT) {
+        print(&page);
+    } else {
+        std::fs::write(&path, page).with_context(problem)?;
+    }
+    Ok((path, analysis.results))
+}
+
+/// Whether a file has the header of a report.
+fn is_report(path: &Path) -> bool {
+    let has_marks =
+        |page: String| page.contains("<span class=\"verdict ") && page.contains("default-src 'none'");
+    path.is_file() && std::fs::read_to_string(path).is_ok_and(has_marks)
 }
 
 /// The name of the history with `.html` appended. The report of a pipe goes to the current directory.

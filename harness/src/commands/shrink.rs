@@ -36,7 +36,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
         format!("cannot shrink {shown}: it has no verdict yet; check it with: harness check")
     })?;
     let Some(failure) = Failure::new(&results) else {
-        let verdict = results.verdict.word();
+        let verdict = results.label();
         return Ok(refuse(format!(
             "nothing to shrink: {shown} is {verdict}; choose a run with a violation, such as latest:invalid"
         )));
@@ -143,7 +143,7 @@ fn sibling_path(run: &RunDir) -> Result<PathBuf> {
 fn introduction(shown: &str, results: &Results, case: &Case, note: Option<&str>) -> String {
     format!(
         " run      {shown}\n {:8} {}\n case     {}\n{}\n",
-        results.verdict.word(),
+        results.label(),
         line(&results.reason.sentence),
         case.summary(),
         note.unwrap_or_default()

@@ -1,19 +1,23 @@
 //! `harness test`: validates the options, enters the sandbox if the network needs one, runs the
 //! test and prints the verdict.
 //!
-//! Read next: `crate::run` for the run itself, `series` for several runs.
+//! Read next: `crate::run` for the run itself, `series` for several runs, `suite` for a directory of step files.
 
 mod again;
 mod series;
+mod suite;
 
 use super::{fail, print_results_of_command, refuse, replay};
-use crate::cli::{TestCommand, TestOptions, UnknownIs};
+use crate::analysis;
+use crate::cli::{TestCommand, TestOptions};
 use crate::plan::Plan;
 use crate::plan::config::{RunConfig, Seed};
 use crate::plan::network::{self, Decision};
 use crate::process::{error_text, exit, parent_death, redaction};
-use crate::run::interrupt::Interrupt;
-use crate::run::{self, FailedRun, PortForwards, RunContext, analysis, open_files, site};
+use crate::run::monitors::interrupt::Interrupt;
+use crate::run::setup::{open_files, site};
+use crate::run::stepped::Workers;
+use crate::run::{self, FailedRun, PortForwards, RunContext};
 use crate::ui::events::Events;
 use crate::ui::{Format, ProgressKind, browser, ci, confirmation, log};
 use anyhow::{Context, Result, bail};
@@ -21,6 +25,7 @@ use cluster::Site;
 use nemesis::availability::Unsupported;
 use results::text::visible;
 use results::{Redaction, Results, Store};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 pub fn test(test: TestCommand) -> Result<ExitCode> {
@@ -32,6 +37,14 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
         return Ok(ExitCode::from(exit::TERMINATED));
     }
     let network = network::decide(config.network)?;
+    if let Some(directory) = config.schedule.as_deref().filter(|path| path.is_dir()) {
+        return Ok(match plan_suite(directory, &config, &options, &network) {
+            Ok((files, are_isolated)) => {
+                ExitCode::from(finish(&options, suite::run(&options, &files, are_isolated)?))
+            }
+            Err(error) => refuse(error_text(&error)),
+        });
+    }
     let code = match plan(config, &options, &network) {
         Err(error) => {
             let code = refuse(error_text(&error));
@@ -64,6 +77,41 @@ fn plan(mut config: RunConfig, options: &TestOptions, network: &Decision) -> Res
     Ok((plan, seed))
 }
 
+/// Checks each file of a suite. Returns the files, and whether all are step files, whose runs have private views.
+fn plan_suite(
+    directory: &Path,
+    config: &RunConfig,
+    options: &TestOptions,
+    network: &Decision,
+) -> Result<(Vec<PathBuf>, bool)> {
+    if options.is_series() || config.leave_db_running || options.format == Format::Ndjson {
+        bail!(
+            "--test-count, --until-invalid, --leave-db-running and --format ndjson need one file in --schedule, not a directory"
+        );
+    }
+    let (files, mut are_isolated) = (suite::files(directory)?, true);
+    for file in &files {
+        let planned = plan(
+            RunConfig {
+                schedule: Some(file.clone()),
+                ..config.clone()
+            },
+            options,
+            network,
+        );
+        let name = file.display().to_string();
+        let (plan, _) = planned.map_err(|error| {
+            if error_text(&error).contains(&name) {
+                error
+            } else {
+                error.context(name)
+            }
+        })?;
+        are_isolated &= plan.stepping.is_some();
+    }
+    Ok((files, are_isolated))
+}
+
 /// The seed of the newest run in the store.
 fn last_seed(options: &TestOptions) -> Result<u64> {
     let run = Store::at(&options.store).find("latest")?;
@@ -92,7 +140,7 @@ fn finish(options: &TestOptions, code: u8) -> u8 {
     if options.confirm > 0 && code == exit::INVALID {
         replay::confirm(options);
     }
-    exit::with_expectations(code, options.expect_invalid, options.unknown == UnknownIs::Pass)
+    exit::with_expectations(code, options.expect_invalid, false)
 }
 
 /// Prepares the machines and runs the plan once. Returns the exit code.
@@ -136,6 +184,8 @@ fn failed(error: &anyhow::Error) -> u8 {
 fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
     log::install(options.logging_json, options.verbose);
     let events = Events::begin(options.format);
+    site::prepare_private_view(plan, site);
+    let workers = Workers::clone_process(plan, site, options.jobs, events.epoch());
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
@@ -149,7 +199,7 @@ fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Opt
                 interrupt,
                 events: &events,
             };
-            Ok(match run::run(plan, &context).await {
+            Ok(match run::run(plan, &context, workers).await {
                 Ok(finished) => {
                     let analysis = &finished.analysis;
                     let code = publish(&analysis.results, analysis.directory.as_deref(), options, &events);
@@ -197,7 +247,17 @@ fn publish(results: &Results, directory: Option<&str>, options: &TestOptions, ev
     }
     let is_typed = options.die_with.is_none() && options.one_of.is_none();
     let typed = results.run.as_ref().filter(|_| is_typed).and_then(again::typed);
-    print_results_of_command(results, directory, options.format, typed.as_deref())
+    let code = print_results_of_command(results, directory, options.format, typed.as_deref());
+    if options.one_of.is_some() {
+        code
+    } else {
+        excuse_unknown(options, code, results.failure().is_some())
+    }
+}
+
+/// Applies `--unknown` where the results are at hand.
+fn excuse_unknown(options: &TestOptions, code: u8, has_failure: bool) -> u8 {
+    exit::with_expectations(code, false, options.unknown.passes(has_failure))
 }
 
 /// Prints and stores the results of a run without a verdict. Returns the exit code.

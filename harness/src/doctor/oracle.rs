@@ -5,8 +5,8 @@
 //! outcomes, it replaces the last outcome with candidates built from the inputs in the history, and keeps the
 //! candidates that the checker accepts. That is fast enough for histories of a few operations.
 
+use crate::analysis::complete_settings;
 use crate::recorder::{Excerpt, Recorder};
-use crate::run::analysis::complete_settings;
 use checker::{AnyModel, Limits, Model, Options, Verdict};
 use history::functions::is_read_only;
 use history::transaction::Action;

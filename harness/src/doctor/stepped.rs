@@ -13,7 +13,6 @@ use anyhow::{Context, Result};
 use checker::Model;
 use results::text::visible;
 use std::sync::Arc;
-use tokio::sync::mpsc;
 
 /// Plays a few stepped rounds, which deletes the data of the nodes. A system that cannot be stepped fails no check.
 pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
@@ -34,7 +33,7 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
         Ok(trial) => describe(&trial, report),
         Err(obstacle) => report.note(&fallback(&visible(&format!("{obstacle:#}"), 300))),
     }
-    if let Some(path) = testbed.cluster.shared_file() {
+    if let Some(path) = testbed.cluster.node_files().shared_file() {
         report.warn(
             &results::observations::shared_file_advice(&path.to_string_lossy()),
             &Evidence::default(),
@@ -65,24 +64,12 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     (plan.system, plan.operations) = (target.system.clone(), Arc::clone(&workload.operations));
     let dir = testbed.dir.join("stepped");
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
-    let header = plan.header(&plan.run_info(None, jiff::Timestamp::now()));
-    let (promises, notes) = (
-        (plan.history_promises(), plan.history_setup()),
-        mpsc::unbounded_channel().0,
-    );
-    let recorder = Recorder::create(
-        &dir.join("history.jsonl"),
-        &header,
-        promises,
-        testbed.epoch,
-        notes,
-    );
+    let recorder = Recorder::of_side_run(&plan, &dir, testbed.epoch);
     let recorder = recorder.context("cannot record the operations")?;
     tokio::runtime::Handle::current().block_on(testbed.cluster.stop_all());
-    testbed.cluster.begin_recording()?;
+    testbed.cluster.begin_private_view(None)?;
     let played = trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"));
-    tokio::runtime::Handle::current().block_on(testbed.cluster.reset())?;
-    testbed.cluster.end_recording();
+    tokio::runtime::Handle::current().block_on(testbed.cluster.end_private_view())?;
     played
 }
 
@@ -103,7 +90,11 @@ fn describe(trial: &Trial, report: &mut Report) {
             (None, _) => report.warn(&fallback(&reason), &Evidence::default()),
         };
     }
-    if search.protocol.is_some() || search.log.is_some_and(|log| log.leader_changes > 0) {
+    if search.protocol.is_some()
+        || search
+            .log
+            .is_some_and(|log| log.leader_changes > 0 || log.is_leaderless)
+    {
         report.pass(&format!("the search can aim: {summary}"));
     } else if !trial.has_finding {
         report.note("the search has not recognised the two phases of Paxos, so it will take random steps");

@@ -51,7 +51,7 @@ impl Plan {
         let settings = Vec::from_iter(settings.into_iter().flatten());
         (!settings.is_empty()).then(|| {
             format!(
-                "the timed faults follow the program's pace: {}",
+                "the timed faults follow the measured timeouts: {}",
                 settings.join(", ")
             )
         })

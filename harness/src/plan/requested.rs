@@ -21,6 +21,17 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
     // The system and its nodes.
     let mut system = systems::for_run(&config)?;
     let placement = placement::choose(&mut config, &mut system, backend)?;
+    let script = schedule::script(&config, &system)?;
+    if let Some(script) = &script {
+        if !system.has_fixed_nodes() && config.node_names()? != script.nodes {
+            config.set_default_nodes(&script.nodes, false);
+        }
+        config.workload = config.workload.take().or_else(|| script.workload.clone());
+        let path = config.schedule.clone().unwrap_or_default();
+        script
+            .check_nodes(&config.node_names()?)
+            .with_context(|| format!("--schedule {}", path.display()))?;
+    }
     let fault_choice = FaultChoice::of(&config);
     let has_upgrades = schedule::has_upgrades(&config, &system);
     let versions = systems::versions::provide(&mut system, &mut config, has_upgrades)?;
@@ -53,7 +64,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         mode,
         system: &system,
         nodes: &nodes,
-        script: schedule::script(&config, &system, &nodes)?,
+        script,
     };
     let stepping = choose_stepping(&mut config, inputs)?;
     let (unstepped, stepping) = (stepping.as_ref().err().copied(), stepping.ok());

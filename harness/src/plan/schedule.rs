@@ -109,7 +109,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
 }
 
 /// The content of `--schedule`, if it is a step file and not a schedule of timed faults.
-pub fn script(config: &RunConfig, system: &System, nodes: &[String]) -> Result<Option<Script>> {
+pub fn script(config: &RunConfig, system: &System) -> Result<Option<Script>> {
     let Some(path) = &config.schedule else {
         return Ok(None);
     };
@@ -121,7 +121,16 @@ pub fn script(config: &RunConfig, system: &System, nodes: &[String]) -> Result<O
         return Ok(None);
     }
     let script = Script::from_json(&text).with_context(option)?;
-    script.check_nodes(nodes).with_context(option)?;
+    if script.nodes.len() > descriptor::NODES_MAX {
+        bail!(
+            "{}: \"nodes\" has more than {} names",
+            option(),
+            descriptor::NODES_MAX
+        );
+    }
+    for name in &script.nodes {
+        descriptor::check_node_name(name).with_context(option)?;
+    }
     Ok(Some(script))
 }
 

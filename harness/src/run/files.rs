@@ -1,10 +1,11 @@
 //! The directory of a run in progress: the files written before the nodes start and after they have stopped.
 
-use super::analysis::RunAnalysis;
-use super::disks::Disks;
-use super::load_average::LoadMonitor;
-use super::{DetachedCluster, FailedRun, FinishedRun, Recording, RunOptions, program};
+use super::{DetachedCluster, FailedRun, FinishedRun, Recording, RunOptions};
+use crate::analysis::RunAnalysis;
 use crate::plan::{Plan, systems};
+use crate::run::finish::disks::Disks;
+use crate::run::monitors::load_average::LoadMonitor;
+use crate::run::setup::program;
 use crate::ui::log;
 use anyhow::{Context, Result};
 use cluster::{Cluster, Site};

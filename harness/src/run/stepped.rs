@@ -1,63 +1,63 @@
 //! Stepped rounds: the messages between the nodes are held and their clocks are stopped, so that one thing happens at
 //! a time. They come before the main phase, which then starts on nodes without data.
 //!
-//! The crate `steps` chooses the steps. This module performs them, and stores the shrunk round after a finding.
+//! The crate `steps` chooses the steps. This module performs them:
 //!
-//! Read next: `stepper` for one step, `nodes` for the processes, messages and clocks, `calls` for the clients, `operator`
-//! for other requests, `search` for the series of rounds, `replay` for step files, `setbacks` for nodes that get stuck,
-//! `content` for the text of a message, `receipts` and `handshakes` for messages that are no steps, `oracle` for
-//! violations and crashes, `spinning` for nodes that never become idle.
+//! - The policy: `search`, `replay`, `final_reads`, `shrink` and `repetition` order rounds, `setbacks` reacts to an `interruption`, and
+//!   `budget` has all times. `workers` are the further clusters, and `stored` writes the results.
+//! - The mechanism: the `stepper` plays one `round`. It uses `nodes` for the processes, messages and clocks, `calls` for
+//!   the clients, `operator` for other requests, and the `oracle` for violations and crashes.
+//! - Details of a step: `content` for the text of a message, `receipts` and `handshakes` for messages that are no steps,
+//!   `spinning` for nodes that never become idle.
 
+mod budget;
 mod calls;
 mod content;
+mod final_reads;
 mod handshakes;
+mod interruption;
 mod nodes;
 mod operator;
 mod oracle;
 mod receipts;
+mod repetition;
 mod replay;
+mod round;
 mod search;
 mod setbacks;
+mod shrink;
 mod spinning;
 mod stepper;
 mod stored;
+mod trial;
+mod workers;
 
-pub use search::{Trial, trial};
+pub use setbacks::EXTENSIONS_MAX;
+pub use trial::{Trial, trial};
+pub use workers::Workers;
 
-use crate::client::{Client, ClientSpec, DecreeResults};
+use crate::client::{Client, ClientSpec};
+use crate::plan::Plan;
 use crate::plan::stepping::{self, Stepping, Task};
-use crate::plan::{Mode, Plan};
+use crate::process::error_text;
+use crate::process::redaction;
+use crate::recorder::Recorder;
 use crate::ui::log;
 use crate::ui::progress::Progress;
-use anyhow::{Context, Result};
-use calls::Calls;
-use checker::ShrinkBudget;
+use anyhow::{Result, ensure};
+use budget::Budget;
 use cluster::Cluster;
 use history::{Note, StopReason};
+use interruption::Interruption;
 use nemesis::Journal;
-use nodes::Nodes;
 use results::RunDir;
-use results::store::{STEPS_FILE, TRACE_FILE};
+use results::store::FINDING_DIR;
 use results::text::visible;
+use round::Found;
 use search::Hunt;
-use std::time::{Duration, Instant};
 use stepper::ClusterStepper;
-use steps::{Finding, LogReport, Options, Script, Search, SearchReport, Shortfall, StallNote, Trace};
+use steps::{Coverage, Finding, LogReport, Search, SearchReport, Shortfall, StallNote, Trace};
 use tokio::sync::watch;
-
-/// The time for shrinking a finding, unless `--shrink-budget` sets it.
-const SHRINK_TIME: Duration = Duration::from_secs(25);
-/// The share of that time in which the search may remove moves, before single steps are removed.
-const SIMPLIFICATION_SHARE: f64 = 0.4;
-/// The share that is kept for testing the late messages of the result.
-const EXPERIMENT_SHARE: f64 = 0.25;
-/// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
-const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
-/// After a stall or a crash, the search looks for a wrong answer for this long, or with `--fail-fast` for this long.
-const FURTHER_TIME: Duration = Duration::from_secs(30);
-const FURTHER_TIME_TO_FAIL_FAST: Duration = Duration::from_secs(3);
-/// A replay has to stay quick, so it tests its late messages only if it has at most this many.
-const REPLAY_EXPERIMENTS_MAX: usize = 4;
 
 /// The context of the stepped rounds of a run.
 pub struct SteppedRounds<'a> {
@@ -76,8 +76,22 @@ pub struct SteppedRounds<'a> {
 pub struct SteppedResult {
     /// Whether a finding ends the run.
     pub ends_run: bool,
+    /// Whether the rounds have tested so little that the timed faults should not pay for them.
+    pub is_fruitless: bool,
     /// The measurements of the search of a replicated log.
     pub log: Option<LogReport>,
+}
+
+/// The result of a search or of a replay.
+#[derive(Default)]
+struct Played {
+    found: Option<Found>,
+    search: Option<Search>,
+    report: Option<SearchReport>,
+    /// Whether no round has worked, so that stepping itself may be the cause of a stall.
+    is_doubtful: bool,
+    /// Why the nodes could not be stepped any further.
+    obstacle: Option<Interruption>,
 }
 
 impl SteppedRounds<'_> {
@@ -85,219 +99,173 @@ impl SteppedRounds<'_> {
     ///
     /// # Errors
     /// If a file cannot be written, or the nodes cannot be stepped and the run has nothing else to do.
-    pub fn run(&self, clients: &mut Vec<Client>) -> Result<SteppedResult> {
-        let prepared = stepping::search_options(self.plan, self.stepping)
-            .and_then(|options| Ok((options, Nodes::new(self.cluster, &self.spec.framing)?)));
-        let (result, obstacle) = match prepared {
-            Ok((options, nodes)) => self.play(options, nodes, clients)?,
-            Err(obstacle) => (SteppedResult::default(), Some(obstacle)),
+    pub fn run(&self, clients: &mut Vec<Client>, mut workers: Workers) -> Result<SteppedResult> {
+        // 1. Hold the messages, and stop the clocks.
+        let mut stepper = match self.create_stepper(clients) {
+            Ok(stepper) => stepper,
+            Err(obstacle) => {
+                return self
+                    .give_up(&error_text(&obstacle))
+                    .map(|()| SteppedResult::default());
+            }
         };
-        if let Some(decrees) = self.decrees() {
-            decrees.check_reset()?;
-            decrees.next_round();
-        }
-        match obstacle.filter(|_| !result.ends_run) {
-            Some(obstacle) if self.stepping.is_whole_run => {
-                return Err(obstacle.context("cannot step the nodes"));
-            }
-            Some(obstacle) => {
-                let reason = visible(&format!("{obstacle:#}"), 300);
-                log::println(&format!(
-                    "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
-                ));
-            }
-            None => {}
-        }
-        Ok(result)
-    }
-
-    /// Returns what the rounds have found, and the reason why the nodes could not be stepped any further.
-    fn play(
-        &self,
-        options: Options,
-        nodes: Nodes<'_>,
-        clients: &mut Vec<Client>,
-    ) -> Result<(SteppedResult, Option<anyhow::Error>)> {
-        let calls = Calls::new(self.plan, self.stepping.update, self.cluster, self.spec, clients)?;
-        let mut stepper = ClusterStepper::new(
-            self.plan,
-            self.stepping,
-            nodes,
-            calls,
-            options.clone(),
-            self.stop.clone(),
-        );
-        let (trace, search) = match &self.stepping.task {
-            Task::Search(duration) => {
-                let hunt = self.search(&mut stepper, options, *duration);
-                (hunt.found, Some(hunt.search))
-            }
-            Task::Replay(script) => (self.replay(&mut stepper, &options, script), None),
-        };
-        let (mut report, recorder) = (search.as_ref().map(Search::report), &self.spec.recorder);
-        stepper.end_round();
-        let (mut finding, obstacle) = (trace.as_ref().and_then(Trace::finding), stepper.take_obstacle());
-        if let Some(trace) = &trace {
-            // Saved first, in case the run is killed during the shrinking.
-            self.save(trace)?;
-        }
-        if let Some(trace) = trace.filter(Trace::has_finding) {
-            if trace.is_violation && search.is_some() {
-                recorder.note(Note::Stop(StopReason::Violation));
-            }
-            let has_data = stored::has_data(self.directory.path(), &self.plan.nodes);
-            let is_doubtful = report
-                .as_ref()
-                .is_some_and(|it| !stepper.has_served() || it.rounds_with_messages == 0);
-            let trace = self.explain(&mut stepper, trace, search.as_ref());
-            self.save(&trace)?;
-            if let Some(stall) = StallNote::of(&trace, is_doubtful) {
-                recorder.note_extension(StallNote::NOTE, &stall);
-                finding.take_if(|_| is_doubtful);
-            }
-            if let Some(report) = report.as_mut().filter(|_| trace.is_violation) {
-                report.restarts_without_data = stored::restarts_without_data(&trace, &has_data);
-            }
-        }
-        if let Some(report) = report.as_ref().filter(|report| report.rounds > 0) {
-            recorder.note_extension(SearchReport::NOTE, report);
-        }
-        *clients = stepper.into_clients()?;
-        let ends_run = finding == Some(Finding::Violation)
-            || finding.is_some() && (self.plan.config.fail_fast || self.stepping.is_whole_run);
-        Ok((
-            SteppedResult {
-                ends_run,
-                log: report.and_then(|report| report.log),
+        // 2. Search on all clusters, and confirm each finding on the first cluster. Or follow a step file.
+        let played = match &self.stepping.task {
+            Task::Search(_) => self.search(&mut stepper, &mut workers),
+            Task::Replay(script) => match self.replay(&mut stepper, script) {
+                Ok(found) => Played {
+                    found,
+                    ..Played::default()
+                },
+                Err(obstacle) => Played {
+                    obstacle: Some(obstacle),
+                    ..Played::default()
+                },
             },
-            obstacle,
-        ))
-    }
-
-    /// The values of the rounds, if each round has new nodes.
-    fn decrees(&self) -> Option<&DecreeResults> {
-        self.spec
-            .decrees
-            .as_deref()
-            .filter(|_| self.plan.mode == Mode::Rounds)
-    }
-
-    /// Whether only another round can tell a violation from state that an earlier run has left.
-    fn needs_second_round(&self) -> bool {
-        self.decrees().is_some_and(DecreeResults::needs_second_round)
-    }
-
-    /// Plays rounds until one is a violation, the time is up, or the rounds turn out to test nothing.
-    fn search(&self, stepper: &mut ClusterStepper<'_>, options: Options, duration: Duration) -> Hunt {
-        self.progress.phase("steps", Some(duration));
-        let further_time = if self.plan.config.fail_fast {
-            FURTHER_TIME_TO_FAIL_FAST
-        } else {
-            FURTHER_TIME
         };
-        let (start, mut hunt) = (
-            Instant::now(),
-            Hunt::new(Search::new(options, self.plan.seed), further_time),
+        // 3. Shrink the finding. It is saved first, in case the run is killed meanwhile.
+        let mut story = None;
+        if let Some(found) = &played.found {
+            stored::save_trace(found.trace(), self.plan, self.directory)?;
+            final_reads::perform(&mut stepper, found);
+            story = Some(self.explain(&mut stepper, &mut workers, found, played.search.as_ref()));
+        }
+        // 4. Record the results.
+        *clients = stepper.into_clients()?;
+        self.record(played, story)
+    }
+
+    fn create_stepper(&self, clients: &mut Vec<Client>) -> Result<ClusterStepper<'_>> {
+        let options = stepping::search_options(self.plan, self.stepping)?;
+        ClusterStepper::new(
+            self.plan,
+            self.cluster,
+            self.spec,
+            clients,
+            options,
+            self.stop.clone(),
+        )
+    }
+
+    /// Plays rounds until one is a violation, the time is up, or the rounds turn out to test less than timed faults.
+    fn search(&self, stepper: &mut ClusterStepper<'_>, workers: &mut Workers) -> Played {
+        let (budget, is_whole_run) = (
+            Budget::new(self.stepping, &self.plan.config),
+            self.stepping.is_whole_run,
         );
-        self.progress.round(1);
-        // An unfinished round of a store has tested something too.
-        let overtime = if self.stepping.is_store {
-            Duration::ZERO
-        } else {
-            search::LAST_ROUND_TIME
+        self.progress.phase("steps", Some(budget.search));
+        let mut hunt = Hunt::new(stepper, workers, budget, Some(self.directory));
+        let start = std::time::Instant::now();
+        hunt.run(&|_, report| {
+            if !is_whole_run && start.elapsed() > budget.patience() && report.shortfall().is_some() {
+                return true;
+            }
+            self.progress.round(report.rounds as u64 + 1);
+            report
+                .lasting_shortfall()
+                .is_some_and(|it| it == Shortfall::NoMessages || !is_whole_run)
+        });
+        let report = SearchReport {
+            clusters: (hunt.clusters > 1).then_some(hunt.clusters),
+            ..hunt.search.report()
         };
-        let is_over = |search: &Search, rounds: u64| {
-            self.progress.round(rounds + 1);
-            !self.needs_second_round() && (start.elapsed() >= duration || self.gives_up(&search.report()))
-        };
-        // A short run may take longer for its first plans, so that a busy machine does not change its verdict.
-        let mut goes_on = true;
-        if self.stepping.is_store && self.stepping.is_whole_run {
-            stepper.set_deadline(start + duration + FIRST_PLANS_OVERTIME);
-            hunt.play_rounds(stepper, |search, rounds| {
-                goes_on = !is_over(search, rounds);
-                let report = search.report();
-                report.few_plans().is_none() || report.plans_not_played.is_empty()
-            });
-        }
-        if goes_on && hunt.finding() != Some(Finding::Violation) {
-            stepper.set_deadline(start + duration + overtime);
-            hunt.play_rounds(stepper, is_over);
-        }
-        let report = hunt.search.report();
-        let goes_on = !self.stepping.is_whole_run
-            && !stepper.has_stopped()
-            && (hunt.found.is_none() || !stepper.has_served());
         let shortfall = if self.stepping.is_store {
             report.shortfall()
         } else {
             report.lasting_shortfall()
         };
-        if let Some(shortfall) = shortfall.filter(|_| goes_on && hunt.finding() != Some(Finding::Violation)) {
+        let has_stopped = is_whole_run || *self.stop.borrow() || hunt.obstacle.is_some();
+        if hunt.finding() == Some(Finding::Violation) {
+            self.spec.recorder.note(Note::Stop(StopReason::Violation));
+        } else if let Some(shortfall) = shortfall
+            && !has_stopped
+            && (hunt.found.is_none() || !hunt.has_served)
+        {
             log::println(&format!(
                 "note: the run continues with timed faults, because {}",
                 report.explain(shortfall)
             ));
         }
-        hunt
-    }
-
-    /// Whether further rounds would test nothing, or less than timed faults.
-    fn gives_up(&self, report: &SearchReport) -> bool {
-        report
-            .lasting_shortfall()
-            .is_some_and(|it| it == Shortfall::NoMessages || !self.stepping.is_whole_run)
-    }
-
-    /// Repeats the round: with fewer steps after a search or with `--shrink-budget`, and then with each late message in order. These
-    /// repetitions are not part of the history.
-    fn explain(&self, stepper: &mut ClusterStepper<'_>, mut trace: Trace, search: Option<&Search>) -> Trace {
-        let config = &self.plan.config;
-        let shrinks = search.is_some() || config.shrink_time().is_some();
-        let is_worthwhile = shrinks || (1..=REPLAY_EXPERIMENTS_MAX).contains(&steps::anomalies(&trace).len());
-        if matches!(config.shrink, ShrinkBudget::Nothing) || !is_worthwhile || trace.lead_up() == 0 {
-            return trace;
+        Played {
+            is_doubtful: !hunt.has_served || report.rounds_with_messages == 0,
+            found: hunt.found,
+            search: Some(hunt.search),
+            report: Some(report),
+            obstacle: hunt.obstacle,
         }
-        let (start, duration) = (Instant::now(), config.shrink_time().unwrap_or(SHRINK_TIME));
-        let found = trace.clone();
-        let report = |trace: &Trace| self.progress.shrunk(found.lead_up(), trace.lead_up());
-        stepper.begin_repetitions(&trace);
-        self.spec.recorder.discard_during(|| {
-            if shrinks {
-                self.progress.phase("shrink", Some(duration));
-                report(&trace);
-                if let Some(search) = search {
-                    stepper.set_deadline(start + duration.mul_f64(SIMPLIFICATION_SHARE));
-                    trace = search.simplify(trace, stepper, report);
-                }
-                stepper.set_deadline(start + duration.mul_f64(1.0 - EXPERIMENT_SHARE));
-                trace = steps::shrink_and_report(&trace, stepper, report);
-                stepper.set_deadline(Instant::now() + duration.max(SHRINK_TIME));
-                let confirmed = steps::confirm_stall(&trace, stepper);
-                let is_partly_shrunk = trace.is_partly_shrunk || confirmed.is_none();
-                trace = Trace {
-                    is_partly_shrunk,
-                    ..confirmed.unwrap_or_else(|| found.clone())
-                };
+    }
+
+    /// `story` is the round that the report shows.
+    fn record(&self, mut played: Played, story: Option<Trace>) -> Result<SteppedResult> {
+        let (recorder, mut ends_run) = (&self.spec.recorder, false);
+        if let Some(trace) = &story {
+            stored::save_trace(trace, self.plan, self.directory)?;
+            ends_run = trace.is_violation || self.plan.config.fail_fast || self.stepping.is_whole_run;
+            if let Some(stall) = StallNote::of(trace, played.is_doubtful) {
+                recorder.note_extension(StallNote::NOTE, &stall);
+                ends_run &= !played.is_doubtful;
             }
-            stepper.set_deadline(
-                start
-                    + if shrinks {
-                        duration
-                    } else {
-                        duration.mul_f64(EXPERIMENT_SHARE)
-                    },
-            );
-            let tested = steps::test_anomalies(trace, stepper);
-            stepper.end_round();
-            tested
+            if let (Some(report), true) = (&mut played.report, trace.is_violation) {
+                report.restarts_without_data = stored::restarts_without_data(trace, self.cluster);
+            }
+        }
+        if let Some(report) = played.report.as_ref().filter(|report| report.rounds > 0) {
+            recorder.note_extension(SearchReport::NOTE, report);
+        }
+        let is_fruitless = played.report.as_ref().is_some_and(SearchReport::is_fruitless);
+        if let Some(search) = played.search.filter(|_| story.is_none() || played.is_doubtful)
+            && !(is_fruitless && played.obstacle.is_some())
+        {
+            recorder.note_extension(Coverage::NOTE, &search.coverage());
+        }
+        self.print_notes(story.as_ref());
+        if let (Some(obstacle), false) = (played.obstacle, ends_run) {
+            self.give_up(&obstacle.to_string())?;
+        }
+        Ok(SteppedResult {
+            ends_run,
+            is_fruitless: is_fruitless && story.is_none(),
+            log: played.report.and_then(|report| report.log),
         })
     }
 
-    fn save(&self, trace: &Trace) -> Result<()> {
-        self.directory.write_json(TRACE_FILE, &trace.sampled())?;
-        let path = self.directory.file(STEPS_FILE);
-        std::fs::write(&path, Script::from_trace(trace).to_json())
-            .with_context(|| format!("cannot write {}", path.display()))
+    fn print_notes(&self, story: Option<&Trace>) {
+        if let Some(program) = self.cluster.view().and_then(|view| view.rebuilt_program()) {
+            log::println(&format!(
+                "note: each round has built {} again; for more rounds, build it only if it is out of date",
+                program.display()
+            ));
+        }
+        let files = self.directory.file(FINDING_DIR);
+        if story.is_some_and(|trace| trace.exit.is_some()) && files.exists() {
+            log::println(&format!(
+                "note: the files of the round with the crash are in {}",
+                files.display()
+            ));
+        }
     }
+
+    /// Fails if the run has only stepped rounds.
+    fn give_up(&self, obstacle: &str) -> Result<()> {
+        ensure!(!self.stepping.is_whole_run, "cannot step the nodes: {obstacle}");
+        fall_back(&self.spec.recorder, obstacle);
+        Ok(())
+    }
+}
+
+/// Says that a run goes on without stepped rounds.
+pub fn fall_back(recorder: &Recorder, obstacle: &str) {
+    let reason = visible(&redaction::apply(obstacle), 400);
+    let gap = format!("the nodes cannot be stepped: {reason}");
+    recorder.note_extension(
+        Coverage::NOTE,
+        &[Coverage::untested(
+            "further orders of messages",
+            &gap,
+            "try `harness doctor`",
+        )],
+    );
+    log::println(&format!(
+        "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
+    ));
 }

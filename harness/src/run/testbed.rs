@@ -1,29 +1,32 @@
 //! The running parts of a test (nodes, network, clients, recorder, display), and one method for each phase of
-//! the run. The main phase is in `main_phase`.
+//! the run. The two longest phases are in `stepped_phase` and `main_phase`.
 //!
 //! Read next: `clients`, `stepped`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
 //! `fail_fast` for `--fail-fast`.
 
 mod main_phase;
+mod stepped_phase;
 
-use super::data_files::DataFiles;
 use super::files::RunFiles;
-use super::key_handler::KeyHandler;
-use super::load::PrimaryView;
-use super::stepped::SteppedRounds;
-use super::subscribers::Subscribers;
-use super::{RunContext, RunOptions, clients, final_ops, observations, primary_monitor, stderr_tail};
+use super::{RunContext, RunOptions};
 use crate::client::{Client, ClientSpec};
-use crate::plan::{Mode, Plan, TimedPart};
-use crate::process;
+use crate::plan::{Mode, Plan};
 use crate::recorder::Recorder;
-use crate::run::interrupt::Interrupt;
+use crate::run::monitors::data_files::DataFiles;
+use crate::run::monitors::interrupt::Interrupt;
+use crate::run::monitors::key_handler::KeyHandler;
+use crate::run::monitors::{observations, primary_monitor, stderr_tail};
+use crate::run::setup::clients;
+use crate::run::setup::nodes::{create_cluster, record_exits};
+use crate::run::timed::final_ops;
+use crate::run::timed::load::PrimaryView;
+use crate::run::timed::subscribers::Subscribers;
 use crate::ui::events::Events;
 use crate::ui::log;
 use crate::ui::progress::Progress;
 use anyhow::{Context, Result};
 use cluster::network::Capture;
-use cluster::{Cluster, ClusterSpec, NodeState, Site};
+use cluster::{Cluster, NodeState, Site};
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use nemesis::Journal;
@@ -91,7 +94,14 @@ impl Testbed {
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
         let notes = DataFiles::open(directory, &plan.nodes, events.epoch()).follow(notes);
-        let cluster = Arc::new(create_cluster(plan, files, site, events.epoch())?);
+        let cluster = Arc::new(create_cluster(
+            plan,
+            files.system.clone(),
+            directory,
+            site,
+            events.epoch(),
+            plan.clocks(),
+        )?);
         let controls = Controls::default();
         let mut tasks = vec![
             record_exits(&cluster, &recorder),
@@ -142,26 +152,18 @@ impl Testbed {
         };
         // A probe for the primary would be an input that no step records.
         if plan.stepping.is_some() {
-            testbed.start_before_steps().await?;
+            testbed.start_before_steps(plan).await?;
         } else {
             testbed.start_and_monitor(plan).await?;
+            testbed.open_clients(plan).await?;
         }
-        testbed.cluster.check_access(&plan.operations).await?;
-        try_join_all(testbed.clients.iter_mut().map(Client::open)).await?;
         Ok(testbed)
     }
 
-    /// Starts the nodes in such a way that a reset can undo the start.
-    async fn start_before_steps(&self) -> Result<()> {
-        self.cluster.begin_recording()?;
-        let started = self.cluster.start_all().await;
-        if started.is_ok() || self.cluster.check_recording().is_ok() {
-            return Ok(started?);
-        }
-        // The recording may be the cause. The stepped rounds will name it.
-        self.cluster.reset().await?;
-        self.cluster.end_recording();
-        Ok(self.cluster.start_all().await?)
+    async fn open_clients(&mut self, plan: &Plan) -> Result<()> {
+        self.cluster.check_access(&plan.operations).await?;
+        try_join_all(self.clients.iter_mut().map(Client::open)).await?;
+        Ok(())
     }
 
     /// Starts the nodes for the main phase, and follows their primary from the first election on.
@@ -192,78 +194,13 @@ impl Testbed {
     pub async fn run_setup_ops(&mut self, plan: &Plan) -> Result<()> {
         let clients = std::mem::take(&mut self.clients);
         self.clients = clients::run_setup_ops(clients, plan, &self.controls.stop).await;
-        super::old_state::check(&mut self.clients, plan, &self.controls.stop).await
-    }
-
-    /// Runs the stepped rounds, if the plan has any. Returns the length and the faults of the main phase, or `None` if the run
-    /// ends without it.
-    pub async fn run_stepped_rounds(&mut self, plan: &Plan, directory: &RunDir) -> Result<Option<TimedPart>> {
-        let Some(stepping) = &plan.stepping else {
-            return plan.timed_part(Duration::ZERO, None).map(Some);
-        };
-        let start = Instant::now();
-        let rounds = SteppedRounds {
-            plan,
-            stepping,
-            cluster: &self.cluster,
-            spec: &self.client_spec,
-            directory,
-            progress: &self.progress,
-            stop: self.controls.stop.subscribe(),
-        };
-        let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients))?;
-        let is_over = result.ends_run || !plan.has_main_phase() || *self.controls.stop.borrow();
-        if is_over {
-            if plan.config.leave_db_running {
-                self.cluster.end_recording();
-                self.cluster.start_all().await?;
-            }
-            return Ok(None);
+        crate::run::setup::old_state::check(&mut self.clients, plan, &self.controls.stop).await?;
+        if self.cluster.check_view().is_err() {
+            // The private view has held a call, so the reads may have failed.
+            self.start_before_steps(plan).await?;
+            crate::run::setup::old_state::check(&mut self.clients, plan, &self.controls.stop).await?;
         }
-        self.progress.phase("restart", None);
-        let (stepped_time, restart) = (start.elapsed(), Instant::now());
-        self.cluster.reset().await?;
-        self.cluster.end_recording();
-        self.start_and_monitor(plan).await.context(
-            "the nodes started at first, but not after the reset that follows the stepped rounds; if a hook or a node \
-             can be set up only once, pass --steps off, or write `steps = false` in the descriptor",
-        )?;
-        let paced = match result.log {
-            Some(measured) => self.adopt_pace(plan, &measured, restart).await?,
-            None => None,
-        };
-        plan.timed_part(stepped_time, paced).map(Some)
-    }
-
-    /// Lets a slow program elect its first leader, and returns the plan at its pace. The nodes have started at `start`.
-    async fn adopt_pace(
-        &mut self,
-        plan: &Plan,
-        measured: &steps::LogReport,
-        start: Instant,
-    ) -> Result<Option<Plan>> {
-        let Some(patient) = plan.at_pace(measured, None) else {
-            return Ok(None);
-        };
-        self.client_spec.timeout = patient.config.client_timeout;
-        let clients = self
-            .clients
-            .drain(..)
-            .map(|client| client.reconnected(&self.cluster, &self.client_spec));
-        let clients = clients.collect::<Result<_>>()?;
-        self.clients =
-            clients::wait_for_recovery(clients, &patient, 0, &BTreeSet::new(), &self.recorder).await;
-        let paced = plan.at_pace(measured, Some(start.elapsed()));
-        if let Some(note) = paced.as_ref().and_then(|paced| plan.pace_note(paced)) {
-            log::println(&format!("note: {note}"));
-        }
-        if let Some(failover) = paced.as_ref().and_then(|paced| paced.system.failover) {
-            self.recorder.note_extension(
-                evidence::coverage::Failover::NOTE,
-                &(failover.0.as_nanos() as u64),
-            );
-        }
-        Ok(paced)
+        Ok(())
     }
 
     /// Resumes or starts all nodes that are not up, except crashed ones. After a violation, only
@@ -425,26 +362,6 @@ fn start_display(options: &RunOptions, plan: &Plan, header: &Header) -> Progress
     Progress::new(&options.display, &title, plan.seed)
 }
 
-fn create_cluster(plan: &Plan, files: &RunFiles, site: &Site, epoch: Instant) -> Result<Cluster> {
-    let cluster = Cluster::new(ClusterSpec {
-        system: files.system.clone(),
-        nodes: plan.nodes.clone(),
-        dir: files.directory.path().to_owned(),
-        disks: plan.disks(),
-        epoch,
-        harness: process::program()?,
-        seed: plan.seed,
-        extra_args: plan.extra_args.clone(),
-        clocks: plan.clocks(),
-        site: site.clone(),
-    })?;
-    if let Some(latency) = plan.config.latency {
-        let latency = plan.config.latency_dist.with_mean(latency);
-        cluster.network().delay_servers(&latency)?;
-    }
-    Ok(cluster)
-}
-
 /// Starts to capture packets. They carry wall-clock time, so the report needs the origin of the run's clock.
 fn start_capture(cluster: &Cluster, directory: &RunDir, epoch: Instant) -> Result<Capture> {
     let zero = SystemTime::now() - epoch.elapsed();
@@ -452,19 +369,6 @@ fn start_capture(cluster: &Cluster, directory: &RunDir, epoch: Instant) -> Resul
     let clock = serde_json::json!({"zero_unix_ns": zero.as_nanos() as u64});
     directory.write_json("capture.json", &clock)?;
     Ok(cluster.network().capture(&directory.file("capture.pcapng"))?)
-}
-
-fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<()> {
-    let mut exits = cluster.exits();
-    let recorder = Arc::clone(recorder);
-    tokio::spawn(async move {
-        while let Some(exit) = exits.recv().await {
-            recorder.note(Note::Exit {
-                node: exit.node,
-                status: exit.status,
-            });
-        }
-    })
 }
 
 /// Heals all hosts and ends the load when the connection to a host is lost, because that host's state is

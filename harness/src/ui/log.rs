@@ -3,9 +3,11 @@
 //!
 //! A process executes one run, so there is one log. Errors, and more with `-v`, also appear on the screen.
 
+use crate::process::mutex::lock;
 use crate::process::redaction;
 use crate::ui::progress::Console;
 use results::RunDir;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::{Mutex, OnceLock};
@@ -16,6 +18,9 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 static FILE: OnceLock<Mutex<File>> = OnceLock::new();
 static CONSOLE: Mutex<Option<Console>> = Mutex::new(None);
+/// The notes of a worker, which has no terminal.
+static COLLECTED: Mutex<Option<Vec<String>>> = Mutex::new(None);
+static PRINTED_ONCE: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Crates of the harness. Other crates only log warnings and errors.
 const OUR_CRATES: [&str; 6] = ["harness", "cluster", "disk", "nemesis", "checker", "results"];
@@ -71,7 +76,26 @@ pub fn set_console(console: Console) {
     }
 }
 
+/// Keeps later messages of [`println()`] for [`take_notes`].
+pub fn collect_notes() {
+    *lock(&COLLECTED) = Some(Vec::new());
+}
+
+pub fn take_notes() -> Vec<String> {
+    lock(&COLLECTED).as_mut().map(std::mem::take).unwrap_or_default()
+}
+
+/// Prints a message that several rounds or clusters may have.
+pub fn println_once(text: &str) {
+    if lock(&PRINTED_ONCE).insert(text.to_owned()) {
+        println(text);
+    }
+}
+
 pub fn println(text: &str) {
+    if let Some(notes) = &mut *lock(&COLLECTED) {
+        return notes.push(text.to_owned());
+    }
     match console() {
         Some(console) => console.println(text),
         None => eprintln!("{}", printable(text)),

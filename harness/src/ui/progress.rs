@@ -35,7 +35,7 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 const LIVE_LINES_MAX: usize = 5;
 /// Maximum length of a message, in characters.
-const MESSAGE_CHARS_MAX: usize = 200;
+const MESSAGE_CHARS_MAX: usize = 600;
 
 #[derive(Clone, Debug)]
 pub struct DisplayOptions {

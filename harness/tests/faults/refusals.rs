@@ -66,7 +66,7 @@ fn schedule_conflicts_with_nemesis() {
         &place,
         &["--schedule", &file, "--nemesis", "kill"],
         &[
-            "--schedule <FILE|SCENARIO>",
+            "--schedule <PATH|SCENARIO>",
             "--nemesis <LIST>",
             "cannot be used with",
         ],

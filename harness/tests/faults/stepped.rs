@@ -186,22 +186,21 @@ fn run_and_measure(command: &mut Command) -> (ExitStatus, u64) {
     }
 }
 
-/// Searches the Paxos in C, whose nodes first run a script. `$STARTS` is a file that outlives the rounds.
+/// Searches the Paxos in C, whose nodes first run a script. `$LOG` is the node's log, which outlives the rounds.
 fn search_with_script(script: &str, options: &str) -> Run {
     require(&[NAMESPACES]);
     let place = Place::new();
     let subject = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/subjects/c/paxos");
-    // A reset leaves caches alone.
-    let (program, starts) = (place.write("paxos", ""), place.write(".cache", ""));
+    let program = place.write("paxos", "");
     let compiled = Command::new("cc")
         .args([&format!("{subject}.c"), "-o", &program])
         .status();
     assert!(compiled.unwrap().success());
-    let script = format!(r#"STARTS={starts}; {script}; exec "$0" "$@""#);
+    let script = format!(r#"LOG={{data}}/../stderr.log; {script}; exec "$0" "$@""#);
     let descriptor = std::fs::read_to_string(format!("{subject}.toml")).unwrap();
     let descriptor = descriptor.replace("command = [", &format!(r#"command = ["sh", "-c", '{script}', "#));
     let options = format!(
-        "{} --set build={} {options} --steps only --no-shrink --seed 1",
+        "{} --set build={} {options} --steps only --no-shrink --seed 1 --jobs 1",
         place.write("paxos.toml", &descriptor),
         program.trim_end_matches("/paxos")
     );
@@ -212,8 +211,7 @@ fn search_with_script(script: &str, options: &str) -> Run {
 #[ignore = "needs namespaces"]
 fn a_node_that_spins_affects_only_its_round() {
     // The third start of one node spins. The first comes before the stepped rounds.
-    let script =
-        "case $1$2 in acceptor1) echo >>$STARTS; [ $(wc -l <$STARTS) = 3 ] && while :; do :; done & esac";
+    let script = "case $1$2 in acceptor1) n=$(grep -c begins $LOG); echo begins >&2; [ $n = 2 ] && while :; do :; done & esac";
     let run = search_with_script(script, "--set bug=promise-not-stored --time-limit 3m");
     assert_eq!(run.code, Some(1), "{}", run.text);
     assert!(

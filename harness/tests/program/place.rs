@@ -84,6 +84,11 @@ impl Place {
         );
         command.args(arguments).env("PATH", &*PATH);
         isolate(&mut command);
+        // The tests already share the processors. Tests that need several clusters pass --jobs.
+        command.envs(
+            (arguments.first() == Some(&"test") && arguments.contains(&"--steps"))
+                .then_some(("HARNESS_JOBS", "1")),
+        );
         if !arguments.iter().any(|it| {
             [
                 "doctor",

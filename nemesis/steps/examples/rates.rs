@@ -29,7 +29,7 @@ mod decrees {
 use std::process::ExitCode;
 
 use decrees::style::{Bug, Style};
-use logs::styles::{CALLS_IN_TURN, EARLY_LEADER, SILENT_RIVALS, Setup};
+use logs::styles::{CALLS_IN_TURN, DEADLINES, EARLY_LEADER, SILENT_RIVALS, SINGLE_PRE_VOTE, Setup};
 use steps::{Script, Search, Stepper, Trace};
 
 /// About as many rounds as a default run has.
@@ -53,7 +53,13 @@ impl Subject {
                 logs::styles::STYLES
                     .into_iter()
                     .chain(logs::styles::HABITS)
-                    .chain([CALLS_IN_TURN, SILENT_RIVALS, EARLY_LEADER])
+                    .chain([
+                        CALLS_IN_TURN,
+                        SILENT_RIVALS,
+                        EARLY_LEADER,
+                        DEADLINES,
+                        SINGLE_PRE_VOTE,
+                    ])
                     .flat_map(Setup::with_bugs)
                     .map(Subject::Log)
                     .collect(),

@@ -7,6 +7,8 @@
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use serde::{Deserialize, Serialize};
+
 use crate::trace::Message;
 
 /// The number of leading tokens that are compared.
@@ -15,7 +17,7 @@ const TOKENS_MAX: usize = 256;
 const NAME_LETTERS_MIN: usize = 4;
 
 /// The content of a message, prepared for comparisons.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Content {
     /// The tokens of a text, or the leading bytes of binary content as numbers.
     tokens: Vec<Token>,
@@ -27,7 +29,7 @@ pub(crate) struct Content {
     binary_size: Option<usize>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Token {
     Word(u64),
     Number(i64),

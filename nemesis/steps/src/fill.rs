@@ -6,18 +6,16 @@
 use std::ops::Range;
 
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Message, Step, Trace};
+use crate::trace::{Action, Fate, LogLine, Message, Step, Trace};
 
 /// The most writes of a fill.
 pub(crate) const COUNT_MAX: usize = 1000;
-/// The first keys end up in a snapshot, and the last keys in the entries after it.
-const WRITES_PER_KEY: usize = 4;
 /// A fill ends with a write that has no response after this many steps or waits.
 const STEPS_PER_WRITE_MAX: usize = 200;
 const WAITS_PER_WRITE_MAX: usize = 12;
 const WAIT_MS: u64 = 2000;
-/// A folded step keeps this many of the last log lines.
-const LOG_LINES_MAX: usize = 20;
+/// A folded step keeps this many of its first and of its last log lines.
+const LOG_LINES_MAX: usize = 100;
 
 /// Writes `count` times at the first of `nodes`, to the keys from `key` on. A write that does not succeed ends the fill.
 /// Its steps are not folded, because a bug may act in them.
@@ -26,6 +24,7 @@ pub(crate) fn fill(
     nodes: &[usize],
     key: u64,
     count: usize,
+    per_key: usize,
 ) -> Result<(), Stopped> {
     let Some(store) = stepper.options().store.clone() else {
         return Ok(());
@@ -33,10 +32,7 @@ pub(crate) fn fill(
     let first_step = stepper.trace().steps.len();
     let (mut end, mut written) = (first_step, 0);
     while written < count {
-        stepper.call(
-            nodes[0],
-            &store.filler(written, key + (written / WRITES_PER_KEY) as u64),
-        )?;
+        stepper.call(nodes[0], &store.filler(written, key + (written / per_key) as u64))?;
         if !complete_write(stepper, nodes, first_step)? {
             break;
         }
@@ -47,6 +43,7 @@ pub(crate) fn fill(
             node: nodes[0],
             key,
             count: written,
+            per_key,
         };
         stepper.trace_mut().fold(first_step..end, action, nodes);
     }
@@ -88,7 +85,7 @@ impl Trace {
         let folded = Vec::from_iter(self.steps.drain(steps.clone()));
         let elapsed_ms = folded.iter().map(|step| step.elapsed_ms).sum();
         let mut log = Vec::from_iter(folded.into_iter().flat_map(|step| step.log));
-        log.drain(..log.len().saturating_sub(LOG_LINES_MAX));
+        LogLine::omit_middle(&mut log, LOG_LINES_MAX, LOG_LINES_MAX);
         self.steps.insert(
             steps.start,
             Step {

@@ -12,6 +12,7 @@ mod content;
 mod fill;
 pub mod payload;
 mod progress;
+mod recovery;
 mod reigns;
 mod replay;
 mod script;
@@ -19,14 +20,23 @@ mod search;
 mod shrink;
 mod stepper;
 mod trace;
+mod trial;
 
+pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};
-pub use replay::{Difference, MISFIT_NOTE, Replayed, replay};
+pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay};
 pub use script::{Demand, Script, ScriptError};
-pub use search::{LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
-pub use shrink::{anomalies, confirm_stall, shrink, shrink_and_report, test_anomalies};
+pub use search::{Coverage, Gap};
+pub use search::{
+    FewerMoves, Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude,
+};
+pub use shrink::{FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies};
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, Operation, Outcome, Step, Trace,
 };
-pub use trace::{Attempt, Exit, Finding, MemberStep, OperatorCall, ProgressCheck, Request, StallNote};
+pub use trace::{
+    Attempt, Conditions, Exit, Finding, MemberStep, OperatorCall, ProgressCheck, Reliability, Request,
+    StallNote, WholeTrace,
+};
+pub use trial::{Clusters, Trial, TrialResult};

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | need several elections, or many ballots to catch up | runs five more spans, and longer if that costs few steps |
 //! | back off after an outage, or wait for a lease | lets the clocks jump before each span |
+//! | wait for a lease under a steady leader, which a jump would depose | runs for as long as one jump instead |
 //! | have proposers that duel in lockstep | prefers the newest messages in every other span |
 //! | block on a silent peer until the kernel's TCP timeout | resets the connections to the silent nodes |
 //!
@@ -19,8 +20,8 @@ mod sample;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
+use crate::stepper::{Quorums, Stepper, Stopped};
+use crate::trace::{Action, Fate, MemberStep, Operation, ProgressCheck, Trace};
 use offers::Offers;
 
 /// The number of further spans that confirm a stall.
@@ -44,8 +45,10 @@ const STEPS_MAX: usize = 20_000;
 pub(crate) enum Service {
     /// This node completed a call within the first span.
     Prompt(usize),
-    /// A call succeeded during the confirmation. No step records the jumps of the clocks, so the round should end.
+    /// A call succeeded during the confirmation. The round has many steps now, and should end.
     Late,
+    /// The same after a jump of the clocks, which no step records.
+    AfterJump,
     /// The trace has a stall, or another finding.
     Finding,
     /// The check proves nothing: it took too many steps, the clients depend on the silent nodes, or a node that spins
@@ -83,7 +86,7 @@ pub(crate) fn check(
         return Ok(Service::Undecided);
     };
     // A script may lack the steps that had made a node a member again.
-    if nodes.iter().any(|&node| trace.may_be_no_member(node)) {
+    if !has_enough_members(stepper, nodes) {
         return Ok(Service::Undecided);
     }
     stepper.trace_mut().progress_check = Some(check.clone());
@@ -97,6 +100,7 @@ pub(crate) fn check(
         known: 0,
         reset_ms: 0,
         shuffle: None,
+        has_jumped: false,
     };
     let ended = match run.play(rigour) {
         Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided),
@@ -110,6 +114,32 @@ pub(crate) fn check(
     let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
     run.stepper.trace_mut().progress_check = is_needed.then_some(run.check);
     ended
+}
+
+/// Whether these nodes can serve under every membership that may be in force. Removed nodes take part only in a check of
+/// all nodes, in which the certain members suffice without them.
+pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
+    let trace = stepper.trace();
+    let members = |nodes: &[usize]| {
+        nodes
+            .iter()
+            .filter(|&&node| !trace.may_be_no_member(node))
+            .count()
+    };
+    let suffice = |quorums: &Quorums| {
+        members(&quorums.required) == quorums.required.len()
+            && quorums
+                .roles
+                .iter()
+                .all(|(role, needed)| members(role) >= *needed)
+    };
+    members(nodes) == nodes.len()
+        || nodes.len() == trace.nodes.len()
+            && 2 * members(nodes) > nodes.len()
+            && stepper.options().quorums.as_ref().is_none_or(suffice)
+            && !nodes
+                .iter()
+                .any(|&node| trace.has_attempted(MemberStep::Add, node))
 }
 
 /// `Err` ends the check with this result.
@@ -130,6 +160,7 @@ struct FairRun<'a> {
     reset_ms: u64,
     /// Without it, the oldest message arrives first.
     shuffle: Option<ChaCha8Rng>,
+    has_jumped: bool,
 }
 
 impl FairRun<'_> {
@@ -147,11 +178,22 @@ impl FairRun<'_> {
         self.run_for(span_ms, wait_ms)?;
         self.check.confirms_from = Some(self.trace().steps.len());
         self.stepper.trace_mut().progress_check = Some(self.check.clone());
+        let mut span_start = first_step;
         for span in 0..CONFIRMING_SPANS {
-            self.stepper.skip_time(JUMP_MS + outage_ms).map_err(Err)?;
+            let now = self.trace().steps.len();
+            self.has_jumped |= !self.has_steady_leader(span_start.midpoint(now));
+            span_start = now;
+            let jump_ms = if self.has_jumped { JUMP_MS + outage_ms } else { 0 };
+            self.stepper.skip_time(jump_ms).map_err(Err)?;
             // The node that acted last goes first, so that a leader keeps its followers.
             self.order.rotate_right(1);
             self.shuffle = span.is_multiple_of(2).then(|| ChaCha8Rng::seed_from_u64(span));
+            self.run_for(span_ms, wait_ms)?;
+        }
+        while !self.has_jumped
+            && self.check.elapsed_ms < JUMP_MS + span_ms
+            && self.trace().steps.len() < STEPS_MAX / 2
+        {
             self.run_for(span_ms, wait_ms)?;
         }
         // A proposer may need an attempt for each earlier ballot of the round.
@@ -160,6 +202,26 @@ impl FairRun<'_> {
             self.run_for(more_ms, more_ms)?;
         }
         Ok(())
+    }
+
+    /// Whether, from a step on, the timers of only one node of a store have sent something, and all others have answered.
+    fn has_steady_leader(&self, first_step: usize) -> bool {
+        let trace = self.trace();
+        let steps = || first_step..trace.steps.len();
+        let timers = steps().filter(|&step| matches!(trace.steps[step].action, Action::Wait { .. }));
+        let sent = timers.flat_map(|step| trace.sent_in(step));
+        let mut senders = sent
+            .filter(|it| it.to != it.from && self.check.nodes.contains(&it.to))
+            .map(|it| it.from);
+        let Some(leader) = senders.next().filter(|_| trace.has_keys()) else {
+            return false;
+        };
+        let has_answered = |&node: &usize| {
+            let mut arrivals = steps().filter_map(|step| trace.delivered(step));
+            node == leader
+                || arrivals.any(|it| (trace.messages[it].from, trace.messages[it].to) == (node, leader))
+        };
+        senders.all(|node| node == leader) && self.check.nodes.iter().all(has_answered)
     }
 
     fn run_for(&mut self, span_ms: u64, wait_ms: u64) -> Continue {
@@ -195,6 +257,7 @@ impl FairRun<'_> {
         self.check.elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
         match self.offers.server(trace) {
             _ if trace.has_finding() => Err(Ok(Service::Finding)),
+            Some(_) if self.has_jumped => Err(Ok(Service::AfterJump)),
             Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),
             Some(node) => Err(Ok(Service::Prompt(node))),
             None if trace.steps.len() >= STEPS_MAX
@@ -210,7 +273,7 @@ impl FairRun<'_> {
         let order = self.order.clone();
         self.step(|stepper| stepper.wait_together(&order, limit_ms))?;
         let actor = self.trace().actor(self.trace().steps.len() - 1);
-        self.order.sort_by_cached_key(|&node| Some(node) == actor);
+        self.order.sort_by_key(|&node| Some(node) == actor);
         self.offers.note_wait();
         Ok(())
     }

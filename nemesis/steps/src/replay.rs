@@ -8,7 +8,7 @@ mod fit;
 mod matching;
 
 pub use difference::Difference;
-pub use fit::MISFIT_NOTE;
+pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
 
 use crate::fill::fill;
 use crate::progress::{self, Rigour, Service};
@@ -27,6 +27,8 @@ const LATE_MESSAGE_MS: u64 = 1000;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replayed {
     differences: Vec<Difference>,
+    /// The first step that has taken a similar message: one from another step, or with other numbers.
+    substitution: Option<Difference>,
     /// The number of steps that have found their message.
     handled: usize,
     /// Whether the first binary message had its recorded tag. Otherwise the tag is a key or an ID, not a type.
@@ -36,9 +38,25 @@ pub struct Replayed {
 }
 
 impl Replayed {
-    /// `None` if every step has happened, with the recorded messages and results.
+    /// `None` if every step has happened, with the recorded kinds of message and the recorded results.
     pub fn first_difference(&self) -> Option<&Difference> {
         self.differences.first()
+    }
+
+    /// Whether each step has found exactly the message that it describes, and has had its results.
+    pub fn is_exact(&self) -> bool {
+        self.differences.is_empty() && self.substitution.is_none()
+    }
+
+    /// Says how the execution compares with the step file.
+    pub fn comparison(&self) -> String {
+        match (self.first_difference(), &self.substitution) {
+            (Some(difference), _) => format!("The execution differed from the step file. {difference}"),
+            (None, Some(substitution)) => {
+                format!("The execution was only similar to the step file. {substitution}")
+            }
+            (None, None) => "Every step happened as in the step file.".to_owned(),
+        }
     }
 }
 
@@ -119,7 +137,9 @@ impl Replay<'_> {
             Instruction::Propose { value, .. } => self.perform(Action::Propose { node, value }),
             Instruction::Read { .. } => self.perform(Action::Read { node }),
             Instruction::Call { ref operation, .. } => self.stepper.call(node, operation),
-            Instruction::Fill { key, count, .. } => fill(self.stepper, &nodes, key, count),
+            Instruction::Fill {
+                key, count, per_key, ..
+            } => fill(self.stepper, &nodes, key, count, per_key),
             Instruction::Operate { ref request, .. } => {
                 let request = Request {
                     name: request.clone(),
@@ -128,6 +148,7 @@ impl Replay<'_> {
                 self.stepper.operate(node, &request)
             }
             Instruction::Crash { kind, .. } => self.perform(Action::Crash { node, kind }),
+            Instruction::Wait { limit_ms: 0, .. } => self.fire_overdue_timer(node),
             Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
             Instruction::Serve { limit_ms, .. } => {
@@ -150,6 +171,30 @@ impl Replay<'_> {
         if !self.stepper.trace().has_finding() {
             self.stepper.perform(action)?;
             self.note_origins();
+        }
+        Ok(())
+    }
+
+    /// A random timeout may be longer than in the recorded round, so that the timer is not due yet.
+    fn fire_overdue_timer(&mut self, node: usize) -> Result<(), Stopped> {
+        let known = self.stepper.trace().steps.len();
+        self.perform(Action::Wait { node, limit_ms: 0 })?;
+        if self.stepper.trace().steps.len() > known {
+            return Ok(());
+        }
+        let (name, step) = (
+            self.stepper.trace().nodes[node].clone(),
+            self.script.steps[self.position].number,
+        );
+        self.replayed.substitution.get_or_insert(Difference {
+            step,
+            kind: Kind::NotOverdue(name),
+        });
+        if self.changed.is_empty() && self.replayed.differences.is_empty() {
+            self.perform(Action::Wait {
+                node,
+                limit_ms: LATE_MESSAGE_MS,
+            })?;
         }
         Ok(())
     }
@@ -209,6 +254,8 @@ impl Replay<'_> {
                 && (self.has_other_tag(&content, &expected)
                     || expected.differs_from(&content, &self.script.values(), keys))
         });
+        let substitution = self.substitution(&message, pattern);
+        self.replayed.substitution = self.replayed.substitution.take().or(substitution);
         if differs && has_waited {
             self.note(Kind::Missing(pattern.clone()));
         } else if differs {

@@ -9,11 +9,21 @@ use serde_json::Value;
 
 use crate::content::Content;
 use crate::stepper::RequestKind;
-use crate::trace::{Action, Crash, Message, Operation, Outcome, Trace};
+use crate::trace::{Action, Conditions, Crash, Message, Operation, Outcome, Reliability, Trace};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Script {
+    /// A comment for readers.
+    pub about: Option<String>,
+    /// The nodes of the recorded run. Empty if the file names none.
+    pub nodes: Vec<String>,
+    /// The workload of the recorded run, if the user had chosen one.
+    pub workload: Option<String>,
+    /// How the nodes of the recorded round ran.
+    pub conditions: Conditions,
+    /// How often the steps failed when they were recorded.
+    pub reliability: Option<Reliability>,
     /// The key of the recorded round, which its messages may contain.
     pub(crate) key: u64,
     /// The seed of the nodes' random bytes.
@@ -78,6 +88,7 @@ pub(crate) enum Instruction {
         nodes: Vec<String>,
         key: u64,
         count: usize,
+        per_key: usize,
     },
     Operate {
         node: String,
@@ -138,7 +149,10 @@ impl Script {
                             .expect("the step has started a call")
                             .operation(),
                     },
-                    Action::Fill { key, count, .. } => Instruction::Fill {
+                    Action::Fill {
+                        key, count, per_key, ..
+                    } => Instruction::Fill {
+                        per_key,
                         nodes: names(&step.waiting),
                         key,
                         count,
@@ -187,11 +201,21 @@ impl Script {
             returns: Vec::new(),
         });
         Script {
+            about: None,
+            nodes: trace.nodes.clone(),
+            workload: None,
+            conditions: trace.conditions,
+            reliability: trace.reliability,
             key: trace.key,
             seed: trace.seed,
             starts_cold: trace.starts_cold,
             steps: steps.chain(check).collect(),
         }
+    }
+
+    /// The number of steps. A progress check is one step.
+    pub fn step_count(&self) -> usize {
+        self.steps.len()
     }
 
     /// The key of the recorded round, or 0 if the file names none.

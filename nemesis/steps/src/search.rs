@@ -1,24 +1,34 @@
 //! The search for a finding: chooses the steps of one round after another.
 //!
 //! `decree` aims at the phases of single-decree Paxos, and `log` at the changes of leader in a replicated log. Both
-//! check the progress of `majorities`. The `report` says what the rounds have achieved.
+//! check the progress of `majorities`. The `report` says what the rounds have achieved, `coverage` what they have not
+//! tested, and `merge` combines the rounds of several clusters.
 //! `docs/internals/stepping.md` has the reasons and the assumptions.
 
+mod coverage;
 mod decree;
 mod log;
 mod majorities;
+mod merge;
 mod report;
 
+pub use coverage::{Coverage, Gap};
+pub use log::FewerMoves;
 pub use report::{LogReport, ProgressReport, Protocol, SearchReport, Shortfall};
 
-use rand::SeedableRng;
+use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+
+use serde::{Deserialize, Serialize};
 
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::Trace;
+use crate::trial::Clusters;
+use coverage::PlanResult;
 use decree::DecreeSearch;
 use log::LogSearch;
 use majorities::Majorities;
+use merge::{Merge, merge_fields};
 
 /// Plays stepped rounds, and learns from each round how to aim the next.
 #[derive(Debug)]
@@ -30,10 +40,55 @@ pub struct Search {
     report: SearchReport,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 enum Strategy {
     Decree(Box<DecreeSearch>),
     Log(Box<LogSearch>),
+}
+
+/// A copy of a search for one round, as plain data for another cluster.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Fork {
+    options: Options,
+    seed: u64,
+    strategy: Strategy,
+    majorities: Majorities,
+    report: SearchReport,
+}
+
+impl Fork {
+    /// Plays the round like [`Search::run_round`], and returns the copy with what the round has taught.
+    pub fn play(self, stepper: &mut impl Stepper) -> Fork {
+        let Fork {
+            options,
+            seed,
+            strategy,
+            majorities,
+            report,
+        } = self;
+        let mut search = Search {
+            strategy,
+            majorities,
+            report,
+            ..Search::new(options, seed)
+        };
+        // The stepper knows why it has stopped.
+        let _ = search.run_round(stepper);
+        let Search {
+            options,
+            strategy,
+            majorities,
+            report,
+            ..
+        } = search;
+        Fork {
+            options,
+            seed,
+            strategy,
+            majorities,
+            report,
+        }
+    }
 }
 
 /// Why a round ends before its moves do.
@@ -86,16 +141,52 @@ impl Search {
             Strategy::Log(search) => played = search.play_round(stepper, options, &mut self.majorities, rng),
         }
         self.report.count(stepper.trace());
-        self.majorities.learn_from(stepper.trace(), options);
+        self.majorities.learn_from(stepper, options);
         played
+    }
+
+    /// Takes the next round off the agenda, for another cluster. `None` if all later rounds depend on that round:
+    /// [join](Search::join) all forks then, and call [`Search::run_round`].
+    pub fn fork(&mut self) -> Option<Fork> {
+        let strategy = match &mut self.strategy {
+            Strategy::Decree(search) => {
+                Strategy::Decree(search.fork(&self.options, &self.majorities)?.into())
+            }
+            Strategy::Log(search) => Strategy::Log(search.fork(&self.options)?.into()),
+        };
+        Some(Fork {
+            options: self.options.clone(),
+            seed: self.rng.next_u64(),
+            strategy,
+            majorities: self.majorities.clone(),
+            report: SearchReport::default(),
+        })
+    }
+
+    /// Learns from a fork's round. Call this once for each fork, with the fork itself as `after` if its round does not count.
+    pub fn join(&mut self, before: &Fork, after: &Fork) {
+        use Strategy::{Decree, Log};
+        match (&mut self.strategy, &before.strategy, &after.strategy) {
+            (Decree(own), Decree(old), Decree(new)) => {
+                own.join(old, new, &before.options, &before.majorities)
+            }
+            (Log(own), Log(old), Log(new)) => own.join(old, new, &before.options),
+            _ => unreachable!("a fork keeps its strategy"),
+        }
+        merge_fields!(self, before, after: majorities, report);
     }
 
     /// Makes the last round with a finding smaller, by playing it with fewer moves. A move adapts to the nodes, so
     /// this can remove parts of a round that [`crate::shrink()`] cannot, such as a whole reign.
-    pub fn simplify(&self, trace: Trace, stepper: &mut impl Stepper, report: impl Fn(&Trace)) -> Trace {
+    pub fn simplify(
+        &self,
+        trace: Trace,
+        clusters: &mut impl Clusters<FewerMoves>,
+        report: impl Fn(&Trace),
+    ) -> Trace {
         match &self.strategy {
             Strategy::Decree(_) => trace,
-            Strategy::Log(search) => search.simplify(trace, stepper, report),
+            Strategy::Log(search) => search.simplify(trace, clusters, report),
         }
     }
 
@@ -123,9 +214,24 @@ impl Search {
         let mut report = self.report.clone();
         report.progress = self.options.quorums.as_ref().map(|_| self.majorities.report);
         match &self.strategy {
-            Strategy::Decree(search) => search.fill(&mut report, &self.options),
-            Strategy::Log(search) => search.fill(&mut report, &self.options),
+            Strategy::Decree(search) => search.fill(&mut report),
+            Strategy::Log(search) => search.fill(&mut report),
+        }
+        if report.log.is_some() || report.protocol.is_some() {
+            self.plans().iter().for_each(|plan| plan.add_to(&mut report));
         }
         report
+    }
+
+    /// For each rule of the protocol, whether the rounds so far have tested it.
+    pub fn coverage(&self) -> Vec<Coverage> {
+        coverage::of(&self.plans(), &self.report(), &self.options)
+    }
+
+    fn plans(&self) -> Vec<PlanResult> {
+        match &self.strategy {
+            Strategy::Decree(search) => search.results(&self.options),
+            Strategy::Log(search) => search.results(&self.options),
+        }
     }
 }

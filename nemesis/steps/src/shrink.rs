@@ -9,89 +9,127 @@ mod anomalies;
 mod causes;
 mod cuts;
 mod odds;
+mod themes;
 
 pub use anomalies::{anomalies, test_anomalies};
 pub(crate) use cuts::{Cut, Kind};
 pub(crate) use odds::Odds;
 
+use serde::{Deserialize, Serialize};
+
 use crate::replay::{replay, replay_changed};
 use crate::script::{Handling, Instruction, Script};
 use crate::stepper::Stepper;
-use crate::trace::{Action, Crash, Trace};
+use crate::trace::{Action, Crash, Trace, WholeTrace};
+use crate::trial::{Clusters, Trial, TrialResult};
 
 /// The number of replays that a result has to pass.
 const CONFIRMATIONS: usize = 3;
-/// The replays that a shrunk stall gets, because the order of threads can end a stall by chance.
-const STALL_TRIES: usize = 2;
+/// A longer result gets another pass, because a cut may have failed by chance, or for a step that is gone now.
+const SHORT_STEPS: usize = 26;
 /// The most earlier results that may replace an unreliable result.
 const FALLBACKS_MAX: usize = 3;
 
-/// Returns the smallest round with the finding of `trace`, when nothing more can be removed or the stepper has stopped.
-/// A stall in a smaller round still needs [`confirm_stall`].
-pub fn shrink(trace: &Trace, stepper: &mut impl Stepper) -> Trace {
-    shrink_and_report(trace, stepper, |_| {})
+/// A round without some of its steps.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FewerSteps {
+    original: WholeTrace,
+    /// Without cuts, the round only has to repeat its finding.
+    cuts: Vec<Cut>,
+}
+
+impl Trial for FewerSteps {
+    /// The round, and for each of its steps the index in the original.
+    type Success = (WholeTrace, Vec<usize>);
+
+    fn play(&self, stepper: &mut impl Stepper) -> TrialResult<Self> {
+        let WholeTrace(original) = &self.original;
+        let script = apply(&self.cuts, original);
+        let replayed = replay_changed(&script, &changed_nodes(&self.cuts, original), stepper)?;
+        let trace = stepper.trace();
+        let is_success = trace.repeats(original)
+            && (self.cuts.is_empty()
+                || size(trace) < size(original) && trace.lead_up() <= original.lead_up());
+        let origins = replayed
+            .origins
+            .iter()
+            .map(|&position| script.steps[position].number - 1);
+        Ok(is_success.then(|| (WholeTrace(trace.clone()), origins.collect())))
+    }
+}
+
+/// Returns the smallest round with the finding of `trace`, when nothing more can be removed or the clusters have stopped.
+/// A stall in a smaller round is only suspected until [`repeat`] has confirmed it.
+pub fn shrink(trace: &Trace, clusters: &mut impl Clusters<FewerSteps>) -> Trace {
+    shrink_and_report(trace, clusters, |_| {})
 }
 
 /// Like [`shrink`], and calls `report` with each smaller round.
-pub fn shrink_and_report(trace: &Trace, stepper: &mut impl Stepper, report: impl Fn(&Trace)) -> Trace {
+pub fn shrink_and_report(
+    trace: &Trace,
+    clusters: &mut impl Clusters<FewerSteps>,
+    report: impl Fn(&Trace),
+) -> Trace {
     let mut best = trace.clone();
     let mut larger = Vec::new();
     let mut odds = Odds::new(best.lead_up() + 1);
+    let mut steps_before_pass = best.lead_up();
     loop {
-        let cuts = odds.choose(cuts::propose(&best.before_check()));
-        if cuts.is_empty() {
-            return confirm(best, larger, stepper);
+        let tries = odds.choose_tries(cuts::propose(&best.before_check()), clusters.count());
+        if tries.is_empty() && (SHORT_STEPS..steps_before_pass).contains(&best.lead_up()) {
+            (odds, steps_before_pass) = (Odds::new(best.lead_up() + 1), best.lead_up());
+            continue;
+        } else if tries.is_empty() {
+            return confirm(best, larger, clusters);
         }
-        let script = apply(&cuts, &best);
-        let Ok(replayed) = replay_changed(&script, &changed_nodes(&cuts, &best), stepper) else {
+        let trials = tries.iter().map(|cuts| FewerSteps {
+            original: WholeTrace(best.clone()),
+            cuts: cuts.clone(),
+        });
+        let results = clusters.play(trials.collect());
+        let has_stopped = results.iter().any(Result::is_err);
+        if let Some((_, (smaller, origins))) = odds.select(&tries, results, |(round, _)| size(&round.0)) {
+            larger.push(std::mem::replace(&mut best, smaller.0));
+            report(&best);
+            odds.record_success(origins.into_iter());
+        }
+        if has_stopped {
             return Trace {
                 is_partly_shrunk: true,
                 ..best
             };
-        };
-        if stepper.trace().repeats(trace) && size(stepper.trace()) < size(&best) {
-            larger.push(std::mem::replace(&mut best, stepper.trace().clone()));
-            report(&best);
-            odds.record_success(
-                replayed
-                    .origins
-                    .iter()
-                    .map(|&position| script.steps[position].number - 1),
-            );
-        } else {
-            odds.record_failure(&cuts);
         }
     }
 }
 
-/// Replays a shrunk stall with the whole progress check. `None` if the nodes were only slow, or the time is up.
-pub fn confirm_stall(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
-    if trace
-        .progress_check
-        .as_ref()
-        .is_none_or(|check| check.confirms_from.is_some())
-    {
-        return Some(trace.clone());
-    }
-    for _ in 0..STALL_TRIES {
-        replay(&Script::from_trace(trace), stepper).ok()?;
-        if stepper.trace().repeats(trace) {
-            return Some(stepper.trace().clone());
-        }
-    }
-    None
+/// Replays a round as its step file would, with the whole progress check. `None` if the finding does not recur, or the
+/// stepper has stopped.
+pub fn repeat(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
+    replay(&Script::from_trace(trace), stepper).ok()?;
+    stepper.trace().repeats(trace).then(|| stepper.trace().clone())
+}
+
+/// Like [`repeat`], but does not confirm a stall.
+pub fn repeat_quickly(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
+    replay_changed(&Script::from_trace(trace), &[], stepper).ok()?;
+    stepper.trace().repeats(trace).then(|| stepper.trace().clone())
 }
 
 /// Returns the smallest trace that replays reliably. A cut can have succeeded by luck, such as a short back-off.
 /// `larger` has the earlier results, the smallest last. If no trace passes in time, returns `best`.
-fn confirm(best: Trace, larger: Vec<Trace>, stepper: &mut impl Stepper) -> Trace {
+fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters<FewerSteps>) -> Trace {
     'candidates: for candidate in std::iter::once(&best).chain(larger.iter().rev().take(FALLBACKS_MAX)) {
-        let script = Script::from_trace(candidate);
-        for _ in 0..CONFIRMATIONS {
-            if replay_changed(&script, &[], stepper).is_err() {
-                break 'candidates;
-            } else if !stepper.trace().repeats(candidate) {
-                continue 'candidates;
+        for batch in [(); CONFIRMATIONS].chunks(clusters.count()) {
+            let trials = batch.iter().map(|()| FewerSteps {
+                original: WholeTrace(candidate.clone()),
+                cuts: Vec::new(),
+            });
+            for result in clusters.play(trials.collect()) {
+                match result {
+                    Ok(Some(_)) => {}
+                    Ok(None) => continue 'candidates,
+                    Err(_) => break 'candidates,
+                }
             }
         }
         return candidate.clone();

@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+use serde::{Deserialize, Serialize};
+
 use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, Operation, Request, Trace};
 
 /// A system that runs one step at a time.
@@ -13,6 +15,8 @@ pub trait Stepper {
     ///
     /// A message in `action` must be [ready](Trace::is_ready). Messages that a node sends to itself are delivered
     /// within the step. Calls, fills and requests of the operator have their own functions.
+    ///
+    /// Any input may be preceded by a further step, for the [overdue timers](Trace::is_overdue_timer) of its node.
     fn perform(&mut self, action: Action) -> Result<(), Stopped>;
 
     /// Performs an [`Action::Call`].
@@ -56,7 +60,7 @@ pub trait Stepper {
 pub struct Stopped;
 
 /// What the steps of a run may do.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Options {
     /// The operations of a store with many keys. `None` for a decree.
     pub store: Option<Store>,
@@ -89,7 +93,7 @@ pub struct Options {
 }
 
 /// A request that a descriptor has for the operator.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestKind {
     /// The name in the descriptor.
     pub name: String,
@@ -98,7 +102,7 @@ pub struct RequestKind {
 }
 
 /// The promise of a system to make progress without some of its nodes.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quorums {
     /// The nodes of each role, and how many of them the system needs.
     pub roles: Vec<(Vec<usize>, usize)>,
@@ -111,7 +115,7 @@ pub struct Quorums {
 }
 
 /// The operations that the search of a replicated log may use.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Store {
     /// Registers with `read` and `write`.
     Registers {

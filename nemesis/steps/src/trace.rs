@@ -2,6 +2,7 @@
 
 mod finding;
 mod operator;
+mod repetition;
 
 use std::collections::BTreeMap;
 
@@ -9,8 +10,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use finding::{Exit, Finding, ProgressCheck, StallNote};
+pub use finding::{Exit, Finding, ProgressCheck, StallNote, WholeTrace};
 pub use operator::{MemberStep, OperatorCall, Request};
+pub use repetition::{Conditions, Reliability};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -25,6 +27,9 @@ pub struct Trace {
     /// The seed of the nodes' random bytes. `None` in the records of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
+    /// What else a replay has to repeat.
+    #[serde(default, skip_serializing_if = "Conditions::are_default")]
+    pub conditions: Conditions,
     /// The steps, in order.
     pub steps: Vec<Step>,
     /// The messages between the nodes, in the order in which they were sent.
@@ -57,9 +62,15 @@ pub struct Trace {
     /// The nodes that never became idle in some step, and were paused instead. A replay of such a round may differ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spinning: Vec<usize>,
-    /// Whether the time ran out while the round was being shrunk.
+    /// Whether shrinking is unfinished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_partly_shrunk: bool,
+    /// Whether the reason for that is that replays differed. Otherwise the time ran out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replays_differed: bool,
+    /// How often replays of these steps had the finding, if the run has measured that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reliability: Option<Reliability>,
 }
 
 /// A message that arrives late, or that is a copy.
@@ -118,6 +129,9 @@ pub enum Action {
         key: u64,
         /// The number of writes.
         count: usize,
+        /// The number of consecutive writes to each key.
+        #[serde(default = "usual_writes_per_key")]
+        per_key: usize,
     },
     /// The operator sends a request, or starts a new member. `operator_calls` has the details.
     Operate {
@@ -293,12 +307,16 @@ impl Attempt {
     }
 }
 
+fn usual_writes_per_key() -> usize {
+    WRITES_PER_KEY
+}
+
 fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
 /// The request of a call.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     /// The function in the history.
     pub function: String,
@@ -314,6 +332,9 @@ pub struct Operation {
 pub(crate) const POLL_MS: u64 = 25;
 /// The same for a node that has not reacted to its input at all.
 pub(crate) const SLOW_POLL_MS: u64 = 600;
+
+/// In the usual fill, the first keys end up in a snapshot, and the last keys in the entries after it.
+pub(crate) const WRITES_PER_KEY: usize = 4;
 
 /// The number of keys that a round of a store may use.
 pub const KEYS_PER_ROUND: u64 = 100;
@@ -366,6 +387,19 @@ pub struct LogLine {
     pub node: usize,
     /// The line. It comes from the tested system: escape it.
     pub text: String,
+    /// The timestamp of the line in the node's log file, in microseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_us: Option<u64>,
+}
+
+impl LogLine {
+    /// Replaces the lines between the first and the last lines by a note.
+    pub fn omit_middle(lines: &mut Vec<LogLine>, first: usize, last: usize) {
+        if let Some(count @ 2..) = lines.len().checked_sub(first + last) {
+            lines.drain(first + 1..first + count);
+            lines[first].text = format!("({count} lines are only in the log files)");
+        }
+    }
 }
 
 impl Trace {
@@ -429,7 +463,7 @@ impl Trace {
     pub fn input_step(&self, step: usize) -> usize {
         let Action::Wait {
             node,
-            limit_ms: limit_ms @ ..=SLOW_POLL_MS,
+            limit_ms: limit_ms @ 1..=SLOW_POLL_MS,
         } = self.steps[step].action
         else {
             return step;
@@ -459,7 +493,7 @@ impl Trace {
     }
 
     /// Whether a message is a reply to a request. A reply to such a response is the next request.
-    pub(crate) fn is_response(&self, message: usize) -> bool {
+    pub fn is_response(&self, message: usize) -> bool {
         let request = |&message: &usize| {
             self.delivered(self.input_step(self.first_sent(message)))
                 .filter(|_| self.is_reply(message))

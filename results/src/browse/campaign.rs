@@ -82,6 +82,8 @@ pub struct Combination {
 pub struct UndecidedRun {
     /// Unknown or error.
     pub verdict: Outcome,
+    /// The stall or the crash, if the run has one.
+    pub failure: Option<crate::document::Failure>,
     /// System, workload, faults and seed.
     pub title: String,
     /// The reason.
@@ -97,7 +99,7 @@ impl Campaign {
     }
 
     pub(super) fn badge(&self) -> Badge {
-        Badge::new(self.verdict, self.is_in_progress)
+        Badge::new(self.verdict, None, self.is_in_progress)
     }
 
     pub(super) fn started(&self) -> String {
@@ -123,7 +125,7 @@ impl Combination {
 
 impl UndecidedRun {
     fn badge(&self) -> Badge {
-        Badge::new(Some(self.verdict), false)
+        Badge::new(Some(self.verdict), self.failure, false)
     }
 }
 

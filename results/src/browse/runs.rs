@@ -22,7 +22,7 @@ pub struct RunEntry {
 
 impl RunEntry {
     pub(super) fn badge(&self) -> Badge {
-        Badge::new(self.row.verdict, self.is_in_progress)
+        Badge::new(self.row.verdict, self.row.failure, self.is_in_progress)
     }
 
     /// URL of the run on this server.

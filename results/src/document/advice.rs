@@ -30,6 +30,9 @@ pub(super) use options::run_command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The cause of the advice for a system that has stopped serving, whatever the options.
+pub(super) const STANDSTILL: &str = "standstill";
+
 const ADVICE_MAX: usize = 3;
 
 /// A cause of missing evidence, and its remedy.
@@ -166,6 +169,11 @@ impl Run<'_> {
             "stepped-messages-held" | "stepped-writes-read" => {
                 Some(AdviceRow::new("stepping", "", "--steps off"))
             }
+            evidence::STEPS_REPEATED => Some(AdviceRow::new(
+                "step-file",
+                "",
+                "allow more replays with --time-limit, or put the bug back and record new steps with --steps only",
+            )),
             evidence::STEPS_FIT => Some(AdviceRow::new(
                 "step-file",
                 "",

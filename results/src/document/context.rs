@@ -42,7 +42,7 @@ pub fn changes(faults: &[FaultRow], [from_s, to_s]: [f64; 2]) -> Vec<ChangeRow> 
     let mut changes = Vec::new();
     for fault in faults {
         let is_active = fault.ended_s.is_none_or(|ended_s| ended_s >= from_s);
-        let started_s = fault.started_s.filter(|started_s| {
+        let started_s = fault.start_before(to_s).filter(|started_s| {
             let was_active = *started_s < from_s && is_active;
             was_active || (from_s..to_s).contains(started_s)
         });

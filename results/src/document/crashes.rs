@@ -34,6 +34,15 @@ const PANICS: [&str; 9] = [
     "Sanitizer:",
 ];
 
+/// Words by which a last line differs from a line that only happens to precede the exit.
+static COMPLAINT: LazyLock<Regex> = LazyLock::new(|| {
+    let words = r"(?i)err|exception|fail|fatal|abort|exit|invalid|corrupt|unable|unexpected|missing|denied|refus|cannot|n't\b";
+    Regex::new(&format!(
+        r"{words}|\b(no|not|lost|locked|full|already|stale|bad|too)\b"
+    ))
+    .expect("the expression is valid")
+});
+
 /// Numbers and addresses, which differ between crashes with the same cause.
 static VARYING: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"0x[0-9a-fA-F]+|\b[0-9a-f]{12,}\b|[0-9]+").expect("the expression is valid")
@@ -108,6 +117,20 @@ impl CrashRow {
         self.code == CODE
     }
 
+    /// The message, if it says what went wrong.
+    pub(super) fn fatal_message(&self) -> Option<&str> {
+        self.message
+            .as_deref()
+            .filter(|text| is_panic(text) || COMPLAINT.is_match(text))
+    }
+
+    /// Whether the program may have chosen to exit.
+    pub(super) fn may_be_intended(&self) -> bool {
+        let is_accident =
+            |line: &String| is_panic(line) || line.contains("Error:") || line.contains("Traceback");
+        self.status.is_some() && !self.log.iter().any(is_accident)
+    }
+
     /// Whether the verdict's reason describes this crash, which is the first of its run: crashes set the verdict,
     /// or the reason repeats this row because the crash may have caused a violation.
     pub fn is_described_by(&self, reason: &ReasonGiven) -> bool {
@@ -139,7 +162,10 @@ pub(super) fn fatal_lines(output: &[String], stopped_on_purpose: bool) -> &[Stri
         // A Rust panic prints the location on one line and the message on the next.
         Some(line) if output[line].ends_with(':') => &output[line..output.len().min(line + 2)],
         Some(line) => &output[line..=line],
-        None if stopped_on_purpose => &output[output.len().saturating_sub(1)..],
+        None if stopped_on_purpose => output
+            .iter()
+            .rposition(|line| !is_trailer(line))
+            .map_or(&[], |line| &output[line..=line]),
         None => &[],
     }
 }
@@ -157,6 +183,13 @@ pub fn crash_signature(status: &str, output: &[String]) -> String {
         output,
         matches!(NodeExit::parse(status).ending, Ending::Status(_)),
     ))
+}
+
+/// Whether a line is of a kind that follows an error: a rule of dashes, a stack frame, or the version of Node.js.
+fn is_trailer(line: &str) -> bool {
+    !line.contains(char::is_alphabetic)
+        || line.trim_start().starts_with("at ")
+        || line.starts_with("Node.js v")
 }
 
 fn is_panic(line: &str) -> bool {
@@ -267,6 +300,24 @@ mod tests {
             row("exit status 101", &output).message.unwrap(),
             "thread 'w' panicked at log-1.0/a.rs:3:5: no entry"
         );
+    }
+
+    #[test]
+    fn only_a_line_that_says_what_went_wrong_is_fatal() {
+        for (output, fatal) in [
+            (&["up"][..], None),
+            (&["connection failed", "listening on 5001"], None),
+            (&["KeyError: 3", "--------"], Some("KeyError: 3")),
+            (
+                &["TypeError: x", "    at f (a.js:1:2)", "", "Node.js v20.1.0"],
+                Some("TypeError: x"),
+            ),
+            (&["up", "lease lost"], Some("lease lost")),
+        ] {
+            assert_eq!(row("exit status 1", output).fatal_message(), fatal);
+        }
+        assert!(row("exit status 3", &["lease lost"]).may_be_intended());
+        assert!(!row("exit status 1", &["KeyError: 3"]).may_be_intended());
     }
 
     #[test]

@@ -81,6 +81,13 @@ impl FaultRow {
         self.started_s.is_some() && self.requested_s <= to_s && !has_ended
     }
 
+    /// The time from which the fault counts for operations that end at `to_s`: its request if it was still being set up.
+    pub(crate) fn start_before(&self, to_s: f64) -> Option<f64> {
+        [self.started_s?, self.requested_s]
+            .into_iter()
+            .find(|at_s| *at_s < to_s)
+    }
+
     /// `kill n3 (2.000 to 3.100 s)`
     pub(crate) fn with_times(&self) -> String {
         let (name, from_s) = (

@@ -1,6 +1,6 @@
 //! Gaps in the descriptor that the harness observed during a run, with advice for each.
 //!
-//! The gaps explain why faults had no effect, and never change a verdict. `harness/src/run/observations.rs`
+//! The gaps explain why faults had no effect, and never change a verdict. `harness/src/run/monitors/observations.rs`
 //! collects them.
 
 use crate::text::{listed, visible};

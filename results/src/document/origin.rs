@@ -18,6 +18,10 @@ pub struct PositionRow {
 }
 
 impl PositionRow {
+    pub(crate) fn last(&self) -> usize {
+        self.complete.unwrap_or(self.invoke)
+    }
+
     pub(crate) fn new(history: &History, operation: &Operation) -> Option<PositionRow> {
         let lines = history.source_lines();
         let invoke = lines.position(operation.invoke)?;

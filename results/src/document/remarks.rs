@@ -21,7 +21,7 @@ pub fn all(
     let remarks = [
         time_limit_remark(analysis),
         ignored_rules_remark(history, strictness, rules).filter(|_| verdict == Outcome::Valid),
-        analysis.census.as_ref().map(|summary| summary.sentence()),
+        analysis.element_sentence(),
         short_partitions::remark(info, history, coverage).filter(|_| verdict != Outcome::Invalid),
         efficiency_remark(info, history, analysis, coverage),
         truncation_remark(history),

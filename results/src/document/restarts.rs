@@ -140,7 +140,7 @@ impl Results {
             let has_shrunk = fault.nodes.iter().any(|node| row.shrinkage(node).is_some());
             rows.extend((!row.listings.is_empty()).then_some((has_shrunk, row)));
         }
-        rows.sort_by_cached_key(|(has_shrunk, _)| !has_shrunk);
+        rows.sort_by_key(|(has_shrunk, _)| !has_shrunk);
         self.restarts = rows.into_iter().take(RESTARTS_MAX).map(|(_, row)| row).collect();
         self.mention_shrinkage();
         self.files.insert("data-files".to_owned(), DATA_FILES.to_owned());

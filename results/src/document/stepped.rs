@@ -16,6 +16,9 @@ pub const STEPS_FILE: &str = "steps.json";
 /// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
 pub const TRACE_FILE: &str = "trace.json";
 
+const SUPERVISOR_ADVICE: &str = "If the program exits on purpose, so that a supervisor restarts it, start it in a loop: \
+                                 command = [\"sh\", \"-c\", \"until PROGRAM; do sleep 1; done\"].";
+
 const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
 const TEXT_BYTES_MAX: usize = 4096;
@@ -35,7 +38,7 @@ impl Results {
                 self.remarks.extend(trace.comparison.clone());
                 self.steps = Some(trace);
                 self.describe_exit();
-                self.shorten_key();
+                self.adapt_headline();
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
             }
             Err(problem) => {
@@ -51,8 +54,8 @@ impl Results {
         }
     }
 
-    /// Gives the key in the headline the name that it has in the story.
-    fn shorten_key(&mut self) {
+    /// Gives the headline the story's name of the key, and the story's times.
+    fn adapt_headline(&mut self) {
         if let Some(trace) = self.steps.as_ref().filter(|trace| trace.is_violation) {
             let spans = self.reason.spans.iter_mut().map(|span| &mut span.text);
             let first = self.violations.iter_mut().take(1).flat_map(|row| {
@@ -67,7 +70,7 @@ impl Results {
                 .chain(&mut self.reason.detail)
                 .chain(first)
             {
-                *text = story::keys::shorten(trace, text);
+                *text = story::keys::shorten(trace, &story::with_times_of(trace, text));
             }
         }
     }
@@ -85,7 +88,7 @@ impl Results {
             return;
         };
         let event = if trace.progress_check.is_some() {
-            "crashed in a progress check".to_owned()
+            "crashed in a liveness check".to_owned()
         } else if trace.is_failed_restart() {
             format!("could not restart in step {step}")
         } else {
@@ -96,7 +99,7 @@ impl Results {
             .program
             .as_ref()
             .map_or(String::new(), |name| format!("{}, ", visible(name, 40)));
-        let message = row.message.as_ref().map_or(".".to_owned(), |text| {
+        let message = row.fatal_message().map_or(".".to_owned(), |text| {
             format!(": {}", visible(&story::without_timestamp(text), 200))
         });
         self.reason.sentence = line(&format!(
@@ -107,6 +110,9 @@ impl Results {
             FINDING.clone_into(&mut self.reason.kind);
             // The other rules have failed because of the crash.
             self.reason.detail = Vec::from_iter(self.reason.detail.pop());
+            if row.may_be_intended() && !trace.is_failed_restart() {
+                self.reason.detail.insert(0, SUPERVISOR_ADVICE.to_owned());
+            }
             self.advice.clear();
         }
     }
@@ -166,7 +172,7 @@ impl Results {
     /// The story of the stepped round as lines of plain text. Empty if the run has none.
     pub fn story_lines(&self) -> Vec<String> {
         self.story()
-            .map(|story| story.text(false, usize::MAX))
+            .map(|story| story.text(false, usize::MAX, false))
             .unwrap_or_default()
     }
 

@@ -43,7 +43,7 @@ const CHECKER_FINISHED: &str = "checker-finished";
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
 const CAUSES: [&[&str]; 9] = [
     &[crashes::RULE],
-    &[evidence::STEPS_FIT],
+    &[evidence::STEPS_FIT, evidence::STEPS_REPEATED],
     &["upgrades-succeeded", CHECKER_FINISHED, "something-judged"],
     &["run-finished"],
     &["recovered"],
@@ -54,9 +54,10 @@ const CAUSES: [&[&str]; 9] = [
 ];
 
 /// The rules whose failure a node that stays down does not explain.
-const BEFORE_UNHEALED: [&str; 4] = [
+const BEFORE_UNHEALED: [&str; 5] = [
     crashes::RULE,
     evidence::STEPS_FIT,
+    evidence::STEPS_REPEATED,
     "upgrades-succeeded",
     CHECKER_FINISHED,
 ];
@@ -93,7 +94,7 @@ pub fn decide(
     let operations = counted(coverage.operations.total(), "operation");
     // Crashes come first among the rules.
     let mut violated: Vec<&Rule> = rules.iter().filter(|rule| is_violated(rule, crashes)).collect();
-    violated.sort_by_cached_key(|rule| rule.rule != crashes::RULE);
+    violated.sort_by_key(|rule| rule.rule != crashes::RULE);
     if let Some((first, others)) = violated.split_first() {
         let code = match first.rule.as_str() {
             crashes::RULE => crashes::CODE,
@@ -198,18 +199,29 @@ fn unsuccessful_functions(history: &History, coverage: &Coverage) -> Option<Stri
     let missing = coverage.functions.difference(&coverage.main_ok_functions);
     let mut missing = Vec::from_iter(missing.filter(|f| history.header.is_none() && is_unsuccessful(f)));
     // A correct system may refuse every conditional update.
-    missing.sort_by_cached_key(|f| functions::effect(f) == Some(Effect::Conditional));
+    missing.sort_by_key(|f| functions::effect(f) == Some(Effect::Conditional));
     let missing = Vec::from_iter(missing.iter().map(|f| format!("no {}", text::visible(f, 40))));
     (!missing.is_empty()).then(|| format!("{} succeeded", text::listed(&missing, "and")))
 }
 
-/// The keys with which a descriptor can say that a stall is no bug.
+/// What to change in the program, or how to say that a stall is no bug.
 fn stall_advice(stall: &steps::StallNote) -> String {
-    let slow = "If the system may take longer to recover, raise failover_ms in its descriptor.";
-    if stall.silent.is_empty() {
-        return slow.to_owned();
+    if stall.is_duel {
+        return "The proposers duel: each begins a higher ballot at once, and so aborts the other. Let a proposer wait \
+                for a random, growing time (a back-off) before it retries."
+            .to_owned();
     }
-    format!("{slow} If it needs more nodes by design, set tolerated_failures; 0 means that it needs all.")
+    let mut advice =
+        "If the system may take longer to recover, raise failover_ms in its descriptor.".to_owned();
+    if !stall.silent.is_empty() {
+        advice += " If it needs more nodes by design, set tolerated_failures; 0 means that it needs all. Nodes without a vote, \
+                   such as learners, need a role with votes = false.";
+        if stall.follows_restart {
+            advice += " If a restarted node first has to recover from its peers, the restart is one failure too many: test \
+                       with --nemesis partition, and separately with --nemesis kill:one.";
+        }
+    }
+    advice
 }
 
 /// Whether a failed rule makes the run invalid: a crash shows a bug, or the user required the rule.
@@ -352,9 +364,11 @@ fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, Strin
     let sentence = match failed.rule.as_str() {
         CHECKER_FINISHED => return ("checker-limit", checker_limit_sentence(analysis)),
         // Short enough for lists. The detail adds that no violation was found.
-        crashes::RULE | evidence::STEPS_FIT | "run-finished" | "elements-accounted-for" => {
-            as_sentence(failed)
-        }
+        crashes::RULE
+        | evidence::STEPS_FIT
+        | evidence::STEPS_REPEATED
+        | "run-finished"
+        | "elements-accounted-for" => as_sentence(failed),
         _ if cause_rank(failed).is_some() => {
             format!("{}; no violation was found.", capitalized_value(failed))
         }

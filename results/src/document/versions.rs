@@ -82,7 +82,7 @@ fn changes(faults: &[FaultSpan]) -> Option<(&str, Vec<Change<'_>>)> {
         };
         changes.extend(nodes.iter().map(|node| Change { at_ns, node, to }));
     }
-    changes.sort_by_cached_key(|change| change.at_ns);
+    changes.sort_by_key(|change| change.at_ns);
     Some((first?, changes))
 }
 

@@ -7,6 +7,7 @@ mod display;
 pub mod operation;
 pub mod proof;
 pub mod sources;
+mod state;
 pub mod stream;
 pub mod weaker;
 
@@ -52,8 +53,8 @@ pub struct ViolationRow {
     pub window_s: [f64; 2],
     /// Operations of the counterexample, ordered by start time.
     pub core: Vec<CoreRow>,
-    /// Updates outside the counterexample that wrote the values it returned. They have no letter. Absent if there
-    /// are none, or too many.
+    /// Operations outside the counterexample that wrote the values it returned, or that set the state which it
+    /// contradicts. They have no letter. Absent if there are none, or too many.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<CoreRow>,
 
@@ -124,7 +125,7 @@ pub(super) fn violation_row(
     let window_s = [start_ns, end_ns].map(|time_ns| text::seconds(time_ns.unwrap_or(0)));
     let sentence = text::line(&violation.sentence);
     let key = history.keys[violation.key as usize];
-    let sources = sources(history, violation);
+    let sources = sources(history, model, violation);
     let mut edges: Vec<EdgeRow> = violation.reasons.iter().map(edge).collect();
     if let ([edge], Some(reason)) = (edges.as_mut_slice(), failed_source_reason(&core, &sources)) {
         edge.sentence = reason;

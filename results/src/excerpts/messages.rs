@@ -84,7 +84,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Optio
         .collect();
     let ends = shown.iter().flat_map(|it| [all[*it].flow.from, all[*it].flow.to]);
     let mut lanes = Vec::from_iter(BTreeSet::from_iter(ends));
-    lanes.sort_by_cached_key(|endpoint| history.nodes.contains(&endpoints[*endpoint]));
+    lanes.sort_by_key(|endpoint| history.nodes.contains(&endpoints[*endpoint]));
     let lane = |endpoint: usize| lanes.iter().position(|lane| *lane == endpoint);
 
     let palette = Palette::new(row);
@@ -104,7 +104,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Optio
         };
         lines.push((message.at_ns, line));
     }
-    lines.sort_by_cached_key(|(at_ns, _)| *at_ns);
+    lines.sort_by_key(|(at_ns, _)| *at_ns);
     let more_than = if assembler.is_partial { "more than " } else { "" };
     (!shown.is_empty()).then(|| Messages {
         lanes: lanes.iter().map(|it| visible(&endpoints[*it], 14)).collect(),

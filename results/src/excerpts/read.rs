@@ -82,7 +82,7 @@ pub fn read_own_logs(directory: &Path, node: &str, search: Search<'_>) -> Vec<En
         let mut of_stdout = read_log(directory, node, OWN_STDOUT, search);
         of_stdout.iter_mut().for_each(|entry| entry.is_stdout = true);
         entries.extend(of_stdout);
-        entries.sort_by_cached_key(|entry| entry.at_ns);
+        entries.sort_by_key(|entry| entry.at_ns);
     }
     entries
 }

@@ -1,9 +1,25 @@
 //! Redacts the record of a stepped round.
 
 use super::{REDACTED, Redaction};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use steps::{Outcome, Trace, payload};
 
 impl Redaction {
+    /// Also redacts the quoted strings whose match a story would decode.
+    fn text_with_base64(&self, text: &mut String) {
+        self.text(text);
+        let hides_match = |part: &str| {
+            BASE64_STANDARD
+                .decode(part)
+                .is_ok_and(|bytes| str::from_utf8(&bytes).is_ok_and(|it| !self.ranges(it).is_empty()))
+        };
+        *text = Vec::from_iter(
+            text.split('"')
+                .map(|part| if hides_match(part) { REDACTED } else { part }),
+        )
+        .join("\"");
+    }
+
     /// Redacts messages, log lines and results. A binary message with a match loses all its bytes.
     pub(crate) fn trace(&self, trace: &mut Trace) {
         for message in &mut trace.messages {
@@ -13,10 +29,13 @@ impl Redaction {
             if has_match(&String::from_utf8_lossy(&bytes)) || message.text.as_deref().is_some_and(has_match) {
                 message.hex.iter_mut().for_each(|hex| REDACTED.clone_into(hex));
             }
-            message.text.iter_mut().for_each(|text| self.text(text));
+            message
+                .text
+                .iter_mut()
+                .for_each(|text| self.text_with_base64(text));
         }
         for line in trace.steps.iter_mut().flat_map(|step| &mut step.log) {
-            self.text(&mut line.text);
+            self.text_with_base64(&mut line.text);
         }
         trace.values.values_mut().for_each(|value| self.text(value));
         trace.comparison.iter_mut().for_each(|text| self.text(text));

@@ -16,11 +16,11 @@ pub fn annotation(results: &Results) -> Option<String> {
     let title = match &results.run {
         Some(run) => format!(
             "{} {} {}",
-            results.verdict.word(),
+            results.label(),
             visible(&run.system, 60),
             visible(&run.workload, 60)
         ),
-        None => results.verdict.word().to_owned(),
+        None => results.label().to_owned(),
     };
     // A colon or comma would end the property value, so escape them too.
     let title = escaped(&title).replace(':', "%3A").replace(',', "%2C");

@@ -7,14 +7,16 @@
 //! Read next: `operation` and `faults` for the parts, `blocks` for the layout as text.
 
 mod blocks;
+mod clock;
 mod faults;
 mod operation;
 
 pub use faults::{FaultEvent, Faults, Timing};
 pub use operation::{OperationLine, Role};
 
-use crate::document::{EdgeRow, Results, ViolationRow};
-use crate::text::{count, counted, line, listed, seconds, stretch};
+use crate::document::{EdgeRow, NemesisRow, Results, ViolationRow};
+use crate::text::{count, counted, line, listed, stretch};
+use clock::Clock;
 
 /// Maximum number of listed reasons.
 const REASONS_MAX: usize = 40;
@@ -58,18 +60,25 @@ impl Reason<'_> {
 /// An entry of a [`chronology`].
 pub enum Event<'l> {
     Fault(&'l FaultEvent<'l>),
+    Action(&'l NemesisRow),
     Started(&'l OperationLine<'l>),
     Completed(&'l OperationLine<'l>),
 }
 
-/// The starts and ends of operations and faults, ordered by their time in seconds.
+/// The starts and ends of operations and faults, ordered by their time on the [`Faults::clock`].
 pub fn chronology<'l>(operations: &'l [OperationLine<'l>], faults: &'l Faults<'l>) -> Vec<(f64, Event<'l>)> {
-    let faults = faults.earlier.iter().chain(&faults.during);
-    let mut events = Vec::from_iter(faults.map(|event| (event.at_s, Event::Fault(event))));
+    let changes = faults.earlier.iter().chain(&faults.during);
+    let mut events = Vec::from_iter(changes.map(|event| (event.at, Event::Fault(event))));
+    events.extend(
+        faults
+            .actions
+            .iter()
+            .map(|(at, action)| (*at, Event::Action(action))),
+    );
     for operation in operations {
-        events.push((seconds(operation.row.start_ns), Event::Started(operation)));
-        let end_s = operation.row.end_ns.map(seconds);
-        events.extend(end_s.map(|end_s| (end_s, Event::Completed(operation))));
+        let (start, end) = faults.clock.operation(operation.row);
+        events.push((start, Event::Started(operation)));
+        events.extend(end.map(|end| (end, Event::Completed(operation))));
     }
     events.sort_by(|a, b| a.0.total_cmp(&b.0));
     events
@@ -126,13 +135,16 @@ impl<'a> Counterexample<'a> {
         );
         let has_sources = self.operations.iter().any(|it| it.role == Role::Source);
         let sources =
-            has_sources.then(|| "An update without a letter shows where a value came from.".to_owned());
+            has_sources.then(|| "An operation without a letter shows where a value came from.".to_owned());
         earlier.into_iter().chain(sources).collect()
     }
 
-    /// The time since the first operation started: `−694 ms`, `0 ms`, `+0.21 ms`, `+386 ms`.
-    pub fn offset(&self, at_s: f64) -> String {
-        let offset_s = at_s - self.violation.window_s[0];
+    /// The time since the first operation started: `−694 ms`, `0 ms`, `+0.21 ms`, `+386 ms`. Without times: `line 7`.
+    pub fn offset(&self, at: f64) -> String {
+        if self.faults.clock != Clock::Seconds {
+            return self.faults.clock.text(at);
+        }
+        let offset_s = at - self.violation.window_s[0];
         let sign = if offset_s < 0.0 { '−' } else { '+' };
         match (offset_s.abs() * 1e9).round() as u64 {
             0 => "0 ms".to_owned(),

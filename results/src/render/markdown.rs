@@ -53,7 +53,7 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
         let seed = run.map_or(String::new(), |run| run.seed.to_string());
         let directory = directory.map_or(String::new(), |directory| cell(&line(directory)));
         let sentence = cell(&line(&results.reason.sentence));
-        let verdict = results.verdict.word();
+        let verdict = results.label();
         format!("| {seed} | {verdict} | {sentence} | {directory} |")
     });
     table("| seed | verdict | | run |", rows)
@@ -62,7 +62,7 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
 /// Formats the summary of a run. `directory` is the run's directory, if it has one.
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
-    let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
+    let mut sections = vec![format!("### {} {heading}", results.label())];
     sections.extend(blocks(summary::explanation(results)));
     let figures = summary::figures(results).into_iter();
     sections.push(list(figures.map(|(label, text)| match label {
@@ -122,7 +122,10 @@ fn block(block: Block<'_>) -> Vec<String> {
             )]
         }
         Block::Stream(stream) => vec![stream_table(stream)],
-        Block::Story(story) => vec![code_block("text", &story.text(false, usize::MAX).join("\n"))],
+        Block::Story(story) => vec![code_block(
+            "text",
+            &story.text(false, usize::MAX, false).join("\n"),
+        )],
     }
 }
 

@@ -7,7 +7,7 @@
 use super::block::Block;
 use super::counterexample::Counterexample;
 use crate::document::{FaultRow, Outcome, Results, UnknownRow, as_sentence};
-use crate::text::{count, fault, line, stretch, visible};
+use crate::text::{count, counted, fault, line, stretch, visible};
 use checker::AnyModel;
 use evidence::Rule;
 
@@ -44,7 +44,9 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
         (Outcome::Unknown, _, None) => {
             blocks.extend(missing_evidence(results).into_iter().chain(steps(results)))
         }
-        (Outcome::Valid, ..) if !results.is_step_replay() => {}
+        (Outcome::Valid, ..) if !results.is_step_replay() => {
+            blocks.push(Block::Text(results.untested_sentences()))
+        }
         // Also a legal history in which a node crashed or a required rule failed.
         (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
     }
@@ -150,6 +152,13 @@ pub fn figures(results: &Results) -> Vec<(&'static str, String)> {
             .chain(stepped.map(|rule| line(&rule.value)));
         figures.extend(["search", ""].into_iter().zip(lines));
         figures.extend(faults(results).map(|faults| ("faults", faults)));
+        let actions = results.uninterpreted_actions().len();
+        figures.extend((actions > 0).then(|| {
+            (
+                "nemesis",
+                format!("{} not interpreted", counted(actions, "action")),
+            )
+        }));
     }
     if results.verdict != Outcome::Valid {
         figures.extend(quorum(results).map(|quorum| ("quorum", quorum)));

@@ -15,6 +15,8 @@ pub struct BlockOptions {
     pub color: bool,
     /// Number of columns. Only a single word, such as a path, may be wider.
     pub width: usize,
+    /// Whether a trace has all its steps, with all their output.
+    pub is_verbose: bool,
 }
 
 impl BlockOptions {
@@ -22,6 +24,7 @@ impl BlockOptions {
     pub const PLAIN: BlockOptions = BlockOptions {
         color: false,
         width: usize::MAX,
+        is_verbose: false,
     };
 }
 
@@ -49,7 +52,7 @@ pub fn final_block_of_command(
         options,
         lines: Vec::new(),
     };
-    let verdict = verdict(results.verdict, options.color);
+    let verdict = verdict(results, options.color);
     let headline = |screen: &mut Screen| screen.line(&format!("{verdict} "), &line(&results.reason.sentence));
     headline(&mut screen);
     for block in summary::explanation(results) {
@@ -76,12 +79,12 @@ pub fn final_block_of_command(
     format!("{border}\n{}\n{border}\n", screen.lines.join("\n").trim_end())
 }
 
-fn verdict(verdict: Outcome, color: bool) -> String {
-    let word = verdict.word();
+fn verdict(results: &Results, color: bool) -> String {
+    let word = results.label();
     if !color {
         return format!(" {word} ");
     }
-    let sgr = match verdict {
+    let sgr = match results.verdict {
         Outcome::Valid => "30;42",
         Outcome::Invalid => "97;41",
         Outcome::Unknown => "30;43",
@@ -149,7 +152,9 @@ impl Screen {
             Block::Stream(stream) => self.stream(stream),
             Block::Story(story) => {
                 let width = self.options.width.saturating_sub(INDENT.len());
-                let lines = story.text(self.options.color, width).into_iter();
+                let lines = story
+                    .text(self.options.color, width, self.options.is_verbose)
+                    .into_iter();
                 self.lines
                     .extend(lines.map(|text| format!("{INDENT}{text}").trim_end().to_owned()));
             }

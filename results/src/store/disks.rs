@@ -18,6 +18,11 @@ use std::time::{Duration, Instant};
 /// failure could bring back.
 const DIRECTORIES: [&str; 2] = ["data", "removed"];
 
+/// In a run: the files that the nodes have written in the stepped round with the finding. They count as disks.
+pub const FINDING_DIR: &str = "finding";
+/// In a run: the further clusters of stepped rounds. Only a killed run leaves them behind.
+pub const CLUSTERS_DIR: &str = "clusters";
+
 /// Minimum size of a file to compress.
 const LARGE_BYTES: u64 = 64 << 10;
 /// Sparse files of at least this size are not compressed.
@@ -65,8 +70,17 @@ impl RunDir {
     }
 
     fn compress_disks_until(&self, deadline: Instant) {
+        // The summary may name a crash report of a finding, which has to keep that name.
+        let (finding, mut disks): (Vec<_>, Vec<_>) =
+            self.disks().into_iter().partition(|it| it.ends_with(FINDING_DIR));
+        disks.extend(
+            finding
+                .iter()
+                .flat_map(|dir| directories(dir))
+                .flat_map(|round| RunDir::at(&round).disks()),
+        );
         std::thread::scope(|scope| {
-            for disk in self.disks() {
+            for disk in disks {
                 scope.spawn(move || {
                     for (file, _) in walk(&disk).iter().filter(|(_, metadata)| metadata.is_file()) {
                         // Ignore errors: an uncompressed file only takes up space.
@@ -85,6 +99,7 @@ impl RunDir {
             return Vec::new();
         }
         let disks = directories(&nodes).flat_map(|node| DIRECTORIES.map(|directory| node.join(directory)));
+        let disks = disks.chain([FINDING_DIR, CLUSTERS_DIR].map(|name| self.file(name)));
         disks.filter(|directory| is_directory(directory)).collect()
     }
 }

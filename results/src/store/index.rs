@@ -34,6 +34,9 @@ pub struct RunRow {
     pub started_at: String,
     /// Verdict of the run; null if it has none yet.
     pub verdict: Option<Outcome>,
+    /// Present if the verdict is unknown because of a stall or a crash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<crate::document::Failure>,
     /// Reason for the verdict, or the run's state if it has no verdict.
     pub sentence: String,
     /// Number of operations.
@@ -149,6 +152,7 @@ fn row_of(id: &str, info: Option<&RunInfo>, results: Option<&Results>, run: &Run
         }),
         started_at: info.map_or_else(String::new, |info| visible(&info.started_at, 40)),
         verdict: results.map(|results| results.verdict),
+        failure: results.and_then(Results::failure),
         sentence,
         operations: results.map_or(0, |results| results.ops.total),
         duration_s: results.map_or(0.0, Results::tested_s),

@@ -9,15 +9,14 @@ use super::retention::is_start_time;
 use super::{RunDir, RunLock, Store, StoreError, entries, id_of, io_error, is_directory, size, start_time};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use tempfile::{Builder, TempDir};
 
 /// The commands that use scratch directories. A directory's name begins with the command's name.
 const COMMANDS: [&str; 2] = ["shrink", "bench"];
+/// Marks a scratch directory, because a directory of the user may be called `bench-output` too.
+const MARKER: &str = ".harness-scratch";
 /// Number of random letters and digits at the end of a name.
 const RANDOM_CHARS: usize = 6;
-/// An empty directory counts as abandoned once it is this old. A new directory is locked long before that.
-const EMPTY_MAX: Duration = Duration::from_secs(60);
 
 /// A scratch directory, deleted on drop.
 #[derive(Debug)]
@@ -50,6 +49,7 @@ impl Store {
             .tempdir_in(self.root())
             .map_err(io_error("create a directory in", self.root()))?;
         let lock = RunDir::at(directory.path()).lock()?;
+        fs::write(directory.path().join(MARKER), "").map_err(io_error("write to", directory.path()))?;
         Ok(Scratch {
             directory,
             _lock: lock,
@@ -88,18 +88,12 @@ pub(super) fn is_scratch(path: &Path) -> bool {
 
 /// Whether `path` is certainly a scratch directory that no process uses.
 fn is_unused_scratch(path: &Path) -> bool {
-    if !is_scratch(path) || RunDir::at(path).is_in_progress() {
-        return false;
-    }
-    let changed = fs::metadata(path).and_then(|metadata| metadata.modified());
-    let age = changed.ok().and_then(|time| time.elapsed().ok());
-    entries(path).next().is_some() || age.is_some_and(|age| age >= EMPTY_MAX)
+    is_scratch(path) && path.join(MARKER).is_file() && !RunDir::at(path).is_in_progress()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::SystemTime;
 
     #[test]
     fn a_scratch_directory_exists_until_it_is_dropped() {
@@ -132,15 +126,17 @@ mod tests {
             create("shrink-a_c123", "1"),
             create("paxos-abc123", "1"),
             create("bench-new123", ""),
+            create("bench-output", "1"),
         ];
         let target = create("elsewhere", "1");
         std::os::unix::fs::symlink(&target, place.path().join("shrink-link12")).unwrap();
         let old = create("bench-old123", "");
-        let time = SystemTime::now() - 2 * EMPTY_MAX;
-        fs::File::open(&old).unwrap().set_modified(time).unwrap();
         let left = create("shrink-XyZ789", "1");
         fs::write(left.join("1/history.jsonl"), "12345").unwrap();
 
+        for marked in [&old, &left, &target] {
+            fs::write(marked.join(MARKER), "").unwrap();
+        }
         let mut abandoned = store.abandoned();
         abandoned.sort();
         assert_eq!(abandoned, [(old.clone(), 0), (left.clone(), 5)]);

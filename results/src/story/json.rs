@@ -1,6 +1,7 @@
 //! JSON with its fields in the order of the message, and a compact notation for it:
 //! `{"type": "accept", "ballot": {"round": 2, "node": "n1"}}` becomes `accept ballot={round=2 node=n1}`.
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use indexmap::IndexMap;
 use serde::Deserialize;
 use serde_json::Value;
@@ -173,9 +174,25 @@ enum Ordered {
     Scalar(Value),
 }
 
+/// The content of a text in base64, which is how Go writes bytes in JSON. A short word can be valid base64 by chance.
+fn decoded(text: &str) -> Option<String> {
+    let content = String::from_utf8(BASE64_STANDARD.decode(text).ok()?).ok()?;
+    let is_printable = content
+        .chars()
+        .all(|it| it.is_ascii_graphic() || it.is_ascii_whitespace());
+    let is_likely = text.len() >= 12 || text.ends_with('=') || content.parse::<u64>().is_ok();
+    (is_printable && is_likely)
+        .then(|| serde_json::from_str::<Json>(&content).map_or(content, |json| json.compact(false)))
+}
+
 impl From<Ordered> for Json {
     fn from(json: Ordered) -> Json {
         let is_bare = |c: char| c.is_alphanumeric() || "_-.:/█".contains(c);
+        if let Ordered::Scalar(Value::String(text)) = &json
+            && let Some(decoded) = decoded(text)
+        {
+            return Json::Scalar(format!("base64({decoded})"));
+        }
         match json {
             Ordered::List(items) => Json::List(items),
             Ordered::Object(fields) => Json::Object(fields.into_iter().collect()),

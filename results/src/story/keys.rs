@@ -3,7 +3,7 @@
 use super::values::is_whole;
 use regex::{Captures, Regex};
 use std::sync::LazyLock;
-use steps::{KEYS_PER_ROUND, Trace};
+use steps::{Action, KEYS_PER_ROUND, Trace};
 
 /// A smaller key is readable, and could be confused with another number in a message.
 const LARGE_KEY: u64 = 100_000;
@@ -36,6 +36,8 @@ pub fn shorten(trace: &Trace, text: &str) -> String {
         let is_key = |offset: &u64| {
             *offset < KEYS_PER_ROUND
                 && are_shortened(trace)
+                && is_used(trace, *offset)
+                && !is_other_field(&text[..whole.start()])
                 && is_whole(&text[..whole.start()], &text[whole.end()..])
         };
         offset
@@ -43,6 +45,49 @@ pub fn shorten(trace: &Trace, text: &str) -> String {
             .map_or(whole.as_str().to_owned(), |offset| name(trace, offset))
     };
     NUMBER.replace_all(text, replace).into_owned()
+}
+
+/// Whether a call has this key, and no node has sent the same number before that call.
+fn is_used(trace: &Trace, offset: u64) -> bool {
+    let calls = trace
+        .calls
+        .iter()
+        .filter(|call| call.key == offset)
+        .map(|call| call.started);
+    let fill = trace.steps.iter().position(|step| match step.action {
+        Action::Fill {
+            key, count, per_key, ..
+        } => offset
+            .checked_sub(key)
+            .is_some_and(|it| it < count.div_ceil(per_key.max(1)) as u64),
+        _ => false,
+    });
+    let number = (trace.key + offset).to_string();
+    let Some(first) = calls.chain(fill).min() else {
+        // The sample of a progress check lacks some calls.
+        return offset > 0 && trace.progress_check.is_some();
+    };
+    let earlier = trace
+        .messages
+        .iter()
+        .take_while(|message| message.sent < first.min(trace.lead_up()));
+    !earlier
+        .filter_map(|message| message.text.as_ref())
+        .any(|text| text.contains(&number))
+}
+
+/// Whether a text ends with the name of a field for a ballot, a position or a time.
+fn is_other_field(before: &str) -> bool {
+    const ENDINGS: [&str; 12] = [
+        "ballot", "term", "round", "epoch", "index", "slot", "seq", "time", "timeout", "_id", "_ms", "_ns",
+    ];
+    let name = before.trim_end_matches(['=', ':', '"', ' ']);
+    let name = name
+        .rsplit([' ', '"'])
+        .next()
+        .unwrap_or_default()
+        .to_ascii_lowercase();
+    name == "id" || !name.contains("key") && ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
 /// Says which key a name stands for.

@@ -343,7 +343,12 @@ mod tests {
             messages: texts.iter().enumerate().map(message).collect(),
             key: 7_000_000,
             steps: vec![steps::Step {
-                action: steps::Action::Call { node: 0 },
+                action: steps::Action::Fill {
+                    node: 0,
+                    key: 3,
+                    count: 1,
+                    per_key: 1,
+                },
                 elapsed_ms: 0,
                 log: Vec::new(),
                 waiting: Vec::new(),

@@ -14,19 +14,31 @@ impl Story<'_> {
         self.reigns.iter().find(|reign| reign.step == step)
     }
 
-    /// One line for each election, restart, step of the operator, and response about the key of the violation.
-    /// Empty for a decree.
+    /// The events that introduce the story of a violation in a replicated log. Empty for any other story.
     pub fn outline(&self) -> Vec<Vec<Span>> {
-        let trace = self.trace;
-        if !(trace.has_keys() && trace.is_violation) {
-            return Vec::new();
+        if self.trace.has_keys() && self.trace.is_violation {
+            self.event_lines()
+        } else {
+            Vec::new()
         }
+    }
+
+    /// The outline of any story, as plain text.
+    pub fn main_events(&self) -> Vec<String> {
+        let text = |line: Vec<Span>| line.into_iter().map(|span| span.text).collect();
+        self.event_lines().into_iter().map(text).collect()
+    }
+
+    /// One line for each election, restart, step of the operator, and response about the key of the violation. A stall or
+    /// an exit is the last line.
+    fn event_lines(&self) -> Vec<Vec<Span>> {
+        let trace = self.trace;
         let key = trace.violated_key;
         // A write that was refused at once says nothing, unless it has an effect after all.
         let matters = |call: &&Call| {
             let is_seen =
                 |read: &Call| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&read.outcome);
-            call.key == key && (call.is_ok() || trace.calls.iter().any(is_seen))
+            (call.key == key || !trace.is_violation) && (call.is_ok() || trace.calls.iter().any(is_seen))
         };
         let mut events: Vec<(usize, Vec<Span>)> = Vec::new();
         for step in 0..trace.steps.len() {
@@ -66,7 +78,17 @@ impl Story<'_> {
                 ));
             }
         }
-        if let Some((_, last)) = events.last_mut() {
+        if let Some(exit) = &trace.exit {
+            let text = format!("{} exits", self.node(exit.node));
+            events.push((trace.steps.len().saturating_sub(1), vec![Span::plain(text)]));
+        } else if let Some(check) = trace.progress_check.as_ref().filter(|check| check.is_stall) {
+            let text = format!(
+                "from here on, {} are connected, but no call succeeds",
+                self.names(check.nodes.iter().copied())
+            );
+            events.retain(|(step, _)| *step < check.first_step);
+            events.push((check.first_step, vec![Span::plain(text)]));
+        } else if let Some((_, last)) = events.last_mut() {
             last.extend(keys::of_violation(trace).map(|text| Span::new(text, Style::Quiet)));
         }
         let digits = trace.steps.len().to_string().len();

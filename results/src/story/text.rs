@@ -19,32 +19,44 @@ const EFFECT_COLUMNS_MIN: usize = 30;
 /// Maximum number of log lines and of broadcasts that are listed for a step.
 const LOG_LINES_MAX: usize = 2;
 const BROADCASTS_MAX: usize = 8;
-/// A longer story is listed without its middle.
-const STEPS_MAX: usize = 150;
 
 type Line = Vec<Span>;
 
 /// The lines of one step.
+#[derive(Default)]
 struct Entry {
     event: Vec<Line>,
     effects: Vec<Line>,
 }
 
 impl Story<'_> {
-    /// The numbered steps.
+    /// All steps, with all their output.
     pub fn lines(&self) -> Vec<Line> {
-        self.rows(usize::MAX).into_iter().map(|(line, _)| line).collect()
+        self.rows(usize::MAX, true)
+            .into_iter()
+            .map(|(line, _)| line)
+            .collect()
     }
 
     /// The lines for a width, each with the indentation that its continuation needs.
-    fn rows(&self, width: usize) -> Vec<(Line, usize)> {
+    fn rows(&self, width: usize, is_whole: bool) -> Vec<(Line, usize)> {
         let total = self.trace.steps.len();
-        let skipped = STEPS_MAX / 2..total.saturating_sub(STEPS_MAX / 2);
-        let steps = (0..total).filter(|step| !skipped.contains(step));
-        let steps: Vec<usize> = steps.collect();
-        let groups = steps
-            .chunk_by(|&step, &next| step + 1 == next && self.is_futile_loss(step) && self.is_loss(next));
-        let entries: Vec<(&[usize], Entry)> = groups.map(|steps| (steps, self.entry(steps))).collect();
+        let mut folds = if is_whole { Vec::new() } else { self.folded_rows() };
+        folds.retain(|row| row.len() > 1);
+        let fold = |step: usize| folds.iter().find(|fold| fold.contains(&step));
+        let steps = Vec::from_iter(0..total);
+        let groups = steps.chunk_by(|&step, &next| {
+            fold(step) == fold(next)
+                && (fold(step).is_some() || !is_whole && self.is_futile_loss(step) && self.is_loss(next))
+        });
+        let entry = |steps: &[usize]| {
+            if fold(steps[0]).is_some() {
+                Entry::default()
+            } else {
+                self.entry(steps, is_whole)
+            }
+        };
+        let entries: Vec<(&[usize], Entry)> = groups.map(|steps| (steps, entry(steps))).collect();
         let number = |steps: &[usize]| match steps {
             [first, .., last] => format!("{}–{}", first + 1, last + 1),
             _ => (steps[0] + 1).to_string(),
@@ -65,15 +77,14 @@ impl Story<'_> {
         let mut lines = Vec::new();
         for (steps, entry) in entries {
             let (mut event, mut effects) = (entry.event, entry.effects);
-            if steps[0] == skipped.end && !skipped.is_empty() {
-                let gap = format!("… {} in the report", counted(skipped.len(), "more step"));
-                lines.push((vec![Span::new(gap, Style::Quiet)], 0));
-            }
             if let Some(heading) = self.heading(steps[0]) {
                 lines.extend((steps[0] > 0).then(Default::default));
                 lines.push((vec![Span::new(heading, Style::Fault)], 0));
             }
-            effects.extend(self.log_lines(steps[steps.len() - 1]));
+            match fold(steps[0]) {
+                Some(fold) => event.push(vec![Span::new(self.fold_note(fold.clone()), Style::Quiet)]),
+                None => effects.extend(self.log_lines(steps[steps.len() - 1], is_whole)),
+            }
             let (first_row, indent) = if has_two_columns {
                 (0, left)
             } else {
@@ -101,7 +112,8 @@ impl Story<'_> {
     }
 
     /// The outline and the numbered steps as text in `width` columns. `color` adds the escape sequences of a terminal.
-    pub fn text(&self, color: bool, width: usize) -> Vec<String> {
+    /// Unless the text `is_whole`, steps are folded and their output is cut.
+    pub fn text(&self, color: bool, width: usize, is_whole: bool) -> Vec<String> {
         let paint = |span: &Span| {
             let sgr = match span.style {
                 _ if !color => return span.text.clone(),
@@ -117,7 +129,7 @@ impl Story<'_> {
             |(line, indent): (Line, usize)| wrap(&line.iter().map(paint).collect::<String>(), indent, width);
         let mut lines: Vec<(Line, usize)> = self.outline().into_iter().map(|line| (line, 10)).collect();
         lines.extend((!lines.is_empty()).then(Default::default));
-        lines.extend(self.rows(width));
+        lines.extend(self.rows(width, is_whole));
         lines.into_iter().flat_map(wrapped).collect()
     }
 
@@ -145,17 +157,19 @@ impl Story<'_> {
     }
 
     /// The entry of a step, or of several losses of which only the last can have an effect.
-    fn entry(&self, steps: &[usize]) -> Entry {
+    fn entry(&self, steps: &[usize], is_whole: bool) -> Entry {
         let step = steps[steps.len() - 1];
         let is_shown =
             |it: &&Broadcast| steps.len() == 1 || it.messages.iter().any(|index| self.arrives(*index));
         let broadcasts: Vec<&Broadcast> = self.broadcasts(step).iter().filter(is_shown).collect();
-        let listed = broadcasts.iter().take(BROADCASTS_MAX);
+        let listed = broadcasts
+            .iter()
+            .take(if is_whole { usize::MAX } else { BROADCASTS_MAX });
         let mut effects: Vec<Line> = listed.map(|broadcast| self.sending(step, broadcast)).collect();
         if self.reign(step).is_some() {
             effects.insert(0, vec![Span::new("★ becomes the leader", Style::Message)]);
         }
-        if broadcasts.len() > BROADCASTS_MAX {
+        if !is_whole && broadcasts.len() > BROADCASTS_MAX {
             let more = count(broadcasts.len() - BROADCASTS_MAX);
             effects.push(vec![Span::new(format!("and {more} more"), Style::Quiet)]);
         }
@@ -215,6 +229,13 @@ impl Story<'_> {
                 } else {
                     format!(" from {}", self.node(message.from))
                 };
+                if !self.arrives(index) {
+                    let refusal = Span::plain(format!(
+                        "{} has closed its connection, and misses ",
+                        self.node(message.to)
+                    ));
+                    return vec![[vec![refusal], self.content(index), vec![Span::plain(sender)]].concat()];
+                }
                 let receiver = Span::plain(format!("{} gets ", self.node(message.to)));
                 let line = [vec![receiver], self.content(index), vec![Span::plain(sender)]].concat();
                 [line].into_iter().chain(self.mark_line(step, index)).collect()
@@ -239,9 +260,9 @@ impl Story<'_> {
             }
             Action::Wait { node, .. } => {
                 vec![vec![Span::plain(format!(
-                    "{} waits {}",
+                    "{} {}",
                     self.node(node),
-                    self.elapsed(step)
+                    self.wait(step)
                 ))]]
             }
             Action::Crash { node, kind } => {
@@ -319,6 +340,8 @@ impl Story<'_> {
             (Some(request), [only]) => {
                 let (request, response) = (&self.trace.messages[request], &self.trace.messages[*only]);
                 (request.from, request.to) == (response.to, response.from)
+                    && self.trace.is_response(*only)
+                    && !self.trace.is_relay(step)
             }
             _ => false,
         };
@@ -343,16 +366,23 @@ impl Story<'_> {
         line
     }
 
-    fn log_lines(&self, step: usize) -> Vec<Line> {
+    fn log_lines(&self, step: usize, is_whole: bool) -> Vec<Line> {
         let log = &self.trace.steps[step].log;
+        let (count, columns_max) = if is_whole {
+            (log.len(), usize::MAX)
+        } else {
+            (LOG_LINES_MAX, LOG_COLUMNS_MAX)
+        };
         let mut lines: Vec<Line> = Vec::new();
-        for line in self.notable_lines(step, LOG_LINES_MAX) {
+        for line in self.notable_lines(step, count) {
             let start = Span::new(format!("{}logs: ", self.subject(step, line.node)), Style::Quiet);
-            lines.push([vec![start], self.log_line(&line.text, step, LOG_COLUMNS_MAX)].concat());
+            lines.push([vec![start], self.log_line(&line.text, step, columns_max)].concat());
         }
-        if let Some(last) = lines.last_mut().filter(|_| log.len() > LOG_LINES_MAX) {
+        if log.len() > count
+            && let Some(last) = lines.last_mut()
+        {
             last.push(Span::new(
-                format!(" (+{} more)", log.len() - LOG_LINES_MAX),
+                format!(" (+{} with -v)", log.len() - count),
                 Style::Quiet,
             ));
         }

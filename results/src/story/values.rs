@@ -59,7 +59,7 @@ impl Values {
     pub fn new(trace: &Trace, headline: &[&Value]) -> Values {
         let text = |value: &Value| text_of(value, &trace.values);
         let mut calls: Vec<_> = trace.calls.iter().collect();
-        calls.sort_by_cached_key(|call| call.ended.unwrap_or(usize::MAX));
+        calls.sort_by_key(|call| call.ended.unwrap_or(usize::MAX));
         let results = calls.iter().filter_map(|call| match &call.outcome {
             Outcome::Ok(value) if !value.is_null() => Some(text(value)),
             _ => None,
@@ -200,6 +200,35 @@ pub fn fit(spans: Vec<Span>, columns_max: usize) -> Vec<Span> {
             }
         }
     }
+}
+
+/// Breaks a text into lines of at most `columns_max`, at spaces if possible.
+pub fn wrap(spans: &[Span], columns_max: usize) -> Vec<Vec<Span>> {
+    let chars = Vec::from_iter(
+        spans
+            .iter()
+            .flat_map(|span| span.text.chars().map(|c| (c, span.style))),
+    );
+    let (mut rest, mut lines) = (&chars[..], Vec::new());
+    while !rest.is_empty() {
+        let mut used = 0;
+        let overflow = rest.iter().position(|(c, _)| {
+            used += char_columns(*c);
+            used > columns_max
+        });
+        let space = |end: usize| {
+            rest[..end]
+                .iter()
+                .rposition(|(c, _)| *c == ' ')
+                .filter(|at| 3 * at >= end)
+        };
+        let (line, next) =
+            rest.split_at(overflow.map_or(rest.len(), |end| space(end).map_or(end.max(1), |at| at + 1)));
+        let span = |run: &[(char, Style)]| Span::new(String::from_iter(run.iter().map(|(c, _)| c)), run[0].1);
+        lines.push(line.chunk_by(|a, b| a.1 == b.1).map(span).collect());
+        rest = next;
+    }
+    lines
 }
 
 /// The longest start of a text that fits. A value is never split.

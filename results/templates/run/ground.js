@@ -1,8 +1,10 @@
 // Draws the background: lanes and lines in two shades, names, scales, titles and the time axis.
 
-// A long name loses its middle, because its end tells the nodes of a role apart.
+// A long name loses its middle, because its end tells the nodes of a role apart. A numbered host loses its domain.
 function nodeName(name, room) {
   const length = Math.max(3, Math.floor(room)), tail = Math.floor(length / 3);
+  const host = name.match(/^[a-z][^.]*\d(?=\.)/i)?.[0];
+  if (name.length > length && host?.length <= length) return host;
   return name.length <= length ? name : name.slice(0, length - tail - 1) + "…" + name.slice(-tail);
 }
 

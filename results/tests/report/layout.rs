@@ -139,7 +139,7 @@ fn all_outputs_show_the_same_operations_reasons_and_faults() {
     script.op(1, "write", &json!(2), null, 2_500, 2_510);
     script.op(2, "read", null, &json!(1), 3_000, 3_010);
     let calls = ["write(1)", "write(2)", "read → 1"];
-    assert_shown(script, Model::CasRegister, "register.lost-write", &calls);
+    assert_shown(script, Model::CasRegister, "register.missed-update", &calls);
 
     let mut script = new();
     let append = json!([["append", 1, 5]]);

@@ -1,5 +1,6 @@
 //! The story and the diagram of a stepped round, in every document.
 
+mod consistency;
 mod diagram;
 mod round;
 mod summary;
@@ -83,6 +84,7 @@ fn the_values_have_the_colours_of_the_headline() {
         &results,
         None,
         BlockOptions {
+            is_verbose: false,
             color: true,
             ..BlockOptions::PLAIN
         },
@@ -160,6 +162,7 @@ fn a_step_with_many_log_lines_shows_the_rare_ones_without_colours() {
     let line = |text: &str| steps::LogLine {
         node: 0,
         text: text.to_owned(),
+        time_us: None,
     };
     trace
         .steps
@@ -168,7 +171,7 @@ fn a_step_with_many_log_lines_shows_the_rare_ones_without_colours() {
     trace.steps[3].log.push(line(r"\u{1b}[96mBecame\u{9}leader"));
     let block = documents(&trace).block;
     assert!(
-        block.contains("logs: Became leader (+2 more)") && !block.contains("body"),
+        block.contains("logs: Became leader (+2 with -v)") && !block.contains("body"),
         "{block}"
     );
 }
@@ -179,6 +182,7 @@ fn a_step_shows_its_exception_and_the_message_of_a_json_line() {
     let line = |text: &str| steps::LogLine {
         node: 0,
         text: text.to_owned(),
+        time_us: None,
     };
     let exception = "IndexError: no such entry";
     trace.steps[2].log = vec![line(exception)];
@@ -189,7 +193,10 @@ fn a_step_shows_its_exception_and_the_message_of_a_json_line() {
         r#"{"time":"2020-01-01T10:00:00Z","level":"INFO","msg":"vote granted","term":2}"#,
     )];
     let block = documents(&trace).block;
-    assert!(block.contains(&format!("logs: {exception} (+2 more)")), "{block}");
+    assert!(
+        block.contains(&format!("logs: {exception} (+2 with -v)")),
+        "{block}"
+    );
     assert!(block.contains("logs: vote granted term=2\n"), "{block}");
 }
 
@@ -378,6 +385,7 @@ fn no_wrong_index_causes_a_panic() {
                 &results,
                 None,
                 BlockOptions {
+                    is_verbose: false,
                     color: true,
                     ..BlockOptions::PLAIN
                 },

@@ -65,7 +65,7 @@ pub fn scan(calls: &[Entry], line: Line<'_>) -> Result<Vec<u32>, Broken> {
     let mut ends: Vec<u32> = (0..calls.len() as u32)
         .filter(|index| calls[*index as usize].complete != NEVER)
         .collect();
-    ends.sort_by_cached_key(|index| calls[*index as usize].complete);
+    ends.sort_by_key(|index| calls[*index as usize].complete);
     let mut scan = Scan::new(calls, line);
     let mut next_invoke = 0;
     for end in ends {

@@ -74,7 +74,7 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
     }
     // Histories of other tools may not be sorted by time.
     for kind in &mut kinds {
-        kind.attempts.sort_by_cached_key(|attempt| attempt.start_ns);
+        kind.attempts.sort_by_key(|attempt| attempt.start_ns);
     }
     kinds
 }

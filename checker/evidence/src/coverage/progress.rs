@@ -45,6 +45,9 @@ const IN_SHORT_SPANS: Minimum = Minimum {
 /// fault may complete them.
 const SETTLED_NS: u64 = 100_000_000;
 
+/// A longer timeout gives the run a failover time, unless stopped clocks have exaggerated the timeout.
+const ELECTION_TIMEOUT_MS_MAX: u64 = 2000;
+
 /// The number of operations of one kind that a span needs in order to be judged.
 struct Minimum {
     operations: usize,
@@ -155,9 +158,7 @@ impl Progress {
         if history.header.is_some() {
             progress.judge_gaps(history, faults, main_ns, kinds);
         }
-        progress
-            .stalls
-            .sort_by_cached_key(|stall| Reverse(stall.lasted_ns));
+        progress.stalls.sort_by_key(|stall| Reverse(stall.lasted_ns));
         progress
     }
 
@@ -175,11 +176,15 @@ impl Progress {
             lead_ns: IN_LONG_SPAN.lead_ns.max(client_timeout_ns(history)),
             ..IN_LONG_SPAN
         };
+        let measured_ns = measured_election_ns(history).filter(|_| self.failover.is_none());
+        let election_ns = measured_ns.map_or(0, |it| it.saturating_add(in_long_span.lead_ns));
         for kind in kinds {
             for (spans, attempts) in judge(&kind.attempts, &spans, &in_long_span) {
-                self.judged += 1;
                 // An open operation may still succeed.
-                if attempts.iter().any(|it| it.is_answered || it.end_ns == u64::MAX) {
+                let has_passed = attempts.iter().any(|it| it.is_answered || it.end_ns == u64::MAX);
+                let may_be_election = spans.iter().all(|span| span.lasted_ns() < election_ns);
+                self.judged += usize::from(has_passed || !may_be_election);
+                if has_passed || may_be_election {
                     continue;
                 }
                 let intervals = intervals(spans);
@@ -213,6 +218,12 @@ impl Progress {
             }
         }
     }
+}
+
+/// The time for an election and its repetition, if stepped rounds have measured the election timeout.
+fn measured_election_ns(history: &History) -> Option<u64> {
+    let timeout_ms = crate::recorded::search_report(history)?.log?.election_timeout_ms;
+    (timeout_ms > 0).then(|| 2 * timeout_ms.min(ELECTION_TIMEOUT_MS_MAX) * 1_000_000)
 }
 
 /// The client timeout in nanoseconds; 0 if unknown.

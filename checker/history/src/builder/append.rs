@@ -11,6 +11,7 @@ pub struct Completion {
     pub(super) event: EventRef<'static>,
     /// Index into the function table of the completion's section.
     f: u8,
+    node: Option<Box<[u8]>>,
     error: Option<Box<str>>,
     /// Event number within the completion's section.
     number: u32,
@@ -27,6 +28,7 @@ impl Builder {
                 ..*event
             },
             f: self.function(event.f)?,
+            node: event.node.map(Box::from),
             error: event.error.map(Box::from),
             number,
         };
@@ -64,6 +66,7 @@ impl Builder {
                 f: next.history.functions[completion.f as usize].as_bytes(),
                 key: indices.value(completion.event.key),
                 value: indices.value(completion.event.value),
+                node: completion.node.as_deref(),
                 error: completion.error.as_deref(),
                 ..completion.event
             };
@@ -105,6 +108,10 @@ impl Builder {
             .setup
             .extension_notes
             .extend(next.history.setup.extension_notes);
+        for mut event in next.nemesis_events {
+            event.number += events as u32;
+            self.nemesis_events.push(event);
+        }
         history.events = total;
         let lines = self.line;
         history

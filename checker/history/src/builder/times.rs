@@ -59,6 +59,10 @@ impl Builder {
         for completion in &mut self.deferred {
             convert(&mut completion.event.time);
         }
+        let nemesis = self.nemesis_events.iter_mut();
+        nemesis
+            .filter_map(|event| event.time.as_mut())
+            .for_each(&mut convert);
         self.unmatched.times().for_each(convert);
         self.times.convert(scale.unit_ns());
         all_fit

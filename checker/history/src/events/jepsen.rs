@@ -1,14 +1,12 @@
 //! Applies Jepsen's conventions to events, for both the EDN reader and the log reader.
 //!
 //! Each convention has a module: [`keys`] for `[key value]` pairs as values, [`clients`] for named processes,
-//! [`drain`] for the operation that empties a queue, and [`nemesis`] for faults. [`map`] makes an [`Event`] from a
-//! map in EDN.
+//! and [`drain`] for the operation that empties a queue. [`map`] makes an [`Event`] from a map in EDN.
 
 mod clients;
 pub mod drain;
 mod keys;
 pub mod map;
-mod nemesis;
 
 pub use keys::Independent;
 
@@ -24,7 +22,6 @@ use crate::time::{Clock, Unit};
 use crate::{EventType, Mapping, Value};
 use clients::Clients;
 use keys::Keys;
-use nemesis::Nemesis;
 use serde_json::Value as Json;
 use std::borrow::Cow;
 
@@ -74,7 +71,6 @@ pub struct Operations {
     pub builder: Builder,
     keys: Keys,
     clients: Clients,
-    nemesis: Nemesis,
     skipped: Skipped,
 }
 
@@ -92,13 +88,11 @@ impl Operations {
     pub fn event(&mut self, event: Event<'_>, line: usize) -> Result<Option<[Value; 2]>, Problem> {
         self.builder.line = line;
         let Some(process) = self.process(&event.process, event.kind) else {
-            self.builder.skip_event()?;
             if event.process.is_nemesis() {
                 let time_ns = self.time_ns(&event)?;
-                let notes = self.nemesis.event(&event, time_ns);
-                self.builder.history.notes.extend(notes);
+                self.builder.nemesis_event(&event.f, event.value, time_ns);
             }
-            return Ok(None);
+            return self.builder.skip_event().map(|()| None);
         };
         if self.builder.mapping.skips(&event.f) {
             self.skipped.add(line);
@@ -203,14 +197,7 @@ impl Operations {
                 self.builder.clock = Clock::with_unit(Some(Unit::Nanoseconds));
                 return Ok(Some(*time_ns));
             }
-            Some(Time::Text(text, unit)) => {
-                let was_undecided = self.builder.clock.is_undecided();
-                let time_ns = self.builder.read_time(text, *unit)?;
-                if was_undecided {
-                    self.nemesis.convert_time(self.builder.clock);
-                }
-                time_ns
-            }
+            Some(Time::Text(text, unit)) => self.builder.read_time(text, *unit)?,
         };
         // 0 means a missing timestamp, except at the start of the test.
         Ok(Some(time_ns).filter(|time_ns| *time_ns > 0 || self.builder.times.last_ns == 0))

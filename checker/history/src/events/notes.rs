@@ -99,10 +99,16 @@ impl Decoder {
             }
             _ => return Ok(None),
         };
-        let may_be_foreign = !self.has_header() && (source == "nemesis" || f.starts_with("primary"));
         match note {
             Ok(note) => Ok(Some(note)),
-            Err(_) if may_be_foreign => Ok(None),
+            Err(_) if !self.has_header() && source == "nemesis" => {
+                // The verdict does not depend on this event, so an unreadable time is no error.
+                let time = fields.non_null(Role::Time).and_then(|_| self.time(fields).ok());
+                self.builder
+                    .nemesis_event(&f, parse(value).unwrap_or_default(), time);
+                Ok(None)
+            }
+            Err(_) if !self.has_header() && f.starts_with("primary") => Ok(None),
             Err(error) => {
                 let error = crate::text::visible(&error.to_string(), 200);
                 Err(Problem::semantic(format!(

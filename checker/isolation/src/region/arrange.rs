@@ -90,7 +90,7 @@ impl Region {
         let mut guesses = Vec::new();
         for (key, unordered) in self.keys.iter().enumerate() {
             let mut order: Vec<usize> = (0..unordered.writers.len()).collect();
-            order.sort_by_cached_key(|writer| position[unordered.writers[*writer] as usize]);
+            order.sort_by_key(|writer| position[unordered.writers[*writer] as usize]);
             for pair in order.windows(2) {
                 let (first, second) = (pair[0], pair[1]);
                 if !unordered.is_before(first, second) {
@@ -99,7 +99,7 @@ impl Region {
                 }
             }
         }
-        guesses.sort_by_cached_key(|(time, _)| *time);
+        guesses.sort_by_key(|(time, _)| *time);
         guesses.into_iter().map(|(_, guess)| guess).collect()
     }
 

@@ -41,7 +41,7 @@ pub(super) fn is_explained(
     // A transaction with an unknown outcome has no reads, and no successor in its process.
     let mut readers = sources.committed.clone();
     readers.retain(|number| accesses.operation(*number).complete != history::NEVER);
-    readers.sort_by_cached_key(process);
+    readers.sort_by_key(process);
     // For each transaction, the last replica that received it.
     let mut received = vec![NONE; transactions.count()];
     let mut sessions = (0u32..).zip(readers.chunk_by(|one, other| process(one) == process(other)));

@@ -21,6 +21,8 @@ pub(crate) static APPEND: Definition = Definition {
 };
 
 declare_kinds! {
+    MISSED_UPDATE: "append.missed-update", Family::MISSED_UPDATE;
+    DIVERGED: "append.diverged", Family::DIVERGED;
     DIRTY_READ: "append.dirty-read", Family::DIRTY_READ;
     ABORTED: "append.aborted", Family::FAILED_UPDATE;
     UNEXPECTED: "append.unexpected", Family::FROM_NOWHERE;

@@ -71,26 +71,17 @@ impl Append<'_> {
     /// A read that misses an append.
     fn explain_missed(&self, name: &str, append: &AppendCall, read: &AppendCall) -> Option<Problem> {
         let (element, list) = (element_of(append)?, list_of(read)?);
-        let (shown, containing) = (self.show_value(element), self.lists.containing(element));
-        if containing[list as usize] {
+        if self.lists.contains(list, element) {
             return None;
         }
         let (calls, wait) = (calls(self, self.history, read), wait(self.history, append, read));
-        Some(
-            if calls
-                .iter()
-                .filter_map(list_of)
-                .any(|list| containing[list as usize])
-            {
-                let sentence =
-                    format!("A read of {name} missed {shown}, whose append had completed{wait} earlier.");
-                (kinds::STALE_READ, sentence)
-            } else {
-                let sentence =
-                    format!("The append of {shown} to {name} was acknowledged, but no read returned it.");
-                (kinds::LOST, sentence)
-            },
-        )
+        let (shown, mut lists) = (self.show_value(element), calls.iter().filter_map(list_of));
+        let sentence = if lists.any(|list| self.lists.contains(list, element)) {
+            format!("A read of {name} missed {shown}, whose append had completed{wait} earlier.")
+        } else {
+            format!("The append of {shown} to {name} was acknowledged, but no read returned it.")
+        };
+        Some((kinds::MISSED_UPDATE, sentence))
     }
 
     /// Two reads that contradict each other.
@@ -123,7 +114,7 @@ impl Append<'_> {
     /// Whether `elements`, which a read returned, were rolled back later: none of their appends was
     /// acknowledged, and the other reads miss the first element.
     fn is_rolled_back(&self, calls: &[AppendCall], elements: &[u32]) -> bool {
-        let Some(containing) = elements.first().map(|first| self.lists.containing(*first)) else {
+        let Some(&first) = elements.first() else {
             return false;
         };
         let mut acknowledged = calls
@@ -132,7 +123,7 @@ impl Append<'_> {
             .filter_map(element_of);
         !acknowledged.any(|element| elements.contains(&element))
             && rollback::is_rolled_back(self.history, calls, |call| {
-                Some(containing[list_of(call)? as usize])
+                Some(self.lists.contains(list_of(call)?, first))
             })
     }
 
@@ -147,12 +138,17 @@ impl Append<'_> {
         }
         let [a, b] = [earlier, later].map(|element| self.show_value(element));
         let wait = wait(self.history, first, second);
-        let sentence = if self.has(list, earlier) {
-            format!("In {name}, {b} comes before {a}, which was appended{wait} earlier.")
+        Some(if self.lists.contains(list, earlier) {
+            (
+                kinds::ORDER,
+                format!("In {name}, {b} comes before {a}, which was appended{wait} earlier."),
+            )
         } else {
-            format!("A read of {name} returned {b} but not {a}, which was appended earlier.")
-        };
-        Some((kinds::ORDER, sentence))
+            (
+                kinds::MISSED_UPDATE,
+                format!("A read of {name} returned {b} but not {a}, which was appended earlier."),
+            )
+        })
     }
 
     /// Explains why one call of a core must come before another, as the end of a sentence.
@@ -163,17 +159,17 @@ impl Append<'_> {
             (Some(short), Some(long), ..) if self.lists.is_prefix(short, long) => {
                 Some(format!("{first}'s list is a prefix of {second}'s."))
             }
-            (Some(list), _, _, Some(element)) if !self.has(list, element) => {
+            (Some(list), _, _, Some(element)) if !self.lists.contains(list, element) => {
                 Some(format!("{first} did not return {}.", self.show_value(element)))
             }
-            (_, Some(list), Some(element), _) if self.has(list, element) => {
+            (_, Some(list), Some(element), _) if self.lists.contains(list, element) => {
                 Some(format!("{second} returned {}.", self.show_value(element)))
             }
             (_, _, Some(a), Some(b)) => {
                 let shows_order =
                     |call: &&AppendCall| list_of(call).is_some_and(|list| self.is_before(list, a, b));
                 let read = core.iter().position(shows_order)?;
-                let relation = if self.has(list_of(core[read])?, b) {
+                let relation = if self.lists.contains(list_of(core[read])?, b) {
                     "before"
                 } else {
                     "but not"
@@ -187,10 +183,6 @@ impl Append<'_> {
 
     fn show_value(&self, element: u32) -> String {
         sentence::value(&self.elements.show(element))
-    }
-
-    fn has(&self, list: u32, element: u32) -> bool {
-        self.lists.elements(list).contains(&element)
     }
 
     /// Whether `list` contains `first`, and contains `second` either later or not at all.

@@ -6,7 +6,9 @@
 //! suffix is parsed.
 
 use crate::objects::elements::{Elements, array_elements};
+use rangemap::RangeSet;
 use rustc_hash::FxHashMap;
+use std::sync::OnceLock;
 
 pub(super) const EMPTY: u32 = 0;
 /// Any list that no read returned, not even as a prefix.
@@ -20,6 +22,16 @@ pub(super) struct Lists<'h> {
     children: FxHashMap<(u32, u32), u32>,
     /// By key, the longest list so far.
     longest: FxHashMap<u32, Longest<'h>>,
+    /// Built by the first explanation, after all lists were inserted.
+    subtrees: OnceLock<Subtrees>,
+}
+
+/// The trie in depth-first order, in which the extensions of a list directly follow that list.
+#[derive(Debug)]
+struct Subtrees {
+    positions: Vec<u32>,
+    /// By element, the positions of the lists that contain it.
+    containing: FxHashMap<u32, RangeSet<u32>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +59,7 @@ impl<'h> Lists<'h> {
             nodes: vec![root],
             children: FxHashMap::default(),
             longest: FxHashMap::default(),
+            subtrees: OnceLock::new(),
         }
     }
 
@@ -94,14 +107,39 @@ impl<'h> Lists<'h> {
         self.children.get(&(list, element)).copied().unwrap_or(UNSEEN)
     }
 
-    pub fn containing(&self, element: u32) -> Vec<bool> {
-        let mut containing: Vec<bool> = Vec::with_capacity(self.nodes.len());
-        for node in &self.nodes {
-            // A list comes after its prefixes.
-            let has_before = containing.get(node.parent as usize).copied().unwrap_or(false);
-            containing.push(has_before || node.last == element);
-        }
+    pub fn contains(&self, list: u32, element: u32) -> bool {
+        let Subtrees {
+            positions,
+            containing,
+        } = self.subtrees.get_or_init(|| self.subtrees());
         containing
+            .get(&element)
+            .is_some_and(|lists| lists.contains(&positions[list as usize]))
+    }
+
+    fn subtrees(&self) -> Subtrees {
+        // A list comes after its prefixes.
+        let lists = || self.nodes.iter().enumerate().skip(1);
+        let mut sizes = vec![1; self.nodes.len()];
+        for (list, node) in lists().rev() {
+            sizes[node.parent as usize] += sizes[list];
+        }
+        let (mut positions, mut next_child) = (vec![0], vec![1]);
+        let mut containing: FxHashMap<u32, RangeSet<u32>> = FxHashMap::default();
+        for (list, node) in lists() {
+            let position = next_child[node.parent as usize];
+            next_child[node.parent as usize] += sizes[list];
+            positions.push(position);
+            next_child.push(position + 1);
+            containing
+                .entry(node.last)
+                .or_default()
+                .insert(position..position + sizes[list]);
+        }
+        Subtrees {
+            positions,
+            containing,
+        }
     }
 
     pub fn length(&self, list: u32) -> u32 {

@@ -63,7 +63,7 @@ fn an_element_that_was_appended_once_is_read_once() {
 }
 
 #[test]
-fn an_acknowledged_append_is_lost_only_if_no_read_returns_it() {
+fn a_read_that_misses_an_append_is_stale_only_if_a_later_read_returns_it() {
     let lost: Vec<Line> = vec![
         (0, "invoke", "append", "7"),
         (0, "ok", "append", "7"),
@@ -72,7 +72,7 @@ fn an_acknowledged_append_is_lost_only_if_no_read_returns_it() {
     ];
     assert_explained(
         &lost,
-        "append.lost",
+        "append.missed-update",
         "The append of 7 to x was acknowledged, but no read returned it.",
     );
     let mut late = lost;

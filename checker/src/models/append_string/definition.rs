@@ -26,6 +26,9 @@ pub(crate) static APPEND_STRING: Definition = Definition {
 };
 
 declare_kinds! {
+    MISSED_UPDATE: "append-string.missed-update", Family::MISSED_UPDATE;
+    STALE_READ: "append-string.stale-read", Family::STALE_READ;
+    DIVERGED: "append-string.diverged", Family::DIVERGED;
     FROM_NOWHERE: "append-string.from-nowhere", Family::FROM_NOWHERE;
     LOST_UPDATE: "append-string.lost-update", Family::LOST_UPDATE;
     TWO_ORDERS: "append-string.two-orders", Family::WRONG_ORDER;

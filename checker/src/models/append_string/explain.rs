@@ -2,6 +2,9 @@
 
 use super::definition::kinds;
 use super::{AppendString, Op, Response, text_got};
+use crate::objects::visibility::{Effect, Visibility};
+use rustc_hash::FxHashMap;
+use std::collections::BTreeSet;
 
 use crate::objects::recorded::{self};
 use crate::objects::rollback;
@@ -28,7 +31,7 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
         }
         [(get, text)] if let Some((more, done)) = missed_update(core, get, text) => {
             let lacks = lacks(&client(get), name, more);
-            kinds::LOST_UPDATE.explanation(format!("{lacks}, which was {done} earlier."), ALL_EARLIER)
+            kinds::MISSED_UPDATE.explanation(format!("{lacks}, which was {done} earlier."), ALL_EARLIER)
         }
         [first, second] if let Some(explanation) = explain_gone(string, name, first, second) => explanation,
         [(_, one), (_, other)] if core.len() == 2 && !one.starts_with(other) && !other.starts_with(one) => {
@@ -38,6 +41,41 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
             kinds::TWO_ORDERS.explanation(sentence, "Appends go to the end of the string.")
         }
         _ => Explanation::general(name, core.len()),
+    }
+}
+
+pub(super) fn visibility<'h>(calls: &[StringCall]) -> Visibility<'static, AppendString<'h>> {
+    let puts = Vec::from_iter(
+        calls
+            .iter()
+            .filter(|call| matches!(call.input, Op::Put(_)))
+            .cloned(),
+    );
+    let mut counts: FxHashMap<String, usize> = FxHashMap::default();
+    for part in calls.iter().filter_map(written) {
+        *counts.entry(part.to_owned()).or_default() += 1;
+    }
+    let lengths = BTreeSet::from_iter(counts.keys().map(String::len));
+    Box::new(move |update, observer| {
+        let (part, text) = (written(update)?, text_got(observer)?);
+        if text.contains(part) {
+            return Some(Effect::new(true, counts[part] == 1));
+        }
+        let may_replace = |put: &StringCall| {
+            let is_between = !put.precedes(update) && put.invoke < observer.complete;
+            is_between && written(put).is_some_and(|start| text.starts_with(start))
+        };
+        // A corrupt text lacks every update, but shows no loss.
+        let mut starts = lengths.iter().filter_map(|length| text.get(..*length));
+        let is_written = text.is_empty() || starts.any(|start| counts.contains_key(start));
+        is_written.then(|| Effect::new(puts.iter().any(may_replace), false))
+    })
+}
+
+fn written(call: &StringCall) -> Option<&str> {
+    match &call.input {
+        Op::Put(part) | Op::Append(part) => Some(part),
+        Op::Get => None,
     }
 }
 

@@ -42,6 +42,10 @@ impl Spec for AppendString {
         Some(("get", json!(null)))
     }
 
+    fn has_ambiguous_losses(&self) -> bool {
+        !self.unique
+    }
+
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {
         match f {
             "put" => *state = argument.clone(),

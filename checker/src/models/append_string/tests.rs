@@ -64,9 +64,9 @@ fn a_text_that_no_updates_produce_is_a_violation() {
 }
 
 #[test]
-fn an_update_that_a_later_get_misses_is_lost() {
+fn an_update_that_a_later_get_misses_is_named() {
     let (_, sentence, code) = judge_calls(&[("append", r#""a""#, r#""a""#), ("get", "null", r#""""#)]);
-    assert_eq!(code, "append-string.lost-update");
+    assert_eq!(code, "append-string.missed-update");
     assert_eq!(
         sentence,
         "Client 1 got a text from the object that lacks \"a\", which was appended earlier."

@@ -19,6 +19,7 @@ pub(crate) static QUEUE: Definition = Definition {
     removal_nouns: Some(("message", "dequeue")),
     updates: updates! { "enqueue": ALWAYS },
     for_promises: queue_promises,
+    loss: &Family::LOST_ELEMENT,
     kinds: &[&Fifo::KINDS.all()],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Collection<Fifo>))
@@ -32,6 +33,7 @@ pub(crate) static PRIORITY_QUEUE: Definition = Definition {
     functions: Some(&["insert", "enqueue", "delete-min", "dequeue"]),
     removal_nouns: Some(("element", "removal")),
     updates: updates! { "insert": ALWAYS; "enqueue": ALWAYS },
+    loss: &Family::LOST_ELEMENT,
     kinds: &[&Ranked::KINDS.all()],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Collection<Ranked>))
@@ -45,6 +47,7 @@ pub(crate) static STACK: Definition = Definition {
     functions: Some(&["push", "pop"]),
     removal_nouns: Some(("element", "removal")),
     updates: updates! { "push": ALWAYS },
+    loss: &Family::LOST_ELEMENT,
     kinds: &[&Lifo::KINDS.all()],
     inference: Inference::ByOperations,
     ..Definition::new(object!(Collection<Lifo>))

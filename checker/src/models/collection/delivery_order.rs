@@ -31,7 +31,7 @@ pub fn anomalies(
         .iter()
         .filter_map(|(value, element)| Delivered::new(history, *value, element))
         .collect();
-    delivered.sort_by_cached_key(|element| element.enqueue.1.invoke);
+    delivered.sort_by_key(|element| element.enqueue.1.invoke);
     // `first_out[i]` is the index of the element in `delivered[i..]` that was dequeued first.
     let mut first_out: Vec<usize> = (0..delivered.len()).collect();
     for index in (1..delivered.len()).rev() {

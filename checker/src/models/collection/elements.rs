@@ -119,7 +119,7 @@ impl<'a> Elements<'a> {
             }
             elements.push(calls_of)?;
         }
-        elements.all.sort_by_cached_key(|element| element.added.0);
+        elements.all.sort_by_key(|element| element.added.0);
         Ok(elements)
     }
 

@@ -2,13 +2,14 @@
 
 use super::{Collection, CollectionCall, Discipline, Op, Response, element};
 use crate::objects::recorded::on_same_object;
+use crate::objects::visibility::{Effect, Visibility};
 use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Explanation, Family, Kind, Severity};
 use history::text::{capitalized, listed};
 use history::{Operation, Outcome, Value};
 use indexmap::IndexSet;
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 /// The kinds of violation of a collection.
 #[derive(Debug)]
@@ -24,19 +25,22 @@ pub(crate) struct Kinds {
     /// The collection was reported empty while it held an element.
     pub empty: Kind,
     /// An element was added and never removed, although it had to be.
+    pub missed: Kind,
+    /// The same, and the collection was empty in the end.
     pub lost: Kind,
     /// Elements were removed in the wrong order.
     pub order: Kind,
 }
 
 impl Kinds {
-    pub const fn all(&self) -> [Kind; 7] {
+    pub const fn all(&self) -> [Kind; 8] {
         [
             self.nowhere,
             self.failed,
             self.early,
             self.twice,
             self.empty,
+            self.missed,
             self.lost,
             self.order,
         ]
@@ -57,6 +61,7 @@ macro_rules! kinds_of {
             twice: Kind::new(concat!($name, ".came-out-twice"), &Family::ELEMENT_TWICE)
                 .titled("a message is delivered twice"),
             empty: Kind::new(concat!($name, ".empty-though-not"), &SEEMED_EMPTY),
+            missed: Kind::new(concat!($name, ".missed-update"), &Family::MISSED_UPDATE),
             lost: Kind::new(concat!($name, ".lost"), &Family::LOST_ELEMENT),
             order: Kind::new(concat!($name, ".out-of-order"), &Family::WRONG_ORDER),
         }
@@ -119,9 +124,10 @@ fn explain_empty<D: Discipline>(
     let empty = format!("{} was reported empty", capitalized(name));
     let shown = any_of(collection, held);
     let (kind, sentence) = match held {
-        [element] if !was_removed(collection, removal, *element) => {
-            (D::KINDS.lost, format!("{shown} was {added} but never {removed}."))
-        }
+        [element] if !was_removed(collection, removal, *element) => (
+            D::KINDS.missed,
+            format!("{shown} was {added} but never {removed}."),
+        ),
         [_] => (D::KINDS.empty, format!("{empty} while it held {shown}.")),
         _ => (
             D::KINDS.empty,
@@ -206,6 +212,33 @@ impl<D: Discipline> Collection<'_, D> {
     pub(super) fn show_value(&self, element: Value) -> String {
         sentence::value(&self.show(element))
     }
+}
+
+pub(super) fn visibility<'h, D: Discipline>(
+    calls: &[CollectionCall],
+) -> Visibility<'static, Collection<'h, D>> {
+    let mut first_removals: FxHashMap<Value, u32> = FxHashMap::default();
+    let mut unknown_removals = 0;
+    for removal in calls.iter().filter(|call| !is_add(call)) {
+        unknown_removals += usize::from(!removal.is_required());
+        if let Some(removed) = element(removal) {
+            first_removals.entry(removed).or_insert(removal.invoke);
+        }
+    }
+    let acknowledged = calls.iter().filter(|call| call.is_required()).filter_map(element);
+    let may_all_be_taken =
+        acknowledged.filter(|it| !first_removals.contains_key(it)).count() <= unknown_removals;
+    Box::new(move |update, observer| match (update.input, observer.output?) {
+        (Op::Add(added), Response::Element(removed)) if added == removed => Some(Effect::Visible),
+        (Op::Add(added), Response::Empty) => {
+            let removal = first_removals.get(&added);
+            Some(Effect::new(
+                removal.map_or(may_all_be_taken, |invoke| *invoke < observer.complete),
+                false,
+            ))
+        }
+        _ => None,
+    })
 }
 
 /// How often the calls of a core add an element, and how often they remove it.

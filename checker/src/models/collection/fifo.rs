@@ -61,7 +61,7 @@ impl Discipline for Fifo {
         account.set_held_bytes(elements.all.len() * 96)?;
         if elements.has_missing() {
             let mut missing = indices(&elements.all, |element| element.remove == NO_CALL);
-            missing.sort_by_cached_key(|number| elements.all[*number as usize].added.1);
+            missing.sort_by_key(|number| elements.all[*number as usize].added.1);
             elements.match_unknown(missing.into_iter());
         }
         let points = empty_points(elements)?;
@@ -88,7 +88,7 @@ impl Discipline for Fifo {
             (Fifo::KINDS.order, sentence)
         } else {
             let sentence = format!("{x} was enqueued but never dequeued, although {y}, enqueued later, was.");
-            (Fifo::KINDS.lost, sentence)
+            (Fifo::KINDS.missed, sentence)
         })
     }
 

@@ -73,7 +73,7 @@ impl Discipline for Ranked {
 
     fn disorder(collection: &Collection<'_, Ranked>, core: &[&CollectionCall]) -> Option<(Kind, String)> {
         let mut elements = distinct(core);
-        elements.sort_by_cached_key(|element| priority(*element));
+        elements.sort_by_key(|element| priority(*element));
         let (greatest, smaller) = elements.split_last()?;
         // All smaller elements were added, but the greatest was removed.
         let is_added = |element: &Value| of_element(core, *element).0.is_some();

@@ -269,7 +269,7 @@ impl<'a> Search<'a> {
                 ready.push((*index, span));
             }
         }
-        ready.sort_by_cached_key(|(_, span)| span.last);
+        ready.sort_by_key(|(_, span)| span.last);
         for (index, remove) in ready {
             let mut next = configuration.clone();
             next.removes.take(index);
@@ -332,7 +332,7 @@ impl<'a> Search<'a> {
         let unremoved = (configuration.adds.next..self.adds.len() as u32)
             .filter(|index| configuration.adds.ahead.binary_search(index).is_err());
         let mut unremoved: Vec<Span> = unremoved.map(|index| self.adds[index as usize]).collect();
-        unremoved.sort_by_cached_key(|add| add.last);
+        unremoved.sort_by_key(|add| add.last);
         for add in unremoved {
             schedule.add(add.call, add.first);
         }

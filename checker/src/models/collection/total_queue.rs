@@ -165,7 +165,7 @@ impl Queue {
             (element.attempts == 0).then_some((taken, value, element.failed))
         });
         let mut never_enqueued: Vec<_> = never_enqueued.collect();
-        never_enqueued.sort_by_cached_key(|(taken, ..)| *taken);
+        never_enqueued.sort_by_key(|(taken, ..)| *taken);
         let anomalies = never_enqueued.into_iter().map(|(taken, value, failed)| {
             let (value, through) = (marked(&history.values.json(*value)), through(history, taken));
             let sentence = |why| format!("Element {value} was delivered{through}, although {why}.");
@@ -195,7 +195,7 @@ impl Queue {
                 repeated.push((*value, deliveries));
             }
         }
-        repeated.sort_by_cached_key(|(_, deliveries)| deliveries[0]);
+        repeated.sort_by_key(|(_, deliveries)| deliveries[0]);
         let (announced, rule) = match redelivery {
             Redelivery::Announced => (
                 " without being marked as redelivered",

@@ -5,7 +5,7 @@ use crate::model::results::{CHECKED, updates};
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{Capability, Family};
+use crate::{Capability, Family, Severity};
 
 pub(crate) static COUNTER: Definition = Definition {
     names: &["counter"],
@@ -19,8 +19,13 @@ pub(crate) static COUNTER: Definition = Definition {
     ..Definition::new(object!(Counter))
 };
 
+const SURPLUS: Family = Family::new(Severity::UpdateUndone, "returned more than had been added");
+
 declare_kinds! {
-    TOO_MUCH: "counter.too-much", Family::IMPOSSIBLE_SUM;
+    MISSED_UPDATE: "counter.missed-update", Family::MISSED_UPDATE;
+    STALE_READ: "counter.stale-read", Family::STALE_READ;
+    DIVERGED: "counter.diverged", Family::DIVERGED;
+    TOO_MUCH: "counter.too-much", SURPLUS, titled("a counter exceeds the sum of its additions");
     TOO_LITTLE: "counter.too-little", Family::IMPOSSIBLE_SUM;
     IMPOSSIBLE: "counter.impossible", Family::IMPOSSIBLE_SUM;
     DUPLICATE: "counter.duplicate", Family::REPEATED_RESULT;

@@ -4,8 +4,9 @@
 //! or from the response of an earlier call. *Too much*: a call returned more than the sum of all additions
 //! invoked before its completion.
 
-use super::{CounterCall, Op, amount, returned};
+use super::{Counter, CounterCall, Op, amount, returned};
 use crate::objects::indices::indices;
+use crate::objects::visibility::{Effect, Visibility, guaranteed_sizes};
 
 /// Maximum number of earlier responses that are tried as the base of the count.
 const ANCHORS_MAX: usize = 64;
@@ -76,7 +77,7 @@ pub(super) fn same_amount(calls: &[CounterCall], amount: i128, call: u32, by: Op
 /// that prove it.
 pub(super) fn bounds(calls: &[CounterCall]) -> Option<Vec<u32>> {
     let mut by_end: Vec<&CounterCall> = calls.iter().filter(|call| call.is_required()).collect();
-    by_end.sort_by_cached_key(|call| call.complete);
+    by_end.sort_by_key(|call| call.complete);
     // Prefix sums of the additions and of the subtractions by event, once over completed calls and once over
     // invoked calls.
     let sums = |calls: &mut dyn Iterator<Item = &CounterCall>, event: &dyn Fn(&CounterCall) -> u32| {
@@ -152,4 +153,23 @@ pub(super) fn is_proof(calls: &[CounterCall], suspects: &[u32]) -> bool {
         && others().all(|other| other.precedes(target) && other.input != Op::Read)
         && added > value
         && amounts().min().is_some_and(|least| added - least <= value)
+}
+
+/// Additions are anonymous, so an addition stands for all that had completed by its end. `None` if the amounts have both
+/// signs, because a lost addition then looks like a subtraction that was applied twice.
+pub(super) fn visibility<'h>(calls: &[CounterCall]) -> Option<Visibility<'static, Counter<'h>>> {
+    let sign = calls.iter().filter_map(amount).find(|it| *it != 0)?.signum();
+    let size = move |value: i128| u128::try_from(value.checked_mul(sign)?).ok();
+    // For each invocation, the sum of the additions that have begun.
+    let (mut sum, mut begun) = (0, Vec::new());
+    for call in calls {
+        sum = size(amount(call).unwrap_or(0))?.saturating_add(sum);
+        begun.push((call.invoke, sum));
+    }
+    let sums = guaranteed_sizes(calls, |call| size(amount(call)?));
+    Some(Box::new(move |update, observer| {
+        let value = size(returned(observer)?)?;
+        let (_, most) = begun[begun.partition_point(|(invoke, _)| *invoke < observer.complete) - 1];
+        Some(Effect::new(value >= *sums.get(&update.complete)?, value == most))
+    }))
 }

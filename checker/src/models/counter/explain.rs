@@ -119,7 +119,7 @@ impl Counter<'_> {
         let read_before = reads.find_map(|call| returned(call));
         let added: i128 = others.iter().filter_map(|call| amount(call)).sum();
         let sum = read_before.unwrap_or(0) + added + amount(last).unwrap_or(0);
-        // All amounts have the same sign, so an update was lost only if the sum exceeds the value.
+        // All amounts have the same sign, so an update is missing only if the sum exceeds the value.
         if sum.abs() <= value.abs() {
             let sentence = format!(
                 "{subject} returned {shown} after {added} had been added, and no other additions make up the difference."
@@ -132,7 +132,7 @@ impl Counter<'_> {
             }
             None => format!("At least {added} had been added to {name} when it returned {shown}."),
         };
-        Some((kinds::LOST_UPDATE, sentence))
+        Some((kinds::MISSED_UPDATE, sentence))
     }
 
     /// Whether the read `first` counted additions that were rolled back later: the acknowledged additions do

@@ -40,6 +40,10 @@ impl Spec for Counter {
         }
     }
 
+    fn has_ambiguous_losses(&self) -> bool {
+        self.amounts.iter().any(|amount| *amount < 0)
+    }
+
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {
         let value = state.as_i64().unwrap();
         let amount = argument.as_i64().unwrap_or(0);

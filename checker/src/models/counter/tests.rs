@@ -20,7 +20,7 @@ fn an_acknowledged_addition_is_not_lost() {
             (0, "invoke", "read", "null"),
             (0, "ok", "read", "0"),
         ],
-        "counter.lost-update",
+        "counter.missed-update",
         "At least 4 had been added to x when it returned 0.",
     );
     assert_explained(
@@ -50,8 +50,8 @@ fn an_addition_since_the_last_read_is_not_lost() {
             (0, "invoke", "read", "null"),
             (0, "ok", "read", "1"),
         ],
-        "counter.lost-update",
-        "At least 2 had been added to x when it returned 1.",
+        "counter.missed-update",
+        "x was 1 and 1 was added, but then it returned 1.",
     );
 }
 
@@ -177,7 +177,7 @@ fn a_counter_that_does_not_exist_yet_is_0() {
     lost[5].3 = "null";
     assert_explained(
         &lost,
-        "counter.lost-update",
+        "counter.missed-update",
         "At least 6 had been added to x when it returned 0.",
     );
 }

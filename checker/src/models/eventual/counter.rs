@@ -29,7 +29,7 @@ pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
             violations.push(violation(history, key, *read, &bounds, numbers));
         }
     }
-    violations.sort_by_cached_key(|violation| violation.core[0].operation);
+    violations.sort_by_key(|violation| violation.core[0].operation);
     let keys = KeyCounts::new(history.keys.len(), violations.len(), 0);
     let mut analysis = task.analysis("sums of the acknowledged and the unknown", keys, violations);
     analysis.violations.truncate(Analysis::VIOLATIONS_MAX);

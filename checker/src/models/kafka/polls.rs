@@ -46,7 +46,7 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
             }
         }
     }
-    anomalies.sort_by_cached_key(|anomaly| ![kinds::INT_POLL_SKIP, kinds::POLL_SKIP].contains(&anomaly.kind));
+    anomalies.sort_by_key(|anomaly| ![kinds::INT_POLL_SKIP, kinds::POLL_SKIP].contains(&anomaly.kind));
     anomalies
 }
 

@@ -47,7 +47,7 @@ pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, St
     for (_, indices) in by_owner(calls.iter()) {
         holds_of(calls, &indices, reentrant, &mut holds)?;
     }
-    holds.sort_by_cached_key(|hold| hold.interval.0);
+    holds.sort_by_key(|hold| hold.interval.0);
 
     let (mut previous, mut last_with_token): (Option<&Hold>, Option<&Hold>) = (None, None);
     for hold in &holds {

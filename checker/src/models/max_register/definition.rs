@@ -19,6 +19,9 @@ pub(crate) static MAX_REGISTER: Definition = Definition {
 };
 
 declare_kinds! {
+    MISSED_UPDATE: "max-register.missed-update", Family::MISSED_UPDATE;
+    LOST_UPDATE: "max-register.lost-update", Family::LOST_UPDATE;
+    DIVERGED: "max-register.diverged", Family::DIVERGED;
     READ_FROM_NOWHERE: "max-register.read-from-nowhere", Family::FROM_NOWHERE;
     GOING_BACK: "max-register.going-back", Family::GOING_BACK;
     STALE_READ: "max-register.stale-read", Family::STALE_READ;

@@ -33,6 +33,7 @@ pub(crate) static CAS_REGISTER: Definition = Definition {
 };
 
 declare_kinds! {
+    MISSED_UPDATE: "register.missed-update", Family::MISSED_UPDATE;
     READ_FROM_NOWHERE: "register.read-from-nowhere", Family::FROM_NOWHERE;
     DIRTY_READ: "register.dirty-read", Family::DIRTY_READ;
     ABORTED_EFFECT: "register.aborted-effect", Family::FAILED_UPDATE;

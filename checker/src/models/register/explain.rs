@@ -32,7 +32,7 @@ const LATEST_WRITE: &str = "A read returns the latest value written before it be
 pub const REPLACED_STAYS: &str = "A value that was replaced comes back only if it is written again.";
 
 /// The value that the register held when a call took effect.
-fn value_found(call: &RegisterCall) -> Option<Value> {
+pub fn value_found(call: &RegisterCall) -> Option<Value> {
     match (call.input, call.output) {
         (Op::Read, Some(Response::Value(value))) => Some(value),
         (Op::Cas(old, _), Some(Response::Done)) => Some(old),
@@ -41,7 +41,7 @@ fn value_found(call: &RegisterCall) -> Option<Value> {
 }
 
 /// The value that a call wrote, if it took effect.
-fn value_written(call: &RegisterCall) -> Option<Value> {
+pub fn value_written(call: &RegisterCall) -> Option<Value> {
     match (call.input, call.output) {
         (Op::Write(value), _) => Some(value),
         (Op::Cas(_, new), output) if output != Some(Response::Failed) => Some(new),
@@ -60,7 +60,7 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
         .or_else(|| case.two_winners())
         .or_else(|| case.failed_wrongly())
         .or_else(|| case.going_back())
-        .or_else(|| case.stale())
+        .or_else(|| case.missed_write())
         .unwrap_or_else(|| Explanation::general(name, core.len()));
     let initial = register.initial;
     if !initial.is_null() && core.iter().any(|call| value_found(call) == Some(initial)) {
@@ -68,6 +68,11 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
     } else {
         explanation
     }
+}
+
+/// See [`Object::describe_loss`].
+pub fn describe_loss(register: &Register, name: &str, core: &[&RegisterCall]) -> Option<String> {
+    Case { register, name, core }.loss()
 }
 
 /// Adds the initial value of `name` to the rule of an explanation, or to `default` if it has no rule.
@@ -210,9 +215,9 @@ impl Case<'_> {
     }
 
     /// A read that began after a write had completed, but returned an older value.
-    fn stale(&self) -> Option<Explanation> {
+    fn missed_write(&self) -> Option<Explanation> {
         let mut readers = self.core.to_vec();
-        readers.sort_by_cached_key(|call| Reverse(call.invoke));
+        readers.sort_by_key(|call| Reverse(call.invoke));
         let (reader, old, write) = readers.into_iter().find_map(|reader| {
             let old = value_found(reader)?;
             let write = latest(self.core, |call| {
@@ -222,9 +227,6 @@ impl Case<'_> {
             Some((reader, old, write))
         })?;
         let written = value_written(write)?;
-        if let Some(lost) = self.lost(reader, old, write, written) {
-            return Some(lost);
-        }
         let update = match write.input {
             _ if self.register.is_deletion(written) => "its deletion".to_owned(),
             Op::Write(_) => format!("the write of {}", self.show(written)),
@@ -232,31 +234,23 @@ impl Case<'_> {
         };
         let wait = after_comma(recorded::wait(self.register.history, write, reader));
         let sentence = format!("{}{wait} after {update} had completed.", self.found(reader, old));
-        Some(kinds::STALE_READ.explanation(sentence, LATEST_WRITE))
+        Some(kinds::MISSED_UPDATE.explanation(sentence, LATEST_WRITE))
     }
 
-    /// An acknowledged value that no update replaced, but that is missing at the end on at least one node.
-    fn lost(
-        &self,
-        reader: &RegisterCall,
-        old: Value,
-        write: &RegisterCall,
-        written: Value,
-    ) -> Option<Explanation> {
-        let read = self.operation(reader);
-        let last_reads = self.last_reads(reader);
-        let is_last = last_reads.iter().any(|last| std::ptr::eq(*last, read));
-        if !is_last || self.may_be_replaced(write, written) {
+    /// The core is the evidence of [`Object::describe_loss`].
+    fn loss(&self) -> Option<String> {
+        let [write, reader, dissent @ ..] = self.core else {
             return None;
-        }
+        };
+        let (written, old) = (value_written(write)?, value_found(reader)?);
         let (shown, name) = (self.show(written), self.name);
-        if let Some(current) = last_reads.iter().find(|last| last.output == written) {
-            let history = self.register.history;
-            let [one, other] = [history.node_name(read)?, history.node_name(current)?].map(plain);
-            let old = self.show(old);
-            let sentence =
-                format!("In the end {one} returned {old} from {name}, but {other} returned {shown}.");
-            return Some(kinds::DIVERGED.explanation(sentence, "All nodes return the latest value."));
+        if let [current] = dissent {
+            let node = |call| self.register.history.node_name(self.operation(call)).map(plain);
+            let (one, other) = (node(reader)?, node(current)?);
+            let (old, new) = (self.show(old), self.show(value_found(current)?));
+            return Some(format!(
+                "In the end {one} returned {old} from {name}, but {other} returned {new}."
+            ));
         }
         let is_deletion = self.register.is_deletion(written);
         let update = match write.input {
@@ -270,7 +264,7 @@ impl Case<'_> {
         } else {
             "no later read returned it".to_owned()
         };
-        Some(kinds::LOST_WRITE.explanation(format!("{update}, but {end}."), LATEST_WRITE))
+        Some(format!("{update}, but {end}."))
     }
 
     /// Formats and marks a value. A long value is shortened so that it still differs from the other values of

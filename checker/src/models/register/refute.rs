@@ -108,7 +108,7 @@ fn is_once(value: u32, calls: &ValueCalls) -> bool {
 /// Finds a call that ran entirely while the register certainly held a value, but observed or wrote a
 /// different value.
 fn find_intruder(table: &OpTable, mut zones: Vec<(Mark, Mark, u32)>) -> Option<Vec<u32>> {
-    zones.sort_by_cached_key(|(first, ..)| std::cmp::Reverse(first.at));
+    zones.sort_by_key(|(first, ..)| std::cmp::Reverse(first.at));
     let mut entries = table.entries.iter().enumerate().rev().peekable();
     // Among the calls invoked later: the call that completed first, and the first to complete with a value
     // different from that call's.

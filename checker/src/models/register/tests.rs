@@ -379,7 +379,7 @@ mod sentences {
     fn a_stale_read() {
         let (code, sentence) = explain(
             "1 invoke write 2; 1 ok write 2; 1 invoke write 4; 1 ok write 4; 7 invoke read null;
-             3 invoke read null; 7 ok read 2; 3 ok read 4",
+             7 ok read 2; 3 invoke read null; 3 ok read 4",
         );
         assert_eq!(code, "register.stale-read");
         assert_eq!(
@@ -390,7 +390,9 @@ mod sentences {
 
     #[test]
     fn a_lost_write() {
-        let (code, sentence) = explain("1 invoke write 4; 1 ok write 4; 7 invoke read null; 7 ok read null");
+        let (code, sentence) = explain(
+            r#"1 invoke write 4; 1 ok write 4; "harness" info phase "final"; 7 invoke read null; 7 ok read null"#,
+        );
         assert_eq!(code, "register.lost-write");
         assert_eq!(
             sentence,
@@ -402,7 +404,7 @@ mod sentences {
     fn a_write_is_lost_only_if_a_final_read_could_have_returned_it() {
         let stale = "1 invoke write 4; 1 ok write 4; 7 invoke read null; 7 ok read null";
         let (code, sentence) = explain(&format!("\"harness\" info phase \"run\"; {stale}"));
-        assert_eq!(code, "register.stale-read");
+        assert_eq!(code, "register.missed-update");
         assert_eq!(
             sentence,
             "Client 7 read null from x, 1 ms after the write of 4 had completed."

@@ -294,7 +294,7 @@ impl<'a> Zones<'a> {
     fn in_order(&self) -> Result<Vec<Block>, Stop> {
         let (mut forward, mut backward): (Vec<Block>, Vec<Block>) =
             self.blocks.iter().partition(|block| block.is_forward());
-        forward.sort_by_cached_key(|block| block.first.at);
+        forward.sort_by_key(|block| block.first.at);
         for pair in forward.windows(2) {
             if pair[1].first.at < pair[0].last.at {
                 return Err(contradiction([
@@ -305,7 +305,7 @@ impl<'a> Zones<'a> {
                 ]));
             }
         }
-        backward.sort_by_cached_key(|block| block.last.at);
+        backward.sort_by_key(|block| block.last.at);
         let mut order: Vec<(u32, Block)> = Vec::with_capacity(self.blocks.len());
         let mut zones = forward.iter().peekable();
         let mut current: Option<&Block> = None;
@@ -327,7 +327,7 @@ impl<'a> Zones<'a> {
             order.push((at, block));
         }
         order.extend(zones.map(|zone| (zone.first.at, *zone)));
-        order.sort_by_cached_key(|(at, _)| *at);
+        order.sort_by_key(|(at, _)| *at);
         Ok(order.into_iter().map(|(_, block)| block).collect())
     }
 

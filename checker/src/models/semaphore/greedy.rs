@@ -49,7 +49,7 @@ pub(super) fn decide(calls: &[SemaphoreCall], budget: &Budget) -> SearchResult {
 fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec<u32> {
     let end = calls[failed as usize].complete;
     let mut ends = indices(calls, |call| call.complete <= end);
-    ends.sort_by_cached_key(|index| calls[*index as usize].complete);
+    ends.sort_by_key(|index| calls[*index as usize].complete);
     // The number of taken permits after each completed call.
     let mut taken = 0i64;
     let mut after = vec![0i64];

@@ -21,6 +21,8 @@ pub(crate) static SET: Definition = Definition {
 };
 
 declare_kinds! {
+    MISSED_UPDATE: "set.missed-update", Family::MISSED_UPDATE;
+    DIVERGED: "set.diverged", Family::DIVERGED;
     DUPLICATED: "set.duplicated", Family::ELEMENT_TWICE;
     DIRTY_READ: "set.dirty-read", Family::DIRTY_READ;
     ABORTED: "set.aborted", Family::FAILED_UPDATE;

@@ -3,6 +3,7 @@
 use super::context::{element, set_of};
 use super::definition::kinds;
 use super::{Function, Op, ReadSet, Response, Set, SetCall};
+use crate::objects::visibility::{Visibility, Writes};
 
 use crate::objects::recorded::{calls, on_same_object, operation, wait};
 use crate::objects::rollback;
@@ -10,7 +11,7 @@ use crate::proof::parts::letter;
 use crate::verdict::sentence;
 use crate::{Explanation, Kind};
 use history::Outcome;
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// The code of a violation and its sentence.
 type Problem = (Kind, String);
@@ -125,10 +126,10 @@ impl Set<'_> {
             (Op::Add(_), true) if is_update && !calls(self, self.history, first).iter().any(sees) => {
                 let sentence =
                     format!("The add of {shown} to {name} was acknowledged, but no client ever saw it.");
-                return Some((kinds::LOST, sentence));
+                return Some((kinds::MISSED_UPDATE, sentence));
             }
-            (Op::Add(_), true) if is_update => (kinds::STALE_READ, "added to", "was missing"),
-            (Op::Remove(_), false) if is_update => (kinds::STALE_READ, "removed from", "was still there"),
+            (Op::Add(_), true) if is_update => (kinds::MISSED_UPDATE, "added to", "was missing"),
+            (Op::Remove(_), false) if is_update => (kinds::MISSED_UPDATE, "removed from", "was still there"),
             (_, true) => return Some(self.explain_loss(name, first, second, changed)),
             (_, false) => (kinds::GOING_BACK, "not in", "was"),
         };
@@ -162,6 +163,28 @@ impl Set<'_> {
             (_, Some(is_present)) => Some(saw(second, is_present)),
             _ => None,
         }
+    }
+
+    pub(super) fn element_visibility(&self, calls: &[SetCall]) -> Visibility<'_, Self> {
+        // Each element is a register that holds whether the element is present.
+        let mut elements: FxHashMap<u32, Writes<bool>> = FxHashMap::default();
+        for call in calls {
+            if let Op::Add(changed) | Op::Remove(changed) = call.input {
+                elements
+                    .entry(changed)
+                    .or_default()
+                    .add(call, added(call).is_some());
+            }
+        }
+        Box::new(move |update, observer| {
+            let changed = element(update)?;
+            let found = self.saw(observer, changed)?;
+            Some(
+                elements
+                    .get(&changed)?
+                    .effect((update, None), (observer, found), false),
+            )
+        })
     }
 
     /// Whether an element was present when a call took effect; `None` if the response does not say.

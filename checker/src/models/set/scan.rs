@@ -83,7 +83,7 @@ pub(super) fn scan(set: &Set<'_>, calls: &[SetCall], budget: &Budget) -> SearchR
             placed.push((latest, index));
         }
     }
-    placed.sort_by_cached_key(|(latest, _)| *latest);
+    placed.sort_by_key(|(latest, _)| *latest);
     SearchResult::Legal {
         order: placed.into_iter().map(|(_, index)| index).collect(),
     }
@@ -185,7 +185,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             self.check_budget()?;
         }
         let mut order = self.trail.calls(self.configurations[0].by);
-        order.sort_by_cached_key(|(_, time)| *time);
+        order.sort_by_key(|(_, time)| *time);
         Ok(SearchResult::Legal {
             order: order.into_iter().map(|(call, _)| call).collect(),
         })
@@ -215,7 +215,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         let mut pending = indices(self.calls, |it| {
             it.invoke < self.event && it.complete > self.event
         });
-        pending.sort_by_cached_key(|index| self.calls[*index as usize].is_required());
+        pending.sort_by_key(|index| self.calls[*index as usize].is_required());
         pending.truncate(20);
         pending
     }

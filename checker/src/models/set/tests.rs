@@ -12,7 +12,7 @@ fn assert_explained(script: &[Line], code: &str, sentence: &str) {
 }
 
 #[test]
-fn an_acknowledged_add_is_lost_only_if_it_is_never_observed() {
+fn a_read_that_misses_an_add_is_stale_only_if_the_add_is_observed_later() {
     let lost: Vec<Line> = vec![
         (0, "invoke", "add", "7"),
         (0, "ok", "add", "7"),
@@ -21,7 +21,7 @@ fn an_acknowledged_add_is_lost_only_if_it_is_never_observed() {
     ];
     assert_explained(
         &lost,
-        "set.lost",
+        "set.missed-update",
         "The add of 7 to x was acknowledged, but no client ever saw it.",
     );
     let mut late = lost;
@@ -44,7 +44,7 @@ fn a_removed_element_is_gone() {
             (1, "invoke", "contains", "7"),
             (1, "ok", "contains", "[7,true]"),
         ],
-        "set.stale-read",
+        "set.missed-update",
         "7 was removed from x, but 1 ms later it was still there.",
     );
 }

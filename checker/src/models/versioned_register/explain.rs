@@ -200,7 +200,7 @@ impl Case<'_> {
         let (kind, verb, older, rule) = match (second.input, replaced, shown_version(second)) {
             (_, Some(version), _) => (kinds::WRONG_CONDITION, "replaced", version, CURRENT_VERSION),
             (Op::Read, _, Some((_, version))) if is_older(&version, &newer) => {
-                (register_kinds::STALE_READ, "read", version, LATEST_VERSION)
+                (register_kinds::MISSED_UPDATE, "read", version, LATEST_VERSION)
             }
             (Op::Update(..), _, Some((_, version))) if version <= newer => {
                 (kinds::VERSION_WENT_BACK, "wrote", version, VERSIONS_GROW)
@@ -244,7 +244,7 @@ impl Case<'_> {
         let wait = after_comma(recorded::wait(self.register.history, first, second));
         let sentence = format!("{}{wait} after {earlier}.", self.found(second, old));
         Some(match second.input {
-            Op::Read => register_kinds::STALE_READ.explanation(sentence, LATEST_VERSION),
+            Op::Read => register_kinds::MISSED_UPDATE.explanation(sentence, LATEST_VERSION),
             Op::Update(..) => kinds::WRONG_CONDITION.explanation(sentence, CURRENT_VERSION),
         })
     }

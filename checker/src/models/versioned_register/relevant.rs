@@ -48,7 +48,7 @@ pub fn relevant(core: &[&VersionedCall], free: &[&VersionedCall]) -> Vec<usize> 
     // Each call of the core needs at most one deletion, and one update of each kind before and after it.
     let deletes = free.iter().any(|call| written_value(call) == Some(Value::NULL));
     let mut indices: Vec<usize> = (0..free.len()).collect();
-    indices.sort_by_cached_key(|index| Reverse(expected_version(free[*index])));
+    indices.sort_by_key(|index| Reverse(expected_version(free[*index])));
     let sorted: Vec<&VersionedCall> = indices.iter().map(|index| free[*index]).collect();
     let kept = first_of_each_kind(&sorted, |call| {
         let is_repeatable = deletes && written_value(call) != Some(Value::NULL);

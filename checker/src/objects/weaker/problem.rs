@@ -52,7 +52,7 @@ impl<'a> Objects<'a> {
     pub fn entries(&self) -> Vec<Entry> {
         let keys = 0..self.calls.len() as u32;
         let mut entries: Vec<Entry> = keys.flat_map(|key| self.entries_of(key)).collect();
-        entries.sort_by_cached_key(|entry| entry.call.number);
+        entries.sort_by_key(|entry| entry.call.number);
         entries
     }
 

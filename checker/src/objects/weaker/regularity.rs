@@ -6,6 +6,7 @@
 
 use super::equal_times::has_overlapping_process;
 use crate::consistency::is_read;
+use crate::objects::cause::Causes;
 use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
 use crate::objects::violations::explanation_budget;
@@ -29,6 +30,7 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     let keys = KeyCounts::new(job.keys().len(), contradictions.len(), undecided.len());
     let budget = explanation_budget(job, job.budget.time_left().and(Some(GRACE_PERIOD)));
     let mut violations = Vec::new();
+    let causes = Causes::new(job, contradictions.iter().map(|(it, _)| it.key).collect());
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
         && (violations.is_empty() || !job.budget.is_late())
@@ -37,6 +39,7 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
         let erased = job.check.erased(&operations);
         let violation = job.check.explain(&found, &operations, &erased, false, &budget);
         let mut violation = violation.map_err(|it| CheckError::disagreement(job.history, found.key, it))?;
+        causes.name(&mut violation);
         violation.detail.push(sentence::expectation(RULE));
         let other_reads = job.by_key.get(found.key).len() - operations.len();
         violation.weakened.dropped_reads += other_reads;

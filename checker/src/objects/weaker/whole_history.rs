@@ -104,7 +104,7 @@ impl Check<'_> {
             .keys()
             .flat_map(|key| self.objects.needed_entries_of(key));
         let mut needed: Vec<Entry> = needed.collect();
-        needed.sort_by_cached_key(|entry| entry.call.number);
+        needed.sort_by_key(|entry| entry.call.number);
         let slacks = SLACKS.into_iter().filter(|_| self.real_time == RealTime::Ignored);
         for slack in [0].into_iter().chain(slacks) {
             match self.attempt(&needed, RealTime::BeforeUpdates { slack }) {
@@ -202,7 +202,7 @@ impl Check<'_> {
     /// Sorts calls, and adds the updates that they may have observed, unless these are many.
     fn with_sources(&self, mut kept: Vec<Entry>) -> Vec<Entry> {
         let sort = |kept: &mut Vec<Entry>| {
-            kept.sort_by_cached_key(|entry| entry.call.number);
+            kept.sort_by_key(|entry| entry.call.number);
             kept.dedup_by_key(|entry| entry.call.number);
         };
         sort(&mut kept);

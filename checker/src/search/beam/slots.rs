@@ -31,7 +31,7 @@ impl Schedule {
     ) -> Option<Schedule> {
         let mut ends: Vec<u32> = (0..calls.len() as u32).collect();
         ends.retain(|index| calls[*index as usize].is_required());
-        ends.sort_by_cached_key(|index| calls[*index as usize].complete);
+        ends.sort_by_key(|index| calls[*index as usize].complete);
         let (mut slots, mut begun) = (Vec::with_capacity(calls.len()), Vec::with_capacity(ends.len()));
         let mut unknown_slots = (REQUIRED_SLOTS as u8..SLOTS as u8).cycle();
         let mut occupied = UNKNOWN;

@@ -107,9 +107,29 @@ pub fn is_classified_as_data_loss(spec: &dyn Spec) {
     for case in cases {
         let lost = history_of(spec, &case.events([&case.lost; 2]));
         assert!(!brute::is_legal(spec, &lost), "brute force finds no loss");
-        case.check(spec.model(), Severity::DataLost, |events| {
-            history_of(spec, events)
-        });
+        let mildest = if spec.has_ambiguous_losses() {
+            Severity::StaleRead
+        } else {
+            Severity::DataLost
+        };
+        case.check(spec.model(), mildest, |events| history_of(spec, events));
+    }
+}
+
+/// Checks that one wrong response is never called a loss in a history that lasts only a few milliseconds.
+pub fn needs_evidence(spec: &dyn Spec) {
+    for number in 0..histories() / 4 {
+        let events = generate::random(spec, &mut rng_of(seed(), number));
+        let settings = Settings {
+            strict_fail: spec.strict_fail(),
+            ..Settings::default()
+        };
+        let analysis = spec.model().check(&history_of(spec, &events), &settings).unwrap();
+        let has_loss = analysis
+            .findings
+            .iter()
+            .any(|it| it.severity == Severity::DataLost);
+        assert!(!has_loss, "{}", generate::show(&events));
     }
 }
 

@@ -51,6 +51,11 @@ pub trait Spec: Sync {
         Some(("read", Value::Null))
     }
 
+    /// Whether a result without an update can also be the effect of another bug, so that it proves no loss.
+    fn has_ambiguous_losses(&self) -> bool {
+        false
+    }
+
     /// Applies an operation.
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response;
 

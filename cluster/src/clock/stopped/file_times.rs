@@ -1,7 +1,7 @@
 //! Records which stopped time belongs to which true time, so that the tracers can translate the times of files.
 
-use crate::clock::setting::NS;
 use crate::clock::vdso::stopped::Mark;
+use crate::clock_setting::NS;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use std::fs::File;
 use std::io;

@@ -1,10 +1,10 @@
 //! A clock that runs on from the time of the stopped clocks, for a node that keeps the data of a stepped round.
 
-use super::page::{self, MONOTONIC, PageWriter, StoppedTime};
 use super::stopped::{SCOPE, create_page, page_path};
-use super::tracer::{self, Tracer};
-use super::{Redirection, calls};
 use crate::kernel::trace::Tracing;
+use crate::tracer::page::{self, MONOTONIC, PageWriter, StoppedTime};
+use crate::tracer::{self, Tracer};
+use crate::tracer::{Redirection, calls};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::Path;

@@ -4,17 +4,17 @@
 //! page is a file in the node's own `/dev/shm`, and its tracer has an abstract socket. Outside the sandbox, the node
 //! inherits a descriptor of the page.
 
-use super::emulation::Emulation;
-use super::page::PageWriter;
-pub use super::page::{Mark, Seed, Start, StoppedTime, Usage};
-pub use super::sources::Counter;
-pub use super::timeouts::Expiry;
-use super::tracer::{self, Tracer};
-use super::{Redirection, calls};
 use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
 use crate::kernel::trace::Tracing;
 use crate::sandbox::SHARED_MEMORY;
+use crate::tracer::emulation::Emulation;
+use crate::tracer::page::PageWriter;
+pub use crate::tracer::page::{Mark, Seed, Start, StoppedTime, Usage};
+pub use crate::tracer::sources::Counter;
+pub use crate::tracer::timeouts::Expiry;
+use crate::tracer::{self, Tracer};
+use crate::tracer::{Redirection, calls};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::Pid;
 use std::os::fd::{AsRawFd, RawFd};
@@ -156,8 +156,8 @@ impl StoppedClock {
         self.tracer.expire(expiry)
     }
 
-    pub fn report_to(&mut self, undo_log: &UnixStream) -> io::Result<()> {
-        self.tracer.report_to(undo_log)
+    pub fn report_to(&mut self, reports: &UnixStream) -> io::Result<()> {
+        self.tracer.report_to(reports)
     }
 
     /// The time that the clock shows after this elapsed time.

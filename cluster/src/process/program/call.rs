@@ -1,7 +1,6 @@
 //! One call of a command-line client: it gets its whole input at once, and its output ends when it exits.
 
 use super::{LINE_BYTES_MAX, LineError, Program, ProgramSpec};
-use crate::kernel::trace::Tracing;
 use crate::process::wait_for_exit;
 use crate::threads::lock;
 use std::collections::BTreeMap;
@@ -34,17 +33,9 @@ impl ClientCall {
     /// # Errors
     /// As [`Program::start`].
     pub fn start(env: &BTreeMap<String, String>, spec: &ProgramSpec<'_>) -> io::Result<ClientCall> {
-        ClientCall::start_traced(env, spec, None)
-    }
-
-    pub(crate) fn start_traced(
-        env: &BTreeMap<String, String>,
-        spec: &ProgramSpec<'_>,
-        tracing: Option<&Tracing>,
-    ) -> io::Result<ClientCall> {
         let stderr = Arc::new(Mutex::new(Vec::new()));
         let collected = Arc::clone(&stderr);
-        let program = Program::start_observed(env, spec, tracing, LINE_BYTES_MAX, move |line, _| {
+        let program = Program::start_observed(env, spec, LINE_BYTES_MAX, move |line, _| {
             let mut collected = lock(&collected);
             if collected.len() < LINE_BYTES_MAX {
                 collected.extend_from_slice(line);

@@ -1,6 +1,7 @@
 // Checks what programs may assume about Linux's clocks and timers, and writes one line for each rule.
 // usage: contract OUTPUT rules LENGTH_MS | contract OUTPUT start | contract OUTPUT SOURCE
 #define _GNU_SOURCE
+#include <cpuid.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
@@ -272,6 +273,11 @@ static void report_start(void) {
     read(device, &bytes[1], 8);
     readv(device, &(struct iovec){&bytes[2], 8}, 1);
     dprintf(output, "%ld %ld %lx %lx %lx %lx\n", time / 1000000 % 1000, uptime, bytes[0], bytes[1], bytes[2], *(long *)getauxval(AT_RANDOM));
+    dprintf(output, "%p %p %p\n", (void *)&device, malloc(1), mmap(0, 1 << 20, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+    unsigned a, b, c, d;
+    __cpuid(1, a, b, c, d);
+    // ARCH_SET_CPUID succeeds only on a processor that can hide a feature.
+    if ((c & bit_RDRND) && syscall(SYS_arch_prctl, 0x1012, 1) == 0) dprintf(output, "rdrand\n");
 }
 
 int main(int count, char **words) {

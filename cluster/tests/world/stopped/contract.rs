@@ -71,7 +71,7 @@ fn stopped_clocks_keep_the_rules_that_the_kernel_keeps() {
             system(&[&[&probe, &stopped, "rules", "400000"], ending].concat()),
         );
         let clocks = cluster.stop_clocks().unwrap();
-        clocks.begin_round(1);
+        clocks.begin_round(1, None);
         assert_eq!(run_probe(&cluster, &clocks).await, None);
         let [on_kernel, stopped] =
             [output("true"), stopped].map(|path| std::fs::read_to_string(path).unwrap());
@@ -91,7 +91,7 @@ fn each_start_has_its_own_time_and_random_bytes_which_a_seed_repeats() {
         let mut rounds = Vec::new();
         for seed in [1, 2, 1] {
             std::fs::write(&output, "").unwrap();
-            clocks.begin_round(seed);
+            clocks.begin_round(seed, None);
             cluster.start_all().await.unwrap();
             cluster.kill("n1").await.unwrap();
             cluster.start("n1").await.unwrap();
@@ -99,7 +99,7 @@ fn each_start_has_its_own_time_and_random_bytes_which_a_seed_repeats() {
             cluster.reset().await.unwrap();
             let starts = std::fs::read_to_string(&output).unwrap();
             let words = BTreeSet::from_iter(starts.split_whitespace().map(str::to_owned));
-            assert_eq!(words.len(), 4 * 6, "{starts}");
+            assert_eq!(words.len(), 4 * 9, "{starts}");
             rounds.push(words);
         }
         assert!(rounds[0].is_disjoint(&rounds[1]), "{rounds:?}");

@@ -115,7 +115,7 @@ pub struct RunRow {
     /// The node crashes in this run, regardless of the verdict. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<ViolationKind>,
-    /// The stall that a stepped round has found.
+    /// The stall, if that is the reason for the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<ViolationKind>,
     /// Number of faults.
@@ -218,6 +218,13 @@ impl Combination {
 }
 
 impl RunRow {
+    /// Why the verdict is unknown, unless the test was only too weak.
+    pub fn failure(&self) -> Option<results::Failure> {
+        let crash = self.crashes.first().map(|_| results::Failure::Crash);
+        let stall = self.stall.as_ref().map(|_| results::Failure::Stall);
+        stall.or(crash).filter(|_| self.verdict == Outcome::Unknown)
+    }
+
     pub fn problems(&self) -> impl Iterator<Item = &ViolationKind> {
         self.violations.iter().chain(&self.crashes).chain(&self.stall)
     }

@@ -83,6 +83,7 @@ fn view(campaign: &Campaign) -> browse::Campaign {
             .take(UNDECIDED_MAX)
             .map(|run| browse::UndecidedRun {
                 verdict: run.verdict,
+                failure: run.failure(),
                 title: name_of_run(&run.system, &run.workload, &run.nemesis, run.seed),
                 sentence: line(&run.sentence),
                 report: run.directory.as_deref().map(browse::report_address),

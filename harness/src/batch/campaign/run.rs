@@ -82,13 +82,12 @@ impl Job {
                 row.sentence = line(reason(results));
                 row.violations = violations(results);
                 row.crashes = crashes(results);
-                row.stall =
-                    (results.stepped_finding() == Some(steps::Finding::Stall)).then(|| ViolationKind {
-                        code: super::document::STALL.to_owned(),
-                        sentence: row.sentence.clone(),
-                        operations: None,
-                        signature: None,
-                    });
+                row.stall = (results.failure() == Some(results::Failure::Stall)).then(|| ViolationKind {
+                    code: super::document::STALL.to_owned(),
+                    sentence: row.sentence.clone(),
+                    operations: None,
+                    signature: None,
+                });
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
                 if let Some(points) = &results.crash_points {

@@ -252,7 +252,7 @@ fn undecided(campaign: &Campaign) -> Vec<String> {
             let directory = run.directory.as_deref().unwrap_or_default();
             let text = format!(
                 "{} {}: {sentence} {directory}",
-                run.verdict.word(),
+                run.verdict.label(run.failure()),
                 name_of_run(&run.system, &run.workload, &run.nemesis, run.seed)
             );
             line(text.trim_end())

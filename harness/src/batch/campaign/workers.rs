@@ -161,6 +161,10 @@ pub async fn run_all(
 fn outcome(row: &RunRow) -> String {
     match row.verdict {
         Outcome::Valid => "valid".to_owned(),
-        verdict => format!("{}: {}", verdict.word(), visible(&row.sentence, 120)),
+        verdict => format!(
+            "{}: {}",
+            verdict.label(row.failure()),
+            visible(&row.sentence, 120)
+        ),
     }
 }

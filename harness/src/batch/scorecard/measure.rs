@@ -197,7 +197,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("history.jsonl"), FILE).unwrap();
         let file = directory.path().join("history.jsonl");
-        let judgement = crate::run::analysis::check_file(
+        let judgement = crate::analysis::check_file(
             &file,
             &Default::default(),
             &Default::default(),

@@ -4,6 +4,7 @@
 //! system and the load, so `--jobs auto` measures it and adds runs while there is spare CPU.
 
 use crate::cli::{JOBS_MAX, Jobs};
+use crate::process::resources::available_memory;
 use nix::sched::sched_getaffinity;
 use nix::unistd::Pid;
 use results::text::{binary, counted};
@@ -41,6 +42,11 @@ impl Capacity {
     pub fn new(jobs: Jobs) -> Capacity {
         let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         Capacity::of_machine(jobs, cpus, available_memory())
+    }
+
+    /// The processors that each run may fill with its stepped rounds.
+    pub fn processors_per_run(&self) -> usize {
+        (self.cpus / self.most).clamp(1, JOBS_MAX)
     }
 
     fn of_machine(jobs: Jobs, cpus: usize, memory_bytes: Option<u64>) -> Capacity {
@@ -146,19 +152,6 @@ impl Ticks {
         let busy = all.saturating_sub(self.idle.saturating_sub(then.idle));
         Some(self.cpus as f64 * busy as f64 / all as f64)
     }
-}
-
-/// The free memory of the machine, or the limit of the container if that is lower.
-fn available_memory() -> Option<u64> {
-    let meminfo = std::fs::read_to_string("/proc/meminfo").ok()?;
-    let line = meminfo
-        .lines()
-        .find_map(|line| line.strip_prefix("MemAvailable:"))?;
-    let kib: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
-    // The file contains `max` if there is no limit.
-    let limit = std::fs::read_to_string("/sys/fs/cgroup/memory.max");
-    let limit = limit.ok().and_then(|limit| limit.trim().parse().ok());
-    Some((kib * 1024).min(limit.unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Executes the runs of a campaign or a scorecard in parallel.
 
 use super::capacity::{self, Capacity};
+use crate::batch::child;
+use crate::process::resources::processors;
 use crate::process::stop::Stop;
 use anyhow::{Context, Result};
 use tokio::task::JoinSet;
@@ -19,6 +21,9 @@ pub trait Jobs {
 /// Executes all runs; after the user stops them, only waits for the runs in progress. Returns the peak number
 /// of parallel runs. Must be called from the main thread; see [`crate::batch::child`].
 pub async fn execute(jobs: &mut impl Jobs, mut capacity: Capacity, stop: &Stop) -> Result<usize> {
+    if capacity.processors_per_run() < processors() {
+        child::limit_clusters(capacity.processors_per_run());
+    }
     let (mut running, mut most) = (JoinSet::new(), 0);
     let mut measurements = interval(capacity::INTERVAL);
     measurements.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -1,7 +1,7 @@
 //! Moves a run of the search into the store, where it becomes a run like any other.
 
 use super::runs::SCHEDULE;
-use crate::run::analysis;
+use crate::analysis;
 use anyhow::Result;
 use results::{Replay, RunDir, Store};
 use std::path::Path;

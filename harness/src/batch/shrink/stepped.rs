@@ -25,6 +25,8 @@ use steps::Fate;
 const SEARCH_SHARE: f64 = 0.25;
 const SHRINK_SHARE: f64 = 0.4;
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
+/// The run also confirms its result. Stopping it at the end of a short budget would lose that result.
+const OVERTIME: Duration = Duration::from_secs(180);
 /// The number of replays that measure how often the result fails.
 const REPLAYS: u32 = 5;
 
@@ -56,7 +58,13 @@ pub async fn shrink(
         ]);
     }
     let (end, directory) = (Instant::now() + setup.budget, setup.scratch.join("steps"));
-    let found = execute(setup.command.for_steps(case, &options), &directory, end, stop).await;
+    let found = execute(
+        setup.command.for_steps(case, &options),
+        &directory,
+        end + OVERTIME,
+        stop,
+    )
+    .await;
     let Some(found) =
         found.filter(|results| results.stepped_finding().is_some() && setup.failure.is_in(results))
     else {
@@ -67,6 +75,17 @@ pub async fn shrink(
     };
     let file = setup.output.join(STEPS_FILE);
     let source = Store::at(&directory).find("latest")?.file(STEPS_FILE);
+    // If the replays needed more steps, the new run has kept the original step file.
+    let steps = |results: &Results| results.steps.as_ref().map(steps::Trace::lead_up);
+    let found = match run.results() {
+        Some(original)
+            if run.step_file().is_some()
+                && steps(&original).is_some_and(|count| Some(count) < steps(&found)) =>
+        {
+            original
+        }
+        _ => found,
+    };
     std::fs::create_dir_all(setup.output)
         .and_then(|()| std::fs::copy(source, &file))
         .with_context(|| format!("cannot write {}", file.display()))?;
@@ -75,7 +94,13 @@ pub async fn shrink(
         .for_steps(case, &[("--schedule", file.display().to_string())]);
     let (mut sample, mut replays) = (Sample::default(), Vec::new());
     while sample.runs < REPLAYS
-        && let Some(results) = execute(argv.clone(), &setup.scratch.join("replays"), end, stop).await
+        && let Some(results) = execute(
+            argv.clone(),
+            &setup.scratch.join("replays"),
+            if sample.runs == 0 { end + OVERTIME } else { end },
+            stop,
+        )
+        .await
     {
         sample.add(setup.failure.is_in(&results));
         replays.push(Replay::new(Some(&results)));

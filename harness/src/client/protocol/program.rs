@@ -197,6 +197,7 @@ impl ProgramConnection {
                 log: &self.log(),
                 epoch: spec.recorder.epoch(),
                 name: &format!("client-{}", self.fault_control.number),
+                tracing: spec.access[&self.node].tracing(),
             },
         )
         .map_err(|error| {

@@ -142,6 +142,7 @@ impl TextCall<'_> {
                 log: &self.spec.dir.join(format!("{}.log", self.client)),
                 epoch: self.spec.recorder.epoch(),
                 name: &format!("client {}", self.client),
+                tracing: self.access().tracing(),
             },
         );
         let cannot_start = |error: std::io::Error| {

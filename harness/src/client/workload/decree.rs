@@ -123,6 +123,11 @@ impl DecreeResults {
         }
     }
 
+    /// For a further cluster. The first cluster has compared its first two rounds already.
+    pub fn skip_first_rounds(&self) {
+        lock(&self.rounds).ended = 2;
+    }
+
     /// Whether a node has returned nothing but one unproposed value in the first round. Only a second round can
     /// tell whether that is a violation, or state from before the run.
     pub fn needs_second_round(&self) -> bool {

@@ -51,7 +51,12 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
     let width = names.max().unwrap_or(0);
     let mut all = check_in_parallel(options, is_quiet, |checked| {
         if is_human {
-            let (verdict, file) = (checked.verdict.word(), line(checked.file));
+            let (verdict, file) = (
+                checked
+                    .verdict
+                    .label(checked.results.as_ref().and_then(Results::failure)),
+                line(checked.file),
+            );
             print(&format!(
                 "{verdict:7}  {file:width$}  {}\n",
                 line(&checked.sentence)

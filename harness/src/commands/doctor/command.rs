@@ -5,7 +5,7 @@ use super::super::{print, refuse};
 use crate::cli::{self, Command, Parsed};
 use crate::plan::{Plan, network};
 use crate::process::{error_text, exit};
-use crate::run::open_files;
+use crate::run::setup::open_files;
 use anyhow::Result;
 use nemesis::availability::Unsupported;
 use results::text::visible;

@@ -7,7 +7,7 @@ use crate::doctor::{self, Report, Target};
 use crate::plan::network::{self, Decision};
 use crate::process::stop::Stop;
 use crate::process::{self, error_text, exit, stdout};
-use crate::run::site;
+use crate::run::setup::site;
 use crate::ui::log;
 use anyhow::{Context, Result};
 use cluster::{Placement, Site};

@@ -16,6 +16,7 @@ use results::{Results, RunDir, RunInfo, Store};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use steps::Script;
 
 /// The smallest case that `harness shrink` has found for a run.
 pub struct Smallest {
@@ -75,6 +76,9 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         Ok(steps) if results.stepped_finding().is_some() => Some((STEPS_FILE, steps)),
         _ => schedule(run, results).map(|faults| ("schedule.json", faults)),
     };
+    let about = schedule
+        .as_ref()
+        .and_then(|(_, text)| Script::from_json(text).ok()?.about);
     if let Some(index) = argv.iter().position(|word| word == "--schedule")
         && let Some((name, text)) = schedule
     {
@@ -118,6 +122,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     let descriptor = std::fs::read_to_string(run.file(DESCRIPTOR)).unwrap_or_default();
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
+        about,
         rate: smallest
             .and_then(|smallest| smallest.rate.clone())
             .or_else(replays),

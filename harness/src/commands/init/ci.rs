@@ -5,6 +5,7 @@
 
 mod campaign;
 mod kubernetes;
+mod regressions;
 
 use super::write_new;
 use crate::cli::{CiServer, InitOptions};
@@ -46,6 +47,7 @@ pub fn job(server: CiServer, options: &InitOptions) -> Result<String> {
     Ok(template
         .replace("{store}", &scalar(&store(&options.run)))
         .replace("{install}", &scalar(&install(options)))
+        .replace("{regressions}", &scalar(&regressions::command(&options.run)))
         .replace("{run}", &run)
         .replace("{nightly}", &nightly))
 }

@@ -12,7 +12,7 @@ use crate::process::stop::Stop;
 use crate::ui::{Format, ci};
 use anyhow::Result;
 use history::History;
-use results::{Results, RunDir, Store};
+use results::{Failure, Outcome, Results, RunDir, Store};
 use std::collections::HashSet;
 use std::fmt::Write;
 
@@ -27,7 +27,7 @@ pub fn series(options: &TestOptions, seed: Option<u64>) -> Result<u8> {
     };
     child::block_on(async |stop| {
         let mut tally = Tally::default();
-        let mut runs = Vec::new();
+        let (mut runs, mut has_failure) = (Vec::new(), false);
         let mut crashes = Crashes::default();
         let mut reports = CiReports::new(options);
         while rules.should_continue(&tally) && stop.requested().is_none() {
@@ -39,8 +39,10 @@ pub fn series(options: &TestOptions, seed: Option<u64>) -> Result<u8> {
                 break;
             }
             tally.add(code);
-            runs.push((seed, code));
-            if let Some(results) = (code != 0).then(|| newest(options, seed)).flatten() {
+            let results = (code != 0).then(|| newest(options, seed)).flatten();
+            runs.push((seed, code, results.as_ref().and_then(Results::failure)));
+            has_failure |= code == exit::UNKNOWN && results.as_ref().is_none_or(|it| it.failure().is_some());
+            if let Some(results) = results {
                 crashes.add(&results.crashes);
             }
             reports.add(seed);
@@ -49,7 +51,8 @@ pub fn series(options: &TestOptions, seed: Option<u64>) -> Result<u8> {
         if options.format == Format::Human {
             super::super::print(&summary(&runs, &tally, &crashes));
         }
-        Ok(exit::or_stopped(tally.exit_code(), stop.requested()))
+        let code = exit::or_stopped(tally.exit_code(), stop.requested());
+        Ok(super::excuse_unknown(options, code, has_failure))
     })
 }
 
@@ -123,11 +126,11 @@ impl CiReports {
 }
 
 /// Formats the final table: the seed and verdict of each run, the totals, and the distinct crashes.
-fn summary(runs: &[(u64, u8)], tally: &Tally, crashes: &Crashes) -> String {
-    let word = |code: u8| match code {
+fn summary(runs: &[(u64, u8, Option<Failure>)], tally: &Tally, crashes: &Crashes) -> String {
+    let word = |code: u8, failure| match code {
         0 => "VALID",
         exit::INVALID => "INVALID",
-        exit::UNKNOWN => "UNKNOWN",
+        exit::UNKNOWN => Outcome::Unknown.label(failure),
         _ => "ERROR",
     };
     let mut text = String::new();
@@ -136,8 +139,8 @@ fn summary(runs: &[(u64, u8)], tally: &Tally, crashes: &Crashes) -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(text, " the first {hidden} are listed by harness list runs");
     }
-    for (seed, code) in &runs[hidden..] {
-        let _ = writeln!(text, " seed {seed:<20} {}", word(*code));
+    for (seed, code, failure) in &runs[hidden..] {
+        let _ = writeln!(text, " seed {seed:<20} {}", word(*code, *failure));
     }
     let runs = results::text::counted(runs.len(), "run");
     let crashes = crashes.summary(tally.total());
@@ -152,15 +155,15 @@ mod tests {
     #[test]
     fn the_summary_has_a_row_for_each_run_and_the_totals() {
         let mut tally = Tally::default();
-        let runs = [(7, 0), (8, 255), (9, 1)];
-        runs.iter().for_each(|(_, code)| tally.add(*code));
+        let runs = [(7, 0, None), (8, 255, None), (9, 1, None)];
+        runs.iter().for_each(|(_, code, _)| tally.add(*code));
         let text = summary(&runs, &tally, &Crashes::default());
         assert!(text.contains(" seed 9                    INVALID\n"), "{text}");
         assert!(
             text.contains(" 3 runs: valid 1  invalid 1  unknown 0  error 1\n"),
             "{text}"
         );
-        let many: Vec<(u64, u8)> = (0..40).map(|seed| (seed, 0)).collect();
+        let many: Vec<_> = (0..40).map(|seed| (seed, 0, None)).collect();
         assert!(
             summary(&many, &tally, &Crashes::default())
                 .contains("the first 10 are listed by harness list runs")

@@ -27,7 +27,8 @@ pub struct Calls<'a> {
     /// The options of the clients outside stepped rounds.
     spec: &'a ClientSpec,
     update: &'static str,
-    idle: Vec<Client>,
+    /// Between two rounds, these are all clients.
+    pub idle: Vec<Client>,
     /// The numbers of the clients that have talked to the current nodes.
     used: Vec<u64>,
     /// False for a client program that gets ready only with the help of the nodes, and so needs further steps.
@@ -113,6 +114,7 @@ impl<'a> Calls<'a> {
         self.idle = self.idle.drain(..).map(renewed).collect::<Result<_>>()?;
         // A replay gives each call to the same client.
         self.idle.sort_by_key(Client::number);
+        cluster::ensure_dir(&spec.dir)?;
         for path in spec
             .dir
             .read_dir()

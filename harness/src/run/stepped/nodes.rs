@@ -1,22 +1,22 @@
 //! The nodes during stepped rounds: their processes, held messages, stopped clocks and output.
 
 mod backoff;
+mod output;
+mod start;
 mod wait;
 
 use super::content::Contents;
 use super::spinning::Spinners;
 use crate::client::Framing;
-use anyhow::{Result, bail};
+use crate::run::stepped::interruption::{Interruption, Stepped};
 use backoff::Backoff;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
-use cluster::{
-    Backend, Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks,
-};
+use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks};
 use disk::{Aim, LossPolicy};
 use history::exit::NodeExit;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
-use steps::{Crash, LogLine};
+use steps::{Conditions, Crash};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -24,47 +24,11 @@ use tokio::sync::mpsc::UnboundedReceiver;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
-/// The pause between two tests for idle nodes during a start.
-const START_POLL_PAUSE: Duration = Duration::from_millis(2);
-/// The time that a readiness probe may be late.
-const START_MARGIN: Duration = Duration::from_millis(20);
-/// On a busy machine, one readiness probe follows another, and the harness is never idle. A start then counts as stuck
-/// once the nodes alone have been idle after this many periods between probes.
-const STUCK_PERIODS: u32 = 10;
-/// The periods between readiness probes for which a cold start holds the messages.
-const HELD_START_PERIODS: u32 = 2;
-/// The most time that passes at once for a node that sleeps before it is ready.
-const START_SLEEP_MAX: Duration = Duration::from_secs(1);
-/// The limit to which the pauses of a silent start grow. A hook may sleep in true time for hundreds of pauses.
-const START_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// After their start, the nodes get this many periods without faults to connect and to elect a leader.
 const WARM_UP_PERIODS: u32 = 10;
 const WARM_UP_MIN: Duration = Duration::from_secs(1);
 /// The most exchanges of messages in one period.
 const WARM_UP_EXCHANGES_MAX: usize = 20;
-/// A step keeps this many lines from the beginning and from the end of a node's output. A stack trace may end with its cause.
-const FIRST_LOG_LINES: usize = 15;
-const LAST_LOG_LINES: usize = 5;
-
-/// A node stays busy, or does not restart. The round cannot go on, but other rounds may be possible.
-#[derive(Debug)]
-pub struct Stuck(pub String);
-
-impl std::fmt::Display for Stuck {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-/// A start has not ended by [`Nodes::start_deadline`].
-#[derive(Debug)]
-pub struct SlowStart;
-
-impl std::fmt::Display for SlowStart {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("their start with stopped clocks takes too long")
-    }
-}
 
 pub struct Nodes<'a> {
     cluster: &'a Cluster,
@@ -74,6 +38,10 @@ pub struct Nodes<'a> {
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
     logs: Vec<UnboundedReceiver<LogMatch>>,
+    /// The size of the output in this round.
+    logged_bytes: usize,
+    /// The Unix time at which the round began.
+    pub wall_time_s: u32,
     /// All that each node has written to stderr in the last step.
     pub errors: Vec<Vec<String>>,
     /// Whether the messages before the first step stay held.
@@ -88,7 +56,7 @@ pub struct Nodes<'a> {
 
 impl<'a> Nodes<'a> {
     /// Kills the nodes, holds their network and stops their clocks.
-    pub fn new(cluster: &'a Cluster, framing: &'a Framing) -> Result<Nodes<'a>> {
+    pub fn new(cluster: &'a Cluster, framing: &'a Framing) -> anyhow::Result<Nodes<'a>> {
         Handle::current().block_on(cluster.reset())?;
         let any_line = LinePattern::new(r"\S").expect("the pattern is valid");
         let follow = |node: &String| cluster.follow_log(node, any_line.clone());
@@ -101,6 +69,8 @@ impl<'a> Nodes<'a> {
             holds_early_messages: false,
             start_deadline: None,
             is_cold: false,
+            logged_bytes: 0,
+            wall_time_s: 0,
             errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
             spinners: RefCell::new(Spinners::new(cluster.nodes())),
@@ -108,46 +78,39 @@ impl<'a> Nodes<'a> {
         })
     }
 
-    /// The directory of the run.
-    pub fn directory(&self) -> &std::path::Path {
-        self.cluster.directory()
-    }
-
-    /// Whether some nodes start after others, as nodes that join a first node do.
-    pub fn have_start_order(&self) -> bool {
-        self.cluster.start_groups().len() > 1
-    }
-
     pub fn are_up(&self) -> bool {
         (0..self.logs.len()).all(|node| self.is_up(node))
     }
 
-    fn is_up(&self, node: usize) -> bool {
+    pub fn is_up(&self, node: usize) -> bool {
         self.cluster.state(&self.cluster.nodes()[node]) == NodeState::Up
     }
 
     /// Kills all nodes, and deletes their data and messages. The seed determines the random bytes of later starts.
-    pub fn reset(&mut self, seed: u64) -> Result<()> {
+    pub fn reset(&mut self, seed: u64, conditions: Conditions) -> Stepped {
         Handle::current().block_on(self.cluster.reset())?;
-        self.cluster.check_recording()?;
+        self.cluster.check_view()?;
         self.network.clear();
         self.contents.take();
         (0..self.logs.len()).for_each(|node| self.spinners.get_mut().forget(node));
-        self.clocks.begin_round(seed);
+        self.logged_bytes = 0;
+        self.wall_time_s = self.clocks.begin_round(seed, conditions.wall_time_s);
+        self.clocks.use_one_processor(conditions.one_processor);
         Ok(())
     }
 
     /// Starts all nodes. Unless the round `is_cold`, they then run without faults for a moment.
-    pub fn start_all(&mut self, is_cold: bool) -> Result<()> {
+    pub fn start_all(&mut self, is_cold: bool) -> Stepped {
         (self.holds_early_messages, self.is_cold) = (false, is_cold);
-        self.start(self.cluster.start_all(), None)??;
+        self.start(self.cluster.start_all(), None)?
+            .map_err(|error| Interruption::FailedStart(error.to_string()))?;
         self.start_standbys()?;
         if is_cold { self.settle() } else { self.warm_up() }
     }
 
     /// Starts the nodes that propose at their start and also vote, for now without a proposal. Otherwise the
     /// first proposal would find no quorum. A proposal replaces the process, so no message may arrive before the steps.
-    fn start_standbys(&mut self) -> Result<()> {
+    fn start_standbys(&mut self) -> Stepped {
         let cluster = self.cluster;
         let is_standby = |(node, name): &(usize, &String)| {
             cluster.starts_with_proposal(name) && !self.runs_only_to_propose(*node)
@@ -160,9 +123,9 @@ impl<'a> Nodes<'a> {
         self.holds_early_messages = true;
         let starts = self.start(cluster.start_together(&standbys), None)?;
         match starts.iter().find(|(_, start)| start.is_err()) {
-            Some((name, _)) => bail!(
+            Some((name, _)) => Err(Interruption::FailedStart(format!(
                 "{name} does not start without a proposal; if it is no acceptor, give it a role with `votes = false`"
-            ),
+            ))),
             None => Ok(()),
         }
     }
@@ -178,7 +141,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lets time pass, and delivers all messages.
-    pub fn warm_up(&mut self) -> Result<()> {
+    pub fn warm_up(&mut self) -> Stepped {
         let failover = self.cluster.system().failover.map(|failover| failover.0);
         let period = failover.unwrap_or_default().max(WARM_UP_MIN) / WARM_UP_PERIODS;
         let mut is_busy = self.deliver_all()?;
@@ -195,7 +158,7 @@ impl<'a> Nodes<'a> {
     }
 
     /// Delivers the new messages, and the messages that they cause. Returns whether the nodes are still busy.
-    fn deliver_all(&mut self) -> Result<bool> {
+    fn deliver_all(&mut self) -> Stepped<bool> {
         for _ in 0..WARM_UP_EXCHANGES_MAX {
             self.settle()?;
             if !self.deliver_new() {
@@ -234,74 +197,16 @@ impl<'a> Nodes<'a> {
         !sent.is_empty()
     }
 
-    /// Waits for the start of one node, or of all nodes. A start of all nodes may also need their messages. In a
-    /// cold round, the messages arrive only if the nodes do not get ready without them.
-    ///
-    /// A node may sleep before it is ready. So time passes whenever everything has been idle for longer than the pause
-    /// between two readiness probes. The amount does not depend on the speed of the machine, so a replay repeats it.
-    /// The pauses grow only while no message arrives. Followers would otherwise time out in every pause, and a hook
-    /// would never find a leader.
-    fn start<T>(&mut self, start: impl Future<Output = T>, node: Option<usize>) -> Result<T> {
-        let starting = node.map_or(0..self.logs.len(), |node| node..node + 1);
-        let period = self.cluster.system().node.ready.stepped_interval + START_MARGIN;
-        let (mut idle, mut passed, mut silence) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
-        let (mut last_check, mut idle_periods) = (Instant::now(), 0);
-        let mut start = std::pin::pin!(start);
-        Handle::current().block_on(async {
-            loop {
-                if let Ok(started) = tokio::time::timeout(START_POLL_PAUSE, &mut start).await {
-                    return Ok(started);
-                }
-                if self
-                    .start_deadline
-                    .is_some_and(|deadline| Instant::now() > deadline)
-                {
-                    bail!(SlowStart);
-                }
-                if self.cluster.is_harness_idle() {
-                    self.check_sources()?;
-                    idle += START_POLL_PAUSE;
-                    if node.is_none() {
-                        self.network.release_control();
-                        let delivers = !self.is_cold || passed >= HELD_START_PERIODS * period;
-                        if delivers && self.deliver_new() {
-                            silence = Duration::ZERO;
-                        }
-                    }
-                }
-                if last_check.elapsed() > period {
-                    let are_idle = starting
-                        .clone()
-                        .all(|node| self.cluster.is_idle(node) || self.is_up(node));
-                    self.check_sources()?;
-                    (last_check, idle_periods) = (Instant::now(), idle_periods + u32::from(are_idle));
-                }
-                if idle > period || idle_periods == STUCK_PERIODS {
-                    let timer = starting
-                        .clone()
-                        .filter_map(|node| self.clocks.next_timer(node))
-                        .min();
-                    let sleep = timer.unwrap_or_default().min(4 * passed).min(START_SLEEP_MAX);
-                    let pause = period.max((silence / 4).min(START_PAUSE_MAX)).max(sleep);
-                    idle_periods = 0;
-                    (idle, passed, silence) = (Duration::ZERO, passed + pause, silence + pause);
-                    self.advance(pause);
-                    self.clocks.wake(starting.clone());
-                }
-            }
-        })
-    }
-
     /// Waits until no node and no client can make progress.
     ///
     /// # Errors
     /// If a node stays busy.
-    pub fn settle(&self) -> Result<()> {
+    pub fn settle(&self) -> Stepped {
         self.settle_with(|| Ok(()))
     }
 
     /// Like [`Nodes::settle`], and calls `help` whenever the nodes are found busy.
-    fn settle_with(&self, help: impl Fn() -> Result<()>) -> Result<()> {
+    fn settle_with(&self, help: impl Fn() -> Stepped) -> Stepped {
         let (start, mut backoff) = (Instant::now(), Backoff::new(&self.clocks));
         self.network.begin_exchange();
         loop {
@@ -326,19 +231,21 @@ impl<'a> Nodes<'a> {
                 let busy = names.find(|(node, _)| !self.cluster.is_idle(*node));
                 let name = busy.map_or("a client or a node", |(_, name)| name);
                 let seconds = IDLE_TIMEOUT.as_secs();
-                bail!(Stuck(format!(
+                return Err(Interruption::Stuck(format!(
                     "{name} was still busy after {seconds} s without input"
                 )));
             }
         }
     }
 
-    /// Fails if a node waits for a time that cannot be stopped, or to change a file that no reset could restore.
-    fn check_sources(&self) -> Result<()> {
-        self.cluster.check_recording()?;
+    /// Fails if a node waits for a time that cannot be stopped, or the private view holds a call.
+    fn check_sources(&self) -> Stepped {
+        self.cluster.check_view()?;
         for (node, name) in self.cluster.nodes().iter().enumerate() {
             if let Some(source) = self.clocks.unserved_source(node) {
-                bail!("{name} uses {source}, whose time cannot be stopped (`harness docs rounds`)");
+                return Err(Interruption::Failed(format!(
+                    "{name} uses {source}, whose time cannot be stopped (`harness docs steps`)"
+                )));
             }
         }
         Ok(())
@@ -351,7 +258,8 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lets about a millisecond pass, because programs may use the time as a ballot.
-    pub fn begin_step(&mut self) -> Result<()> {
+    pub fn begin_step(&mut self) -> Stepped {
+        self.cluster.node_files().begin_work();
         self.elapsed += Duration::from_millis(1);
         if self.clocks.advance_to_next_millisecond() {
             self.settle()?;
@@ -360,20 +268,22 @@ impl<'a> Nodes<'a> {
     }
 
     /// Moves all clocks, without firing a timeout.
-    pub fn skip_time(&mut self, time: Duration) -> Result<()> {
+    pub fn skip_time(&mut self, time: Duration) -> Stepped {
         self.clocks.advance(time);
         self.settle()
     }
 
     /// Freezes a node's disk before its next sync, until the result is dropped.
-    pub fn freeze_before_sync(&self, node: usize) -> Result<Box<dyn NodeBreakpoint>> {
+    pub fn freeze_before_sync(&self, node: usize) -> Stepped<Box<dyn NodeBreakpoint>> {
+        self.cluster.node_files().end_work();
         let disk = self.cluster.disk(&self.cluster.nodes()[node])?;
         Ok(disk.aim(Aim::before_any_sync())?)
     }
 
     /// Stops a node, and ends its connections. A node that has exited by itself stays as it is.
-    pub fn crash(&mut self, node: usize, kind: Crash) -> Result<()> {
+    pub fn crash(&mut self, node: usize, kind: Crash) -> Stepped {
         let (cluster, name) = (self.cluster, &self.cluster.nodes()[node]);
+        cluster.node_files().end_work();
         if cluster.state(name) == NodeState::Up {
             Handle::current().block_on(async {
                 match kind {
@@ -389,18 +299,23 @@ impl<'a> Nodes<'a> {
     }
 
     /// Starts a node that is down. If the node exits instead, even with the help of its peers, returns its status.
-    pub fn restart(&mut self, node: usize) -> Result<Option<String>> {
+    pub fn restart(&mut self, node: usize) -> Stepped<Option<String>> {
         let (cluster, name) = (self.cluster, &self.cluster.nodes()[node]);
+        cluster.node_files().end_work();
         self.advance(RESTART_TIME);
         let Err(error) = self.start(cluster.start(name), Some(node))? else {
             return Ok(None);
         };
         let text = error.to_string();
-        // A held connection of the last process can occupy the port.
+        // A held connection of the last process can occupy a port, also one that the descriptor does not list.
+        let is_blocked = ["address already in use", "eaddrinuse"]
+            .iter()
+            .any(|it| text.to_lowercase().contains(it))
+            || text.contains("in use") && cluster.has_occupied_port(node);
         if let StartError::Exited {
             companion, status, ..
         } = error
-            && !text.to_lowercase().contains("already in use")
+            && !is_blocked
         {
             let may_need_peers = self.network.has_sent(node);
             if !may_need_peers || self.exits_despite_peers(node)? {
@@ -415,13 +330,13 @@ impl<'a> Nodes<'a> {
             }
         }
         let reason = text.lines().next().unwrap_or_default();
-        bail!(Stuck(format!(
+        Err(Interruption::Stuck(format!(
             "a restart failed while the messages were held: {reason}"
         )))
     }
 
     /// Starts a node again, while all new messages arrive and all timers fire.
-    fn exits_despite_peers(&mut self, node: usize) -> Result<bool> {
+    fn exits_despite_peers(&mut self, node: usize) -> Stepped<bool> {
         let (cluster, was_cold) = (self.cluster, std::mem::take(&mut self.is_cold));
         self.network.clear();
         self.warm_up()?;
@@ -447,29 +362,6 @@ impl<'a> Nodes<'a> {
 
     pub fn take_elapsed(&mut self) -> Duration {
         std::mem::take(&mut self.elapsed)
-    }
-
-    /// The first and the last lines of each node's output since the last call.
-    pub fn take_log(&mut self) -> Vec<LogLine> {
-        let mut lines = Vec::new();
-        let is_maelstrom = self.cluster.network().backend() == Backend::Messages;
-        for (node, log) in self.logs.iter_mut().enumerate() {
-            let mut new: Vec<LogMatch> = std::iter::from_fn(|| log.try_recv().ok()).collect();
-            // The stdout of a Maelstrom node has its messages.
-            new.retain(|line| !is_maelstrom || line.stream != cluster::LogStream::Stdout);
-            let errors = new
-                .iter()
-                .filter(|line| line.stream != cluster::LogStream::Stdout);
-            self.errors[node] = errors.map(|line| line.line.clone()).collect();
-            if new.len() > FIRST_LOG_LINES + LAST_LOG_LINES {
-                new.drain(FIRST_LOG_LINES..new.len() - LAST_LOG_LINES);
-            }
-            lines.extend(new.into_iter().map(|line| LogLine {
-                node,
-                text: protocols::secret::mask(&line.line).into_owned(),
-            }));
-        }
-        lines
     }
 }
 

@@ -1,36 +1,20 @@
 //! Decides after each step whether the round has a violation or a crash. `steps` decides about stalls.
 
-use super::nodes::Stuck;
+use super::round::{Rules, Violation};
+use crate::analysis::CheckSettings;
 use crate::client::ClientSpec;
 use crate::plan::{Mode, Plan};
-use crate::run::analysis::CheckSettings;
-use anyhow::{Result, bail};
+use crate::run::stepped::interruption::{Interruption, Stepped};
 use evidence::crashes;
 use history::exit::{Ending, NodeExit};
 use results::document::crash_signature;
 use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
-/// A node has exited before any message could reach it. It may have given up joining its cluster.
-#[derive(Debug)]
-pub struct EarlyExit;
-
-impl std::fmt::Display for EarlyExit {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("a node exited before it had got a message")
-    }
-}
-
 pub struct Oracle<'a> {
     plan: &'a Plan,
     spec: &'a ClientSpec,
-    /// Whether an exit ends its round. Once a crash is known, the rounds look for wrong answers despite further exits.
-    pub reports_exits: bool,
-    /// Whether an exit after the reset of a connection is no finding, because no requested fault breaks connections.
-    pub excuses_resets: bool,
-    /// Whether an exit before the node's first message is an [`EarlyExit`].
-    pub excuses_early_exits: bool,
-    /// The offset of the key and the code of the first violation. Repetitions of its round look only for this bug.
-    violation: Option<(u64, &'static str)>,
+    /// The violation of this round, or of the round that it is a variant of. No other violation counts.
+    pub violation: Option<Violation>,
 }
 
 impl<'a> Oracle<'a> {
@@ -39,9 +23,6 @@ impl<'a> Oracle<'a> {
         Oracle {
             plan,
             spec,
-            reports_exits: true,
-            excuses_resets: false,
-            excuses_early_exits: false,
             violation: None,
         }
     }
@@ -50,16 +31,18 @@ impl<'a> Oracle<'a> {
     ///
     /// # Errors
     /// If a node has exited during the start.
-    pub fn begin_round(&self) -> Result<()> {
+    pub fn begin_round(&self) -> Stepped {
         self.spec.recorder.restart_excerpt(true);
         match self.spec.recorder.take_exits().first() {
-            Some((node, status)) => bail!("{node} exited before the first step: {status}"),
+            Some((node, status)) => Err(Interruption::FailedStart(format!(
+                "{node} exited before the first step: {status}"
+            ))),
             None => Ok(()),
         }
     }
 
     /// Adds the finding of the last step to the trace. `errors` has each node's stderr in that step.
-    pub fn judge(&mut self, trace: &mut Trace, errors: &[Vec<String>]) -> Result<()> {
+    pub fn judge(&mut self, rules: Rules, trace: &mut Trace, errors: &[Vec<String>]) -> Stepped {
         self.check_calls(trace)?;
         for (name, status) in self.spec.recorder.take_exits() {
             let node = trace
@@ -71,14 +54,14 @@ impl<'a> Oracle<'a> {
             if is_departure(trace, node, &ending, &errors[node]) {
                 continue;
             }
-            if self.excuses_early_exits && is_early(trace, node) {
-                bail!(EarlyExit);
+            if rules.excuses_early_exits && is_early(trace, node) {
+                return Err(Interruption::EarlyExit);
             }
-            if self.excuses_resets && trace.resets().any(|it| [it.from, it.to].contains(&node)) {
-                bail!(Stuck(format!("{name} exited: {status}")));
+            if rules.excuses_resets && trace.resets().any(|it| [it.from, it.to].contains(&node)) {
+                return Err(Interruption::Stuck(format!("{name} exited: {status}")));
             }
             let counts = self.plan.config.evidence.counts(crashes::RULE) || crashes::is_bug(&ending);
-            if counts && self.reports_exits && !trace.has_finding() {
+            if counts && !rules.tolerates_exits && !trace.has_finding() {
                 let signature = crash_signature(&status, &errors[node]);
                 trace.exit = Some(Exit {
                     node,
@@ -92,7 +75,7 @@ impl<'a> Oracle<'a> {
     }
 
     /// Checks the keys that have had a response in the last step, as the final check will.
-    fn check_calls(&mut self, trace: &mut Trace) -> Result<()> {
+    fn check_calls(&mut self, trace: &mut Trace) -> anyhow::Result<()> {
         if let Some(decrees) = self
             .spec
             .decrees
@@ -108,9 +91,11 @@ impl<'a> Oracle<'a> {
             .calls
             .iter()
             .filter(|call| call.ended == Some(trace.steps.len() - 1) && call.outcome != Outcome::Info);
-        let offsets = ended
-            .map(|call| call.key)
-            .filter(|offset| self.violation.is_none_or(|(known, _)| known == *offset));
+        let offsets = ended.map(|call| call.key).filter(|offset| {
+            self.violation
+                .as_ref()
+                .is_none_or(|known| known.key_offset == *offset)
+        });
         let keys = Vec::from_iter(offsets.map(|offset| trace.key + offset));
         if keys.is_empty() || trace.is_violation {
             return Ok(());
@@ -126,9 +111,12 @@ impl<'a> Oracle<'a> {
         let key = history.keys[first.key as usize]
             .as_integer()
             .expect("the keys are numbers");
-        let (offset, code) = *self.violation.get_or_insert((key as u64 - trace.key, first.code));
-        if checker::is_same_bug(code, first.code) {
-            (trace.is_violation, trace.violated_key) = (true, offset);
+        let known = self.violation.get_or_insert_with(|| Violation {
+            key_offset: key as u64 - trace.key,
+            code: first.code.to_owned(),
+        });
+        if checker::is_same_bug(&known.code, first.code) {
+            (trace.is_violation, trace.violated_key) = (true, known.key_offset);
         }
         Ok(())
     }

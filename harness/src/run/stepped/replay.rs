@@ -1,93 +1,154 @@
-//! Plays a step file. The order of a program's threads can make an execution differ from the file although the bug is still
-//! there, so an execution that differs is tried again.
+//! Plays a step file. The order of a program's threads can hide a bug that is still there, so the file passes only after as
+//! many executions as its recorded reliability needs.
 
-use super::SteppedRounds;
+use super::budget::REPETITION_TIME;
+use super::interruption::Stepped;
+use super::round::{Found, Purpose, RoundSetup, Rules};
+use super::setbacks::Setbacks;
 use super::stepper::ClusterStepper;
-use crate::plan::Mode;
+use super::{SteppedRounds, stored};
+use results::text::counted;
 use std::time::{Duration, Instant};
-use steps::{MISFIT_NOTE, Options, Script, Stepper, Trace, conclude};
+use steps::{
+    MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Trace, UNRELIABLE_NOTE, WholeTrace, conclude,
+};
 
-const TRIES_MAX: usize = 3;
-/// No further try begins after this time.
-const TRIES_TIME: Duration = Duration::from_secs(30);
+/// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
+const USUAL_TRIES: usize = 10;
 
 /// One execution of a step file.
 struct Execution {
     trace: Trace,
-    /// The number of the first step that differed from the file.
-    differing_step: Option<usize>,
+    replayed: Replayed,
     misfit: Option<String>,
 }
 
-impl Execution {
-    fn is_conclusive(&self) -> bool {
-        self.trace.has_finding() || self.differing_step.is_none()
+impl SteppedRounds<'_> {
+    /// Returns the round with a finding. Without a finding, stores the round that has followed the file furthest.
+    pub(super) fn replay(&self, stepper: &mut ClusterStepper<'_>, script: &Script) -> Stepped<Option<Found>> {
+        self.progress.phase("steps", None);
+        let mut rules = Rules {
+            starts_cold: script.starts_cold(),
+            conditions: script.conditions,
+            ..Rules::default()
+        };
+        let mut setbacks = Setbacks::new(rules, false, self.cluster.view());
+        let (start, mut rounds, mut passes, mut may_need_race) = (Instant::now(), 0, Vec::new(), false);
+        while self.needs_try(script, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
+            // A file from a round in which timers raced with input may need the input to win.
+            rules.conditions.timers_first = !may_need_race;
+            let setup = RoundSetup {
+                purpose: Purpose::Replay,
+                rules,
+                key: self.stepping.key(rounds + 1),
+                // The steps of a file without a seed may need luck, which each replay should try anew.
+                seed: script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
+                deadline: None,
+            };
+            // Recorded steps need no conclusion to fail, and its finding would have a longer trace.
+            let concludes = script
+                .reliability
+                .and_then(Reliability::passes_needed)
+                .is_none_or(|needed| passes.len() + 1 >= needed as usize);
+            let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, concludes));
+            let next = setbacks.after(&round);
+            rounds += u64::from(!round.lines.is_empty());
+            may_need_race |=
+                execution.is_some() && round.has_fired_timers_first && !script.conditions.timers_first;
+            self.spec.recorder.append(round.lines);
+            match (execution, round.found, next) {
+                (Some(execution), Some(found), _) => {
+                    stored::save_files(self.cluster, self.directory, stored::FOUND);
+                    return Ok(Some(Found {
+                        round: WholeTrace(execution.trace),
+                        ..found
+                    }));
+                }
+                (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
+                (_, _, Err(obstacle)) => {
+                    tracing::warn!("cannot try the step file again: {obstacle}");
+                    break;
+                }
+                (Some(execution), ..) if round.interruption.is_none() => passes.push(execution),
+                _ => {}
+            }
+        }
+        self.record_passes(script, passes).map(|()| None)
+    }
+
+    fn needs_try(
+        &self,
+        script: &Script,
+        passes: &[Execution],
+        may_need_race: bool,
+        elapsed: Duration,
+    ) -> bool {
+        let Some(last) = passes.last() else {
+            return true;
+        };
+        if let Some(needed) = script.reliability.and_then(Reliability::passes_needed) {
+            return passes.len() < needed as usize
+                && (passes.len() < USUAL_TRIES || elapsed < self.plan.config.time_limit);
+        }
+        let is_conclusive = last.replayed.is_exact() && script.reliability.is_none() && !may_need_race;
+        !is_conclusive && passes.len() < USUAL_TRIES && elapsed < REPETITION_TIME
+    }
+
+    fn record_passes(&self, script: &Script, passes: Vec<Execution>) -> Stepped {
+        let (count, recorder) = (passes.len(), &self.spec.recorder);
+        let followed = |it: &Execution| {
+            (
+                it.replayed.is_exact(),
+                it.replayed.first_difference().map_or(usize::MAX, |it| it.step),
+            )
+        };
+        let Some(mut best) = passes.into_iter().rev().max_by_key(followed) else {
+            return Ok(());
+        };
+        let passed = format!("{} passed", counted(count, "replay"));
+        let record = script
+            .reliability
+            .map(|it| format!("with the bug, {} of {} failed", it.failed, it.replays));
+        if let Some(misfit) = &best.misfit {
+            recorder.note_extension(MISFIT_NOTE, misfit);
+        } else if let Some((rate, record)) = script.reliability.zip(record) {
+            match rate.passes_needed() {
+                Some(needed) if count >= needed as usize => {
+                    best.trace.comparison =
+                        Some(format!("{} {passed}; {record}.", best.replayed.comparison()));
+                }
+                Some(needed) => recorder.note_extension(
+                    UNRELIABLE_NOTE,
+                    &format!("{passed}, but {needed} are needed ({record})"),
+                ),
+                None => recorder.note_extension(UNRELIABLE_NOTE, &format!("{passed}, but even {record}")),
+            }
+        } else if count > 1 {
+            best.trace.comparison = Some(format!("{} {passed}.", best.replayed.comparison()));
+        }
+        Ok(stored::save_trace(&best.trace, self.plan, self.directory)?)
     }
 }
 
-impl SteppedRounds<'_> {
-    /// Returns the round with a finding, or else the round that has followed the file furthest.
-    pub(super) fn replay(
-        &self,
-        stepper: &mut ClusterStepper<'_>,
-        options: &Options,
-        script: &Script,
-    ) -> Option<Trace> {
-        self.progress.phase("steps", None);
-        let start = Instant::now();
-        let mut best = self.execute(stepper, options, script)?;
-        for _ in 1..TRIES_MAX {
-            // Without keys, state that has survived a reset would look like a violation.
-            if best.is_conclusive() || self.plan.mode == Mode::Rounds || start.elapsed() > TRIES_TIME {
-                break;
-            }
-            match self.execute(stepper, options, script) {
-                Some(next) if next.is_conclusive() || next.differing_step > best.differing_step => {
-                    best = next
-                }
-                Some(_) => {}
-                None => {
-                    if let Some(obstacle) = stepper.take_obstacle() {
-                        tracing::warn!("cannot try the step file again: {obstacle:#}");
-                    }
-                    break;
-                }
-            }
-        }
-        if let Some(misfit) = &best.misfit {
-            self.spec.recorder.note_extension(MISFIT_NOTE, misfit);
-        }
-        Some(best.trace)
+/// `None` if the round was interrupted, or only the next round can be judged.
+fn execute(stepper: &mut ClusterStepper<'_>, script: &Script, concludes: bool) -> Option<Execution> {
+    let (replayed, options) = (steps::replay(script, stepper).ok()?, stepper.options().clone());
+    if stepper.needs_second_round() {
+        return None;
     }
-
-    fn execute(
-        &self,
-        stepper: &mut ClusterStepper<'_>,
-        options: &Options,
-        script: &Script,
-    ) -> Option<Execution> {
-        let mut replayed = steps::replay(script, stepper).ok()?;
-        if self.needs_second_round() {
-            replayed = steps::replay(script, stepper).ok()?;
+    let (mut trace, mut misfit) = (stepper.trace().clone(), None);
+    if !trace.has_finding() && (concludes || replayed.misfit(script, &trace).is_some()) {
+        conclude(stepper, &options).ok()?;
+        if stepper.trace().has_finding() {
+            trace = stepper.trace().clone();
+        } else {
+            misfit = replayed.misfit(script, stepper.trace());
         }
-        let (mut trace, mut misfit) = (stepper.trace().clone(), None);
-        if !trace.has_finding() {
-            conclude(stepper, options).ok()?;
-            if stepper.trace().has_finding() {
-                trace = stepper.trace().clone();
-            } else {
-                misfit = replayed.misfit(script, stepper.trace());
-            }
-        }
-        let difference = replayed.first_difference();
-        trace.comparison = Some(match difference {
-            Some(difference) => format!("The execution differed from the step file. {difference}"),
-            None => "Every step happened as in the step file.".to_owned(),
-        });
-        Some(Execution {
-            trace,
-            differing_step: difference.map(|it| it.step),
-            misfit,
-        })
     }
+    trace.comparison = Some(replayed.comparison());
+    Some(Execution {
+        trace,
+        replayed,
+        misfit,
+    })
 }

@@ -1,125 +1,158 @@
-//! Lets the search play one round after another on the real nodes.
+//! Lets the search play rounds until its budget ends: on the first cluster, or in `parallel` on the workers.
 
-use super::calls::Calls;
-use super::nodes::Nodes;
+mod parallel;
+
+use super::budget::{Budget, SearchState};
+use super::interruption::Interruption;
+use super::round::{Found, PlayedRound, Purpose, RoundSetup, Rules};
 use super::setbacks::Setbacks;
 use super::stepper::ClusterStepper;
-use crate::plan::{Plan, stepping};
-use crate::recorder::Recorder;
-use crate::run::clients;
-use anyhow::{Context, Result};
-use cluster::Cluster;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-use steps::{Finding, Search, SearchReport, Stepper, Trace};
-use tokio::sync::watch;
+use super::stored;
+use super::workers::Workers;
+use crate::plan::stepping;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use results::RunDir;
+use std::time::Duration;
+use steps::{Conditions, Finding, Search, SearchReport, Stepper};
 
-/// The time by which the last round of a search may exceed its limit.
-pub const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
-/// The time in which a trial plays plans. It goes on for longer only to recognise the protocol.
-const TRIAL_TIME: Duration = Duration::from_secs(3);
+/// The first cluster plays these rounds alone. They show how the nodes start, what they build, how much memory they need,
+/// and whether they remember an earlier round.
+const FIRST_ROUNDS: u64 = 2;
+
+/// Whether further rounds are pointless, although time is left.
+pub type IsDone<'a> = &'a dyn Fn(&Search, &SearchReport) -> bool;
 
 /// A search, and the worst that it has found.
-pub struct Hunt {
+pub struct Hunt<'a, 'b> {
     pub search: Search,
-    /// The first round with the greatest kind of finding.
-    pub found: Option<Trace>,
-    /// How long the search for a wrong answer goes on after a stall or a crash, and when that time ends.
-    further_time: Duration,
-    end: Option<Instant>,
+    /// The first round with the greatest kind of finding. The first cluster has played it alone.
+    pub found: Option<Found>,
+    /// Why the nodes cannot be stepped any further.
+    pub obstacle: Option<Interruption>,
+    /// Whether an update has succeeded in any round.
+    pub has_served: bool,
+    /// The most clusters that have played at once.
+    pub clusters: usize,
+    stepper: &'b mut ClusterStepper<'a>,
+    workers: &'b mut Workers,
+    /// Gets the steps and the files of a finding.
+    directory: Option<&'b RunDir>,
     setbacks: Setbacks,
+    budget: Budget,
+    state: SearchState,
+    /// On the run's clock.
+    start: Duration,
+    rounds: u64,
 }
 
-impl Hunt {
-    pub fn new(search: Search, further_time: Duration) -> Hunt {
+impl<'a, 'b> Hunt<'a, 'b> {
+    pub fn new(
+        stepper: &'b mut ClusterStepper<'a>,
+        workers: &'b mut Workers,
+        budget: Budget,
+        directory: Option<&'b RunDir>,
+    ) -> Self {
+        let starts_cold = stepper
+            .stepping
+            .starts_cold(stepper.cluster.start_groups().len() > 1);
+        let rules = Rules {
+            starts_cold,
+            conditions: Conditions {
+                timers_first: true,
+                ..Conditions::default()
+            },
+            excuses_early_exits: starts_cold,
+            excuses_resets: !stepping::breaks_connections(&stepper.plan.config),
+            ..Rules::default()
+        };
         Hunt {
-            search,
+            search: Search::new(stepper.options().clone(), stepper.plan.seed),
             found: None,
-            further_time,
-            end: None,
-            setbacks: Setbacks::default(),
+            obstacle: None,
+            has_served: false,
+            clusters: 1,
+            setbacks: Setbacks::new(rules, true, stepper.cluster.view()),
+            state: SearchState::default(),
+            start: stepper.now(),
+            rounds: 0,
+            stepper,
+            workers,
+            directory,
+            budget,
         }
     }
 
     pub fn finding(&self) -> Option<Finding> {
-        self.found.as_ref()?.finding()
+        self.found.as_ref()?.trace().finding()
     }
 
-    /// Plays rounds until one is a violation, the stepper stops, or `is_over` after a number of rounds.
-    pub fn play_rounds(
-        &mut self,
-        stepper: &mut ClusterStepper<'_>,
-        mut is_over: impl FnMut(&Search, u64) -> bool,
-    ) {
-        loop {
-            if let Some(end) = self.end {
-                stepper.limit_deadline(end);
-            }
-            let played = self.search.run_round(stepper);
-            if stepper.trace().finding() > self.finding() {
-                self.found = Some(stepper.trace().clone());
-                self.end.get_or_insert(Instant::now() + self.further_time);
-                match self.finding() {
-                    Some(Finding::Violation) => return,
-                    Some(Finding::Crash) => stepper.tolerate_exits(),
-                    Some(Finding::Stall) | None => {}
-                }
-                self.search.end_progress_checks();
-            }
-            if !self.setbacks.may_continue(&mut self.search, stepper, played)
-                || is_over(&self.search, stepper.rounds())
-            {
-                return;
+    /// Plays rounds until one is a violation, the time is up, or the nodes cannot be stepped.
+    pub fn run(&mut self, is_done: IsDone<'_>) {
+        while !self.is_over(is_done) {
+            let may_share = self.rounds >= FIRST_ROUNDS && self.workers.prepare(self.stepper) > 0;
+            if !(may_share && self.play_in_parallel(is_done)) {
+                self.play_alone();
             }
         }
     }
-}
 
-/// The result of a short search.
-pub struct Trial {
-    pub report: SearchReport,
-    pub has_finding: bool,
-}
-
-/// Searches a decree until each plan has been played, or for a few seconds, and a store until it is known whether the
-/// search can aim. Deletes the data of the nodes, blocks the thread, and leaves the nodes down. `dir` is for client programs.
-///
-/// # Errors
-/// If the nodes cannot be stepped.
-pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: PathBuf) -> Result<Trial> {
-    let stepping = plan.stepping.as_ref().context("the run has no stepped rounds")?;
-    let spec = clients::spec(plan, cluster, recorder, dir);
-    let nodes = Nodes::new(cluster, &spec.framing)?;
-    let mut clients = clients::create(plan, cluster, &spec)?;
-    let calls = Calls::new(plan, stepping.update, cluster, &spec, &mut clients)?;
-    let options = stepping::search_options(plan, stepping)?;
-    let mut stepper = ClusterStepper::new(
-        plan,
-        stepping,
-        nodes,
-        calls,
-        options.clone(),
-        watch::channel(false).1,
-    );
-    let end = Instant::now() + TRIAL_TIME;
-    stepper.set_deadline(end + 2 * LAST_ROUND_TIME);
-    let mut hunt = Hunt::new(Search::new(options, plan.seed), Duration::ZERO);
-    // The confirmation of a stall takes too long for a trial.
-    hunt.search.end_progress_checks();
-    hunt.play_rounds(&mut stepper, |search, _| {
-        let report = search.report();
-        if stepping.is_store {
-            // A test gives up by the same rule.
-            report.shortfall() == report.lasting_shortfall()
+    fn is_over(&mut self, is_done: IsDone<'_>) -> bool {
+        let report = self.search.report();
+        self.state.lacks_plans = report.few_plans().is_some() && !report.plans_not_played.is_empty();
+        let (elapsed, is_done) = (self.stepper.now() - self.start, is_done(&self.search, &report));
+        let is_late = if self.rounds == 0 || self.stepper.needs_second_round() {
+            elapsed >= self.budget.last_step(self.state)
         } else {
-            search.has_examined_protocol() && (Instant::now() >= end || report.plans_not_played.is_empty())
+            elapsed >= self.budget.last_round(self.state) || is_done
+        };
+        is_late
+            || self.obstacle.is_some()
+            || self.stepper.is_stopped()
+            || self.finding() == Some(Finding::Violation)
+    }
+
+    fn next_setup(&self) -> RoundSetup {
+        let mut random = ChaCha8Rng::seed_from_u64(self.stepper.plan.seed);
+        random.set_stream(self.rounds);
+        RoundSetup {
+            purpose: Purpose::Search(self.rounds + 1),
+            rules: self.setbacks.rules,
+            key: self.stepper.stepping.key(self.rounds + 1),
+            seed: random.next_u64() >> 16,
+            deadline: Some(self.start + self.budget.last_step(self.state)),
         }
-    });
-    stepper.end_round();
-    let trial = Trial {
-        report: hunt.search.report(),
-        has_finding: hunt.found.is_some(),
-    };
-    stepper.take_obstacle().map_or(Ok(trial), Err)
+    }
+
+    fn play_alone(&mut self) {
+        let setup = self.next_setup();
+        let (_, round) = self.stepper.play(setup, |stepper| self.search.run_round(stepper));
+        self.rounds += u64::from(round.has_begun);
+        self.obstacle = self.learn_from(&round).err();
+        self.record(round);
+    }
+
+    fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {
+        self.has_served |= round.has_served;
+        self.setbacks.after(round)?;
+        if self.setbacks.rules.avoids_resets {
+            self.search.avoid_broken_connections();
+        }
+        Ok(())
+    }
+
+    /// Adds the round that the first cluster has just played to the run.
+    fn record(&mut self, round: PlayedRound) {
+        let is_worse = round.finding() > self.finding();
+        self.stepper.recorder().append(round.lines);
+        if let (true, Some(found)) = (is_worse, round.found) {
+            if let Some(directory) = self.directory {
+                stored::save_files(self.stepper.cluster, directory, stored::FOUND);
+            }
+            self.found = Some(found);
+            self.state.found_at.get_or_insert(self.stepper.now() - self.start);
+            self.setbacks.rules.tolerates_exits |= self.finding() == Some(Finding::Crash);
+            self.search.end_progress_checks();
+        }
+    }
 }

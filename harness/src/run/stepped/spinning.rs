@@ -104,11 +104,11 @@ impl Spinners {
             clocks.set_paused(index, true);
             (node.spins, node.is_paused) = (true, true);
             if !std::mem::replace(&mut self.has_any_spun, true) {
-                log::println(&format!(
+                log::println_once(&format!(
                     "note: {} spins, so it is paused between its steps; such rounds are slow and show no stalls",
                     node.name
                 ));
-                log::println(
+                log::println_once(
                     "note: a program may spin at the end of a connection, or of its stdin, which `terminal = true` keeps open",
                 );
             }

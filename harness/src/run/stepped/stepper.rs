@@ -1,225 +1,257 @@
 //! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, and `record` adds a step
-//! to the trace.
+//! to the trace. The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
 
 mod operate;
+mod overdue;
 mod record;
 mod start;
 
+use super::budget::{CHECK_OVERTIME, STALL_OVERTIME};
 use super::calls::Calls;
-use super::nodes::{Nodes, SlowStart, Stuck};
+use super::nodes::Nodes;
 use super::operator::OperatorCalls;
-use super::oracle::{EarlyExit, Oracle};
+use super::oracle::Oracle;
 use super::receipts::Receipts;
-use super::stored::Storage;
-use crate::client::Client;
-use crate::plan::Plan;
-use crate::plan::stepping::{self, Stepping, Task};
-use anyhow::Result;
+use super::round::{Found, PlayedRound, RoundSetup};
+use crate::client::{Client, ClientSpec, DecreeResults};
+use crate::plan::stepping::Stepping;
+use crate::plan::{Mode, Plan};
+use crate::recorder::Recorder;
+use crate::run::stepped::interruption::{Interruption, Stepped};
+use cluster::Cluster;
 use cluster::network::{HoldEvents, MessageId};
 use history::Note;
 use nemesis::Journal;
 use std::time::{Duration, Instant};
-use steps::{Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Stepper, Stopped, Trace};
+use steps::{
+    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Stepper, Stopped, Trace,
+    WholeTrace,
+};
 use tokio::sync::watch;
 
 /// The most syncs that may precede the response of a node that is about to lose power.
 const SYNCS_MAX: usize = 16;
-/// A progress check that has begun may exceed the deadline by this time, because half a check proves nothing.
-const CHECK_OVERTIME: Duration = Duration::from_secs(30);
 /// The confirmation of a stall takes at least this much real time for each span, because the timers of client programs
 /// and of the kernel are not stopped.
 const REAL_TIME_PER_SPAN: Duration = Duration::from_millis(300);
 
 pub struct ClusterStepper<'a> {
-    plan: &'a Plan,
-    stepping: &'a Stepping,
+    pub plan: &'a Plan,
+    pub stepping: &'a Stepping,
+    pub cluster: &'a Cluster,
     nodes: Nodes<'a>,
     calls: Calls<'a>,
     operator: OperatorCalls,
-    /// False once a new member has failed to start.
-    can_join: bool,
     oracle: Oracle<'a>,
     options: Options,
-    storage: Storage,
-    /// Whether the next round begins as soon as the nodes are ready.
-    starts_cold: bool,
-    /// Whether a failed start may be tried again in the other way, cold or warm.
-    may_change_start: bool,
-    /// Whether an update has succeeded in any round.
-    has_served: bool,
+    /// Becomes true when no further step may begin.
+    stop: watch::Receiver<bool>,
+    /// False once a new member has failed to start.
+    can_join: bool,
+    /// The rounds that this cluster has begun, and how long its last start of all nodes took.
+    rounds: u64,
+    start_time: Duration,
     /// When the clocks last jumped in the confirmation of a stall.
     last_jump: Option<Instant>,
+    setup: RoundSetup,
+    round: PlayedRound,
     trace: Trace,
     /// The network's name for each message of the trace.
     ids: Vec<MessageId>,
     receipts: Receipts,
     /// The events of the current step that have been taken from the network.
     events: HoldEvents,
-    rounds: u64,
-    /// How long the last start of all nodes took.
-    start_time: Duration,
-    stop: watch::Receiver<bool>,
-    /// The time after which no step begins.
-    deadline: Option<Instant>,
-    /// Whether the rounds repeat a finding, to shrink it.
-    is_repeating: bool,
-    obstacle: Option<anyhow::Error>,
-    /// Whether the round has had a crash, or a reset of a connection.
-    has_broken_connection: bool,
 }
 
 impl<'a> ClusterStepper<'a> {
+    /// Kills the nodes, and takes the clients until [`ClusterStepper::into_clients`].
     pub fn new(
         plan: &'a Plan,
-        stepping: &'a Stepping,
-        nodes: Nodes<'a>,
-        calls: Calls<'a>,
+        cluster: &'a Cluster,
+        spec: &'a ClientSpec,
+        clients: &mut Vec<Client>,
         options: Options,
         stop: watch::Receiver<bool>,
-    ) -> Self {
-        let is_search = matches!(stepping.task, Task::Search(_));
-        let starts_cold = stepping.starts_cold(nodes.have_start_order());
-        let mut oracle = Oracle::new(plan, calls.spec());
-        oracle.excuses_resets = is_search && !stepping::breaks_connections(&plan.config);
-        oracle.excuses_early_exits = is_search && starts_cold;
-        ClusterStepper {
-            oracle,
-            options,
-            starts_cold,
-            may_change_start: is_search && starts_cold,
-            has_served: false,
+    ) -> anyhow::Result<Self> {
+        let stepping = plan.stepping.as_ref().expect("the run has stepped rounds");
+        Ok(ClusterStepper {
+            nodes: Nodes::new(cluster, &spec.framing)?,
+            calls: Calls::new(plan, stepping.update, cluster, spec, clients)?,
+            oracle: Oracle::new(plan, spec),
             operator: OperatorCalls::default(),
             can_join: true,
+            rounds: 0,
+            start_time: Duration::ZERO,
             last_jump: None,
-            storage: Storage::new(nodes.directory(), &plan.nodes),
-            plan,
-            stepping,
-            nodes,
-            calls,
+            setup: RoundSetup::default(),
+            round: PlayedRound::default(),
             trace: Trace::default(),
             ids: Vec::new(),
             receipts: Receipts::default(),
             events: HoldEvents::default(),
-            rounds: 0,
-            start_time: Duration::ZERO,
+            plan,
+            stepping,
+            cluster,
+            options,
             stop,
-            deadline: None,
-            is_repeating: false,
-            obstacle: None,
-            has_broken_connection: false,
-        }
-    }
-
-    /// The reason why the steps have stopped, unless time or the user has stopped them.
-    pub fn take_obstacle(&mut self) -> Option<anyhow::Error> {
-        self.obstacle.take()
-    }
-
-    /// The reason why a stuck node has ended the round, and whether a crash or a reset came before it.
-    pub fn stuck_node(&self) -> Option<(&Stuck, bool)> {
-        Some((
-            self.obstacle.as_ref()?.downcast_ref()?,
-            self.has_broken_connection,
-        ))
-    }
-
-    /// Lets further rounds begin after a stuck node, on new nodes.
-    pub fn recover(&mut self) {
-        (self.obstacle, self.start_time) = (None, Duration::ZERO);
-    }
-
-    /// If a node may have exited only because it could not join its cluster, lets later rounds begin with a warm-up.
-    pub fn recover_from_early_exit(&mut self) -> bool {
-        let is_early = self
-            .obstacle
-            .take_if(|obstacle| obstacle.is::<EarlyExit>())
-            .is_some();
-        if is_early {
-            (self.starts_cold, self.oracle.excuses_early_exits) = (false, false);
-        }
-        is_early
-    }
-
-    /// Lets no progress check reset a connection.
-    pub fn avoid_resets(&mut self) {
-        self.options.may_reset = false;
-    }
-
-    /// Lets later rounds go on after a node has exited.
-    pub fn tolerate_exits(&mut self) {
-        self.oracle.reports_exits = false;
-    }
-
-    pub fn has_served(&self) -> bool {
-        self.has_served
-    }
-
-    /// From now on, each round has the key and the seed of this round, and starts on nodes without data, as in a replay.
-    pub fn begin_repetitions(&mut self, round: &Trace) {
-        (self.is_repeating, self.may_change_start, self.starts_cold) = (true, false, round.starts_cold);
-        (self.trace.key, self.trace.seed) = (round.key, round.seed);
-        (self.oracle.reports_exits, self.oracle.excuses_early_exits) = (!round.is_violation, false);
-    }
-
-    /// Moves the deadline to this time, unless it is earlier.
-    pub fn limit_deadline(&mut self, latest: Instant) {
-        self.set_deadline(self.deadline.map_or(latest, |deadline| deadline.min(latest)));
-    }
-
-    /// The number of rounds that have begun.
-    pub fn rounds(&self) -> u64 {
-        self.rounds
-    }
-
-    pub fn set_deadline(&mut self, deadline: Instant) {
-        self.deadline = Some(deadline);
-        // The start of a database can take a minute.
-        self.nodes.start_deadline = self.deadline.filter(|_| self.stepping.is_store);
-    }
-
-    /// Whether the user or an obstacle has ended the steps.
-    pub fn has_stopped(&self) -> bool {
-        *self.stop.borrow() || self.obstacle.is_some()
-    }
-
-    /// Gives up the operations that are still open.
-    pub fn end_round(&mut self) {
-        self.calls.end_all(&mut self.trace);
-        self.operator.end_all();
-    }
-
-    pub fn into_clients(mut self) -> Result<Vec<Client>> {
-        self.end_round();
-        self.calls.into_clients()
-    }
-
-    fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<(), Stopped> {
-        let overtime = self
-            .trace
-            .progress_check
-            .as_ref()
-            .map_or(Duration::ZERO, |_| CHECK_OVERTIME);
-        let is_late = self
-            .deadline
-            .is_some_and(|deadline| Instant::now() > deadline + overtime);
-        if is_late || *self.stop.borrow() || self.obstacle.is_some() {
-            return Err(Stopped);
-        }
-        work(self).map_err(|error| {
-            // Nodes that have started before were only interrupted.
-            self.obstacle = Some(error).filter(|error| !error.is::<SlowStart>() || self.rounds == 0);
-            Stopped
         })
     }
 
-    fn step(&mut self, action: Action) -> Result<()> {
-        self.has_broken_connection |= match action {
+    /// Lets `steps` begin a round and play it. The nodes keep their files until the next round begins.
+    pub fn play<T>(&mut self, setup: RoundSetup, steps: impl FnOnce(&mut Self) -> T) -> (T, PlayedRound) {
+        self.options.may_reset &= !setup.rules.avoids_resets;
+        // The start of a database can take a minute.
+        let start_deadline = if self.stepping.is_store {
+            setup.deadline
+        } else {
+            None
+        };
+        self.nodes.start_deadline = start_deadline.map(|deadline| self.recorder().epoch() + deadline);
+        self.setup = setup;
+        let (result, lines) = self.recorder().hold_during(|| {
+            let result = steps(self);
+            self.round.found = (self.round.has_begun && self.trace.has_finding()).then(|| Found {
+                round: WholeTrace(self.trace.clone()),
+                rules: self.setup.rules,
+                wall_time_s: self.nodes.wall_time_s,
+                violation: self.oracle.violation.clone(),
+            });
+            self.end_round();
+            result
+        });
+        let mut round = PlayedRound {
+            lines,
+            ..std::mem::take(&mut self.round)
+        };
+        if let Some(doubt) = self.doubt_about(&round) {
+            round = PlayedRound {
+                has_begun: round.has_begun,
+                interruption: Some(doubt),
+                ..PlayedRound::default()
+            };
+        }
+        if round.interruption.is_some() {
+            // The next round needs new nodes.
+            self.start_time = Duration::ZERO;
+        }
+        (result, round)
+    }
+
+    /// Why the private view, and not the program, may have caused the end of a round.
+    fn doubt_about(&self, round: &PlayedRound) -> Option<Interruption> {
+        use Interruption::{DoubtfulView, EarlyExit, FailedStart, Stuck};
+        if round.found.is_none() && !matches!(round.interruption, Some(FailedStart(_) | EarlyExit | Stuck(_)))
+        {
+            return None;
+        }
+        let held = self.cluster.check_view().err().map(Interruption::from);
+        held.or_else(|| self.cluster.view()?.doubt().map(DoubtfulView))
+    }
+
+    pub fn recorder(&self) -> &'a Recorder {
+        &self.calls.spec().recorder
+    }
+
+    /// The time on the run's clock.
+    pub fn now(&self) -> Duration {
+        self.recorder().epoch().elapsed()
+    }
+
+    pub fn is_stopped(&self) -> bool {
+        *self.stop.borrow()
+    }
+
+    /// The values of the rounds, if each round has new nodes.
+    fn decrees(&self) -> Option<&'a DecreeResults> {
+        if self.plan.mode == Mode::Rounds {
+            self.calls.spec().decrees.as_deref()
+        } else {
+            None
+        }
+    }
+
+    /// Whether only another round can tell a violation from state that an earlier run has left.
+    pub fn needs_second_round(&self) -> bool {
+        self.decrees().is_some_and(DecreeResults::needs_second_round)
+    }
+
+    /// The highest number of a process among the clients.
+    pub fn last_process(&self) -> u64 {
+        self.calls.idle.iter().map(Client::process).max().unwrap_or(0)
+    }
+
+    /// See [`Client::renumber`].
+    pub fn renumber_processes(&mut self, last: u64, position: u64, clusters: u64) {
+        self.calls
+            .idle
+            .iter_mut()
+            .for_each(|client| client.renumber(last, position, clusters));
+    }
+
+    /// Gives up the operations that are still open.
+    fn end_round(&mut self) {
+        self.calls.end_all(&mut self.trace);
+        self.operator.end_all();
+        self.cluster.node_files().end_work();
+    }
+
+    /// Stops the nodes, and returns the clients for the main phase.
+    ///
+    /// # Errors
+    /// If a node has remembered an earlier round.
+    pub fn into_clients(self) -> anyhow::Result<Vec<Client>> {
+        if let Some(decrees) = self.decrees() {
+            decrees.check_reset()?;
+            decrees.next_round();
+        }
+        self.calls.into_clients()
+    }
+
+    fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Stepped) -> Result<(), Stopped> {
+        let overtime = match &self.trace.progress_check {
+            Some(check) if check.confirms_from.is_some() => STALL_OVERTIME,
+            Some(_) => CHECK_OVERTIME,
+            None => Duration::ZERO,
+        };
+        if self.is_stopped()
+            || self
+                .setup
+                .deadline
+                .is_some_and(|deadline| self.now() > deadline + overtime)
+        {
+            self.round.interruption.get_or_insert(Interruption::Stopped);
+        } else if self.round.interruption.is_none() {
+            self.round.interruption = work(self).err();
+        }
+        if self.round.interruption.is_some() {
+            Err(Stopped)
+        } else {
+            Ok(())
+        }
+    }
+
+    fn step(&mut self, action: Action) -> Stepped {
+        self.round.has_broken_connection |= match action {
             Action::Crash { .. } | Action::DeliverAndCutPower { .. } => true,
             Action::Drop { message } => self.trace.messages[message].connection.is_some(),
             _ => false,
         };
-        self.nodes.begin_step()?;
+        let known = self.trace.steps.len();
+        self.begin_step(action)?;
+        // A timeout may have closed the connection of the message.
+        if self.trace.steps.len() > known
+            && action
+                .message()
+                .is_some_and(|message| !self.trace.is_ready(message))
+        {
+            return Ok(());
+        }
         match action {
+            Action::Wait { node, limit_ms: 0 }
+                if self.setup.rules.conditions.timers_first && self.nodes.has_poller(node) =>
+            {
+                return self.fire_overdue_timers(node).map(drop);
+            }
             Action::Propose { node, value } => {
                 let is_possible = self.prepare_proposal(node)?;
                 let proposal = self.calls.operation(Some(value));
@@ -252,7 +284,7 @@ impl<'a> ClusterStepper<'a> {
         self.record(action)
     }
 
-    fn start_call(&mut self, node: usize, operation: &Operation, action: Action) -> Result<()> {
+    fn start_call(&mut self, node: usize, operation: &Operation, action: Action) -> Stepped {
         self.calls.start(&mut self.trace, node, operation, true);
         self.resume_after_input(node)?;
         self.nodes.settle()?;
@@ -260,7 +292,7 @@ impl<'a> ClusterStepper<'a> {
     }
 
     /// The turn of a node that spins begins only when its input has arrived.
-    fn resume_after_input(&self, node: usize) -> Result<()> {
+    fn resume_after_input(&self, node: usize) -> Stepped {
         if self.nodes.is_paused(node) {
             self.nodes.settle()?;
             self.nodes.resume(node);
@@ -270,7 +302,7 @@ impl<'a> ClusterStepper<'a> {
 
     /// Makes room for a proposal that starts its node, and returns whether the node can propose. A running process
     /// is replaced only if no message to it or from it has arrived. The other nodes then cannot tell that it ever ran.
-    fn prepare_proposal(&mut self, node: usize) -> Result<bool> {
+    fn prepare_proposal(&mut self, node: usize) -> Stepped<bool> {
         if !self.plan.operations.start_nodes() || !self.plan.layout[node].serves("propose") {
             return Ok(true);
         }
@@ -303,7 +335,7 @@ impl<'a> ClusterStepper<'a> {
     }
 
     /// Delivers a message and its receipt, and waits until the nodes are idle.
-    fn deliver(&mut self, message: usize) -> Result<()> {
+    fn deliver(&mut self, message: usize) -> Stepped {
         self.nodes.network.deliver_alone(self.ids[message]);
         self.resume_after_input(self.trace.messages[message].to)?;
         self.trace.messages[message].fate = Fate::Delivered(self.trace.steps.len());
@@ -320,7 +352,7 @@ impl<'a> ClusterStepper<'a> {
     }
 
     /// Lets the receiver's syncs complete until it has sent something, and cuts its power before the next sync.
-    fn deliver_and_cut_power(&mut self, message: usize) -> Result<()> {
+    fn deliver_and_cut_power(&mut self, message: usize) -> Stepped {
         let node = self.trace.messages[message].to;
         let mut frozen = self.nodes.freeze_before_sync(node)?;
         self.deliver(message)?;
@@ -355,7 +387,7 @@ impl<'a> ClusterStepper<'a> {
         }
     }
 
-    fn restart(&mut self, node: usize) -> Result<()> {
+    fn restart(&mut self, node: usize) -> Stepped {
         let is_retired = self.trace.allows(MemberStep::Join, node);
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
@@ -391,7 +423,7 @@ impl Stepper for ClusterStepper<'_> {
 
     fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped> {
         self.attempt(|stepper| {
-            stepper.nodes.begin_step()?;
+            stepper.begin_step(Action::Call { node })?;
             stepper.start_call(node, operation, Action::Call { node })
         })
     }
@@ -432,7 +464,7 @@ impl Stepper for ClusterStepper<'_> {
     }
 
     fn stores_state(&self, node: usize) -> bool {
-        self.storage.stores_state[node]
+        self.cluster.node_files().stores_state(node)
     }
 
     fn is_paused(&self, node: usize) -> bool {

@@ -1,109 +1,83 @@
-//! Finds the nodes that restart in a round although they store nothing. Their violation is real, but it is the one
-//! fault that the author of a program with its state in memory already knows. After a restart, such a node may also
-//! rightly abstain, so no progress check counts on it.
+//! What stepped rounds leave in the run's directory.
 
-use std::path::{Path, PathBuf};
-use std::time::SystemTime;
-use steps::{Action, Crash, Trace};
+use crate::plan::Plan;
+use crate::plan::stepping::Task;
+use crate::ui::log;
+use anyhow::Result;
+use cluster::Cluster;
+use results::RunDir;
+use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
+use std::path::PathBuf;
+use steps::{Script, Trace};
 
-/// The most directory entries that are visited for one node.
-const ENTRIES_MAX: usize = 1000;
+pub const UNCONFIRMED_FILE: &str = "unconfirmed-steps.json";
+/// The directories for the files of the round in the history, and of the round in the story.
+pub const FOUND: &str = "found";
+pub const SHRUNK: &str = "shrunk";
 
-/// For each node, whether its data directory has data. The nodes must not have been reset since the round.
-pub fn has_data(run: &Path, nodes: &[String]) -> Vec<bool> {
-    let has_data = |node: &String| is_empty(&run.join("nodes").join(node).join("data")) != Some(true);
-    nodes.iter().map(has_data).collect()
-}
+/// The output of the nodes in the round of the trace, with step numbers.
+const STEP_LOG_FILE: &str = "steps.log";
 
-/// Whether a directory has only directories and empty files. `None` if that is unknown.
-fn is_empty(directory: &Path) -> Option<bool> {
-    let mut paths = vec![directory.to_owned()];
-    for _ in 0..ENTRIES_MAX {
-        let Some(path) = paths.pop() else {
-            return Some(true);
-        };
-        let metadata = path.symlink_metadata().ok()?;
-        if metadata.is_dir() {
-            paths.extend(path.read_dir().ok()?.flatten().map(|entry| entry.path()));
-        } else if metadata.len() > 0 {
-            return Some(false);
+pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> {
+    let shown = trace.sampled();
+    directory.write_json(TRACE_FILE, &shown)?;
+    directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?;
+    let mut script = Script::from_trace(trace);
+    script.workload.clone_from(&plan.config.workload);
+    if let Some(Task::Replay(played)) = plan.stepping.as_ref().map(|it| &it.task) {
+        script.about.clone_from(&played.about);
+        script.reliability = script.reliability.or(played.reliability);
+        // A replay that differs may need further steps, which shrinking cannot always remove.
+        if plan.config.shrink_time().is_some() && script.step_count() > played.step_count() {
+            script.clone_from(played);
         }
     }
-    None
+    Ok(directory.write(STEPS_FILE, script.to_json().as_bytes())?)
 }
 
-/// Finds the nodes that write files while they work. A node may also write a mark when it starts, and store nothing else.
-pub struct Storage {
-    /// The directory of each node, which contains its data directory and is its default working directory.
-    directories: Vec<PathBuf>,
-    /// The latest change of each node's files when the round began.
-    baselines: Vec<Option<SystemTime>>,
-    pub stores_state: Vec<bool>,
+/// Lines such as `step 7 n2 31.418042 text`. The last two parts are as in the node's log file.
+fn step_log(trace: &Trace) -> String {
+    let mut lines = Vec::new();
+    for (step, number) in trace.steps.iter().zip(1..) {
+        for line in &step.log {
+            let time = line.time_us.map_or("-".to_owned(), |us| {
+                format!("{}.{:06}", us / 1_000_000, us % 1_000_000)
+            });
+            lines.push(format!(
+                "step {number} {} {time} {}\n",
+                trace.nodes[line.node], line.text
+            ));
+        }
+    }
+    lines.concat()
 }
 
-impl Storage {
-    pub fn new(run: &Path, nodes: &[String]) -> Storage {
-        Storage {
-            directories: nodes.iter().map(|node| run.join("nodes").join(node)).collect(),
-            baselines: vec![None; nodes.len()],
-            stores_state: vec![false; nodes.len()],
-        }
-    }
+pub fn save_unconfirmed(script: &Script, directory: &RunDir) -> Result<PathBuf> {
+    directory.write(UNCONFIRMED_FILE, script.to_json().as_bytes())?;
+    Ok(directory.file(UNCONFIRMED_FILE))
+}
 
-    pub fn begin_round(&mut self) {
-        for node in (0..self.directories.len()).filter(|&node| !self.stores_state[node]) {
-            self.baselines[node] = latest_change(&self.directories[node]);
-        }
-    }
-
-    pub fn end_round(&mut self, trace: &Trace) {
-        for node in (0..trace.nodes.len()).filter(|&node| !trace.has_restarted(node)) {
-            self.stores_state[node] =
-                self.stores_state[node] || latest_change(&self.directories[node]) > self.baselines[node];
-        }
+/// Keeps the files of the round that has just ended. `name` is [`FOUND`] or [`SHRUNK`].
+pub fn save_files(cluster: &Cluster, directory: &RunDir, name: &str) {
+    let path = directory.file(FINDING_DIR).join(name);
+    // A lesser finding may have left its files. If they stay, the copy fails.
+    let _ = std::fs::remove_dir_all(&path);
+    if let Err(error) = cluster.copy_written_files(&path) {
+        log::println_once(&format!(
+            "note: cannot keep all files of the round in {}: {error}",
+            path.display()
+        ));
     }
 }
 
-/// The latest change of a file in a node's directory, except for logs beside the data directory.
-fn latest_change(directory: &Path) -> Option<SystemTime> {
-    let entries = |path: &Path| {
-        path.read_dir()
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|entry| entry.path())
+/// The names of the nodes that restart in a round although they store nothing. Their violation is real, but it is the one
+/// fault that the author of a program with its state in memory already knows.
+pub fn restarts_without_data(trace: &Trace, cluster: &Cluster) -> Vec<String> {
+    let (layout, files) = (cluster.layout(), cluster.node_files());
+    // A node may not have had anything to store yet.
+    let stores = |node: usize| {
+        (0..layout.len()).any(|peer| layout[peer].role == layout[node].role && files.stores_state(peer))
     };
-    let is_state =
-        |path: &PathBuf| path.is_file() && path.extension().is_none_or(|extension| extension != "log");
-    let mut paths = Vec::from_iter(
-        entries(directory)
-            .filter(is_state)
-            .chain([directory.join("data")]),
-    );
-    let mut latest = None;
-    for _ in 0..ENTRIES_MAX {
-        let Some(path) = paths.pop() else { break };
-        match path.symlink_metadata() {
-            Ok(metadata) if metadata.is_dir() => paths.extend(entries(&path)),
-            metadata => latest = latest.max(metadata.and_then(|it| it.modified()).ok()),
-        }
-    }
-    latest
-}
-
-/// The names of the nodes that restart in a round and have no data.
-pub fn restarts_without_data(trace: &Trace, has_data: &[bool]) -> Vec<String> {
-    // A power failure also empties the directory of a node that writes but does not sync.
-    let is_all_in_memory = !has_data.contains(&true);
-    let restarts = |node: usize| {
-        trace.steps.iter().any(|step| match step.action {
-            Action::Crash { node: crashed, kind } => {
-                crashed == node && (kind == Crash::Kill || is_all_in_memory)
-            }
-            Action::DeliverAndCutPower { message } => trace.messages[message].to == node && is_all_in_memory,
-            _ => false,
-        })
-    };
-    let nodes = (0..trace.nodes.len()).filter(|&node| !has_data[node] && restarts(node));
+    let nodes = (0..trace.nodes.len()).filter(|&node| trace.has_restarted(node) && !stores(node));
     nodes.map(|node| trace.nodes[node].clone()).collect()
 }

@@ -3,11 +3,12 @@
 use super::Testbed;
 use crate::client::{FaultControls, Retries};
 use crate::plan::{Mode, Plan, TimedPart};
-use crate::run::fail_fast::ViolationMonitor;
-use crate::run::load::{self, Load, Pacer, Rereads};
-use crate::run::rounds::Rounds;
-use crate::run::subscribers::Subscribers;
-use crate::run::{dead_start, operator};
+use crate::run::monitors::dead_start;
+use crate::run::monitors::fail_fast::ViolationMonitor;
+use crate::run::timed::load::{self, Load, Pacer, Rereads};
+use crate::run::timed::operator;
+use crate::run::timed::rounds::Rounds;
+use crate::run::timed::subscribers::Subscribers;
 use anyhow::Result;
 use history::Phase;
 use nemesis::Execution;

@@ -1,6 +1,6 @@
 //! Keys that control a run, and the thread that reads them from the terminal.
 //!
-//! Read next: `crate::run::key_handler` for the effect of each key.
+//! Read next: `crate::run::monitors::key_handler` for the effect of each key.
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use std::io::Read;

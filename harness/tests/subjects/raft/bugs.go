@@ -20,7 +20,7 @@ const knownBugs = `none
 	vote-not-stored term-not-stored leader-log-not-stored replay-keeps-conflicts
 	no-sync no-vote-sync reply-before-sync no-snapshot-sync no-directory-sync
 	snapshot-without-sessions uncommitted-duplicate lease-during-transfer endless-transfer
-	overlapping-changes snapshot-without-members`
+	overlapping-changes snapshot-without-members removed-leader-stays`
 
 // checkBug rejects an unknown name, and enables leases for the bugs that need them.
 func checkBug() {

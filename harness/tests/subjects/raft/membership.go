@@ -100,7 +100,7 @@ func (n *node) campaign() {
 }
 
 func (n *node) stepDownIfRemoved() {
-	if n.role == leader && !n.mayLead() {
+	if n.role == leader && !n.mayLead() && *bug != "removed-leader-stays" {
 		log.Printf("removed; stepping down in term %d", n.term)
 		n.broadcast(*maxEntries)
 		n.becomeFollower(n.term, 0)

@@ -50,7 +50,7 @@ impl Trace {
             _ => parent(step).is_none_or(|parent| parent < self.lead_up()),
         };
         let mut roots = Vec::from_iter(range.clone().filter(is_root));
-        roots.sort_by_cached_key(|&step| self.call_of(step).is_none());
+        roots.sort_by_key(|&step| self.call_of(step).is_none());
         let (mut sample, mut seen) = (Vec::new(), BTreeSet::new());
         for root in roots {
             let (mut chain, mut signatures) = (vec![root], BTreeSet::from([self.signature(root)]));

@@ -30,6 +30,12 @@ pub(super) enum Kind {
     NotServed(String),
     /// The round had its finding before this step.
     NotReached,
+    NotOverdue(String),
+    /// The message was not sent in the expected step.
+    Cause {
+        actual: Pattern,
+        expected: usize,
+    },
     Content {
         expected: Pattern,
         actual: Pattern,
@@ -65,14 +71,21 @@ impl Difference {
     fn event(&self) -> String {
         let sentence = match &self.kind {
             Kind::UnknownNode(node) => format!("the system has no node {node}"),
-            Kind::Undecided => "the progress check ended without a result".to_owned(),
+            Kind::Undecided => "the liveness check ended without a result".to_owned(),
             Kind::NotServed(node) => format!("the descriptor does not let {node} serve the call"),
+            Kind::NotOverdue(node) => format!("no timer of {node} was overdue"),
             Kind::NotReached => "the round had already ended in a finding".to_owned(),
             Kind::Missing(message) => format!(
                 "{} had not sent {} to {}",
                 message.from,
                 quote(message),
                 message.to
+            ),
+            Kind::Cause { actual, expected } => format!(
+                "{} got {} from step {}, because step {expected} had sent no such message",
+                actual.to,
+                quote(actual),
+                actual.sent_in.unwrap_or(self.step)
             ),
             Kind::NoDatagram(message) => {
                 format!(

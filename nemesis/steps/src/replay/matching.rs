@@ -5,6 +5,7 @@
 //! one step, and identifies a message that a timer has sent earlier or later than in the recorded round.
 
 use super::Replay;
+use super::difference::{Difference, Kind};
 use crate::content::Content;
 use crate::script::Pattern;
 use crate::trace::{Action, Fate, Message};
@@ -39,6 +40,31 @@ impl Replay<'_> {
     /// The held message that fits best. Among equals, the oldest.
     pub(super) fn find(&self, pattern: &Pattern) -> Option<usize> {
         self.best(pattern).map(|(index, _)| index)
+    }
+
+    /// `None` if the message meets every selector of the pattern.
+    pub(super) fn substitution(&self, message: &Message, pattern: &Pattern) -> Option<Difference> {
+        let (actual, sent_in) = (
+            Pattern::of(message, self.stepper.trace()),
+            self.number_of(message.sent),
+        );
+        let kind = if let Some(expected) = pattern.sent_in.filter(|&number| Some(number) != sent_in) {
+            Kind::Cause {
+                actual: Pattern { sent_in, ..actual },
+                expected,
+            }
+        } else if comparable(message, pattern).includes(&pattern.content()?) {
+            return None;
+        } else {
+            Kind::Content {
+                expected: pattern.clone(),
+                actual,
+            }
+        };
+        Some(Difference {
+            step: self.script.steps[self.position].number,
+            kind,
+        })
     }
 
     /// Whether the current step has sent all messages that later steps expect from it.

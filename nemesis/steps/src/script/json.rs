@@ -8,13 +8,14 @@
 //! ```
 
 use std::collections::{HashMap, HashSet};
+use std::num::NonZeroUsize;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Handling, Instruction, Pattern, Script, ScriptError, ScriptStep};
 use crate::fill;
-use crate::trace::{Attempt, Crash, KEYS_PER_ROUND, Operation};
+use crate::trace::{Attempt, Conditions, Crash, KEYS_PER_ROUND, Operation, Reliability, WRITES_PER_KEY};
 
 const VERSION: u64 = 1;
 /// The limit of a wait that names none.
@@ -30,9 +31,13 @@ const WAIT_MS_MAX: u64 = 3_600_000;
 struct File {
     #[serde(rename = "version")]
     _version: Option<u64>,
-    /// A comment for readers.
-    #[serde(rename = "about")]
-    _about: Option<String>,
+    about: Option<String>,
+    #[serde(default)]
+    nodes: Vec<String>,
+    workload: Option<String>,
+    #[serde(default)]
+    conditions: Conditions,
+    reliability: Option<Reliability>,
     #[serde(default)]
     key: u64,
     seed: Option<u64>,
@@ -87,6 +92,8 @@ struct Line {
     #[serde(skip_serializing_if = "Option::is_none")]
     count: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    per_key: Option<NonZeroUsize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     request: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     member: Option<String>,
@@ -127,18 +134,27 @@ impl Script {
             .iter()
             .map(|step| format!("    {}", line(step)))
             .collect();
-        let (key, steps) = (self.key, lines.join(",\n"));
-        let seed = self
-            .seed
-            .map(|seed| format!("  \"seed\": {seed},\n"))
-            .unwrap_or_default();
-        let start = if self.starts_cold {
-            "  \"starts_cold\": true,\n"
-        } else {
-            ""
-        };
-        let head = format!("  \"version\": {VERSION},\n  \"key\": {key},\n{seed}{start}");
-        format!("{{\n{head}  \"steps\": [\n{steps}\n  ]\n}}\n")
+        let fields = [
+            ("version", json!(VERSION)),
+            ("about", json!(self.about)),
+            ("nodes", json!((!self.nodes.is_empty()).then_some(&self.nodes))),
+            ("workload", json!(self.workload)),
+            ("key", json!(self.key)),
+            ("seed", json!(self.seed)),
+            ("starts_cold", json!(self.starts_cold.then_some(true))),
+            (
+                "conditions",
+                json!((!self.conditions.are_default()).then_some(self.conditions)),
+            ),
+            ("reliability", json!(self.reliability)),
+        ];
+        let fields = fields.iter().filter(|(_, value)| !value.is_null());
+        let head = Vec::from_iter(fields.map(|(name, value)| format!("  \"{name}\": {value},\n")));
+        format!(
+            "{{\n{}  \"steps\": [\n{}\n  ]\n}}\n",
+            head.concat(),
+            lines.join(",\n")
+        )
     }
 
     /// Reads the content of `steps.json`.
@@ -172,6 +188,11 @@ impl Script {
                 "\"steps\" is empty; begin with a \"propose\" step".to_owned(),
             ));
         }
+        if file.reliability.is_some_and(|it| it.failed > it.replays) {
+            return Err(ScriptError(
+                "\"reliability\" has more failures than replays; remove the field".to_owned(),
+            ));
+        }
         renumber(&mut file.steps)?;
         let mut steps: Vec<ScriptStep> = Vec::new();
         for line in file.steps {
@@ -187,6 +208,11 @@ impl Script {
             steps.push(step.map_err(|problem| ScriptError(format!("step {number}: {problem}")))?);
         }
         Ok(Script {
+            about: file.about,
+            nodes: file.nodes,
+            workload: file.workload,
+            conditions: file.conditions,
+            reliability: file.reliability,
             key: file.key,
             seed: file.seed,
             starts_cold: file.starts_cold,
@@ -304,11 +330,17 @@ impl Line {
                 attempt: Some(operation.attempt).filter(|attempt| !attempt.is_first()),
                 ..at(Verb::Call, node)
             },
-            Instruction::Fill { nodes, key, count } => Line {
+            Instruction::Fill {
+                nodes,
+                key,
+                count,
+                per_key,
+            } => Line {
                 verb: Verb::Fill,
                 nodes: Some(nodes),
                 key: Some(key),
                 count: Some(count),
+                per_key: NonZeroUsize::new(per_key).filter(|it| it.get() != WRITES_PER_KEY),
                 ..Line::default()
             },
             Instruction::Operate {
@@ -462,6 +494,7 @@ impl Line {
                 return Ok(Instruction::Fill {
                     nodes: self.take_nodes()?,
                     key: self.take_key()?,
+                    per_key: self.per_key.take().map_or(WRITES_PER_KEY, NonZeroUsize::get),
                     count: count.ok_or(format!("a fill needs a \"count\" from 1 to {}", fill::COUNT_MAX))?,
                 });
             }

@@ -6,6 +6,7 @@
 //! - `recognise` finds the phases, the acceptors and the quorum by experiment.
 //! - `plans` are fixed situations that depend on one rule of Paxos, and a `contest` draws new such situations.
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
+//! - `trials` play a missed plan again with other remedies, and remember the remedies that work.
 //! - `unstructured` rounds need no recognition, and `leases` disturbs the renewal of a lease.
 //! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
 
@@ -18,18 +19,24 @@ mod plans;
 mod recognise;
 mod round;
 mod service;
+mod trials;
 mod unstructured;
 
 pub(super) use conclusion::conclude;
 
 use rand_chacha::ChaCha8Rng;
 
+use serde::{Deserialize, Serialize};
+
+use super::coverage::PlanResult;
 use super::majorities::Majorities;
+use super::merge::Merge;
 use super::{End, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped};
 use agenda::{Agenda, Theme};
 use recognise::{Profile, Recognition};
 use round::Round;
+use trials::Trial;
 
 /// The first round that checks progress follows the survey and the experiment. Further such rounds begin when the plans
 /// have had their first turn.
@@ -37,7 +44,7 @@ const FIRST_CHECK: usize = 3;
 const SECOND_CHECK: usize = 20;
 const ROUNDS_PER_CHECK: usize = 5;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct DecreeSearch {
     profile: Profile,
     recognition: Recognition,
@@ -53,25 +60,28 @@ impl DecreeSearch {
         majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
+        let theme = self.next_theme(options, majorities);
         self.rounds += 1;
-        if let Some(quorums) = &options.quorums
-            && (self.rounds == FIRST_CHECK
-                || self.rounds >= SECOND_CHECK && self.rounds.is_multiple_of(ROUNDS_PER_CHECK))
-            && majorities.are_due()
-        {
+        let Some(theme) = theme else {
+            let quorums = options.quorums.as_ref().expect("a check needs quorums");
             let may_go_on = self.check_progress(stepper, (options, quorums), majorities, rng)?;
             return if may_go_on {
                 conclude(stepper, options)
             } else {
                 Ok(())
             };
+        };
+        let mut trial = Trial::default();
+        match theme {
+            Theme::Survey | Theme::Experiment => {}
+            Theme::Plan(plan) => trial = self.agenda.trials.next(plan.name),
+            _ => trial.switched = self.agenda.trials.adopted(),
         }
-        let theme = self.agenda.next(options, &self.profile, &self.recognition);
-        let mut round = Round::new(stepper, options, &mut self.profile, rng);
+        let mut round = Round::new(stepper, options, &mut self.profile, trial.switched.clone(), rng);
         let played = match theme {
             Theme::Survey => self.recognition.survey(&mut round),
             Theme::Experiment => self.recognition.experiment(&mut round),
-            Theme::Plan(plan) => round.play_plan(plan),
+            Theme::Plan(plan) => round.play_plan(plan, &mut trial),
             Theme::Contest => round.play_contest(),
             Theme::Series => round.play_series(),
             Theme::Leases(turn) => round.play_leases(turn),
@@ -81,9 +91,50 @@ impl DecreeSearch {
         if matches!(ended, Err(End::Stopped)) {
             return Err(Stopped);
         }
-        self.agenda
-            .record(theme, is_reached || stepper.trace().has_finding());
+        trial.is_reached = is_reached || stepper.trace().has_finding();
+        self.agenda.record(theme, trial.is_reached);
+        if let Theme::Plan(_) = theme {
+            self.agenda.trials.record(trial);
+        }
         conclude(stepper, options)
+    }
+
+    /// `None` if the next round checks progress.
+    fn next_theme(&self, options: &Options, majorities: &Majorities) -> Option<Theme> {
+        let round = self.rounds + 1;
+        let is_turn = round == FIRST_CHECK || round >= SECOND_CHECK && round.is_multiple_of(ROUNDS_PER_CHECK);
+        let checks = options.quorums.is_some() && is_turn && majorities.are_due();
+        (!checks).then(|| self.agenda.next(options, &self.profile, &self.recognition))
+    }
+
+    /// A copy for the next round. `None` if that round belongs to the recognition.
+    pub(super) fn fork(&mut self, options: &Options, majorities: &Majorities) -> Option<DecreeSearch> {
+        let copy = self.clone();
+        match self.next_theme(options, majorities) {
+            Some(Theme::Survey | Theme::Experiment) => return None,
+            Some(theme) => self.agenda.reserve(theme),
+            None => {}
+        }
+        self.rounds += 1;
+        Some(copy)
+    }
+
+    /// `options` and `majorities` are as at the fork.
+    pub(super) fn join(
+        &mut self,
+        before: &DecreeSearch,
+        after: &DecreeSearch,
+        options: &Options,
+        majorities: &Majorities,
+    ) {
+        self.agenda.merge(&before.agenda, &after.agenda);
+        if let Some(theme) = before.next_theme(options, majorities) {
+            self.agenda.release(theme);
+        }
+        // After the recognition, a round adds only examples that later rounds see again.
+        if after.profile != before.profile {
+            self.profile.clone_from(&after.profile);
+        }
     }
 
     /// Whether the search has recognised the protocol, or has failed to at least once.
@@ -91,8 +142,12 @@ impl DecreeSearch {
         self.recognition.is_settled()
     }
 
-    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
+    pub(super) fn fill(&self, report: &mut SearchReport) {
         report.protocol = self.recognition.protocol(&self.profile);
-        self.agenda.fill(report, options, &self.profile);
+        self.agenda.fill(report);
+    }
+
+    pub(super) fn results(&self, options: &Options) -> Vec<PlanResult> {
+        self.agenda.results(options, &self.profile)
     }
 }

@@ -1,66 +1,56 @@
 //! The search for a lost write or a stale read in a replicated log, such as Raft or Multi-Paxos.
 //!
 //! A round is a series of short *reigns*: a bare majority elects a leader, which gets a few calls, and whose messages
-//! reach only some nodes. The search reads no message. It sees who sends to whom, and how calls end.
+//! reach only some nodes. To steer, the search reads no message. It sees who sends to whom, and how calls end.
 //!
-//! - A `round` plays a plan of the `agenda`: random `reigns`, `disorder`, or one of the `situations` that these seldom
-//!   reach. It ends with the progress checks of `service`.
-//! - Further plans are about `snapshots`, and, if the descriptor allows them, about the requests of an `operator`, the
-//!   `membership` and `retries`. Most plans divide the nodes into two `sides`.
-//! - `duties` are the work of one leader, and the `ledger` chooses the keys to write and to read.
-//! - The `player` carries out the `moves`, with the help of `delivery` and `election`. It draws nothing, so `simplify`
-//!   can play a round again with fewer moves.
-//! - The `profile` learns how this system elects a leader, and `pace` how long it takes. `polling` and `blocking` cope
-//!   with nodes that react late, or that wait for every peer.
+//! Each layer uses only those above it:
+//!
+//! | layer | job |
+//! |---|---|
+//! | `recognise` | Holds the facts about the program. |
+//! | `execute` | Carries out moves. |
+//! | `round` | Draws the details of elections, writes and checks. |
+//! | `plans` | Steers towards situations, and says whether the trace shows them. |
+//! | `agenda`, `themes` | Choose and play the next round. |
+//! | `simplify` | Plays a round again with fewer moves. |
 
 mod agenda;
-mod blocking;
-mod delivery;
-mod disorder;
-mod duties;
-mod election;
-mod ledger;
-mod membership;
-mod moves;
-mod operator;
-mod pace;
-mod player;
-mod polling;
-mod profile;
-mod reigns;
-mod retries;
+mod execute;
+mod plans;
+mod recognise;
 mod round;
-mod service;
-mod sides;
 mod simplify;
-mod situations;
-mod snapshots;
+mod themes;
+
+pub use simplify::FewerMoves;
 
 use rand_chacha::ChaCha8Rng;
 
+use serde::{Deserialize, Serialize};
+
+use super::coverage::PlanResult;
 use super::majorities::Majorities;
+use super::merge::{Merge, merge_fields};
 use super::{End, LogReport, Played, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped, Store};
 use crate::trace::Trace;
+use crate::trial::Clusters;
 use agenda::{Agenda, Theme};
-use ledger::Ledger;
-use moves::{Election, Method, Move, Sign, Talk, Until};
-use pace::Pace;
-use player::Player;
-use profile::Profile;
-use round::Round;
+use execute::{Election, Move, PlayedMove, Player, Talk, Until};
+use recognise::{Method, Pace, Profile, Sign};
+use round::{Ledger, Round};
 
 /// The most times that a conclusion lets all nodes time out, until one serves a write.
 const CONCLUSION_ATTEMPTS: usize = 12;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct LogSearch {
     profile: Profile,
     pace: Pace,
     report: LogReport,
     agenda: Agenda,
     /// The moves of the last round with a finding.
-    moves: Vec<simplify::PlayedMove>,
+    moves: Vec<PlayedMove>,
 }
 
 impl LogSearch {
@@ -81,36 +71,82 @@ impl LogSearch {
             majorities,
             rng,
         );
-        let played = round.play(theme.clone());
-        if let Theme::Plan(plan) = theme
-            && (round.is_reached || !matches!(played, Err(End::Stopped)))
-        {
-            self.agenda.record(plan, round.is_reached);
+        let played = themes::play(&mut round, theme.clone());
+        if let Theme::Plan(plan) = theme {
+            let (trace, end) = (round.player.trace(), round.plan_end);
+            let events = plans::events(trace, &round.ledger, end);
+            self.agenda.add_work(plan, trace, options, round.profile);
+            self.agenda.record(
+                plan,
+                &events,
+                trace.nodes.len(),
+                matches!(played, Err(End::Stopped)),
+            );
         }
         self.pace = round.player.pace.clone();
-        round.ledger.count(round.player.trace(), &mut self.report);
+        round.ledger.count(
+            round.player.trace(),
+            round.profile.is_leaderless,
+            &mut self.report,
+        );
         if round.player.trace().has_finding() {
             self.moves = round.player.into_moves();
         }
         stop_only(played)
     }
 
+    /// A copy for the next round. `None` if that round has to find out how the system elects.
+    pub(super) fn fork(&mut self, options: &Options) -> Option<LogSearch> {
+        if !self.profile.is_known() || self.profile.untried_sign().is_some() {
+            return None;
+        }
+        // Copy only the choices for the next plan.
+        let owed = std::mem::take(&mut self.profile.owed);
+        let mut copy = LogSearch {
+            moves: Vec::new(),
+            ..self.clone()
+        };
+        if let Theme::Plan(plan) = self.agenda.next(options, &self.profile) {
+            self.agenda.reserve(plan);
+            copy.profile
+                .owed
+                .extend(owed.get(plan.name).map(|it| (plan.name.to_owned(), it.clone())));
+        }
+        self.profile.owed = owed;
+        Some(copy)
+    }
+
+    pub(super) fn join(&mut self, before: &LogSearch, after: &LogSearch, options: &Options) {
+        if let Theme::Plan(plan) = before.agenda.clone().next(options, &before.profile) {
+            self.agenda.release(plan);
+        }
+        merge_fields!(self, before, after: profile, pace, report, agenda);
+        if !after.moves.is_empty() {
+            self.moves.clone_from(&after.moves);
+        }
+    }
+
     pub(super) fn simplify(
         &self,
         trace: Trace,
-        stepper: &mut impl Stepper,
+        clusters: &mut impl Clusters<FewerMoves>,
         report: impl Fn(&Trace),
     ) -> Trace {
-        simplify::simplify(self.moves.clone(), trace, &self.pace, stepper, report)
+        simplify::simplify(self.moves.clone(), trace, &self.pace, clusters, report)
     }
 
-    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
+    pub(super) fn fill(&self, report: &mut SearchReport) {
         report.log = Some(LogReport {
             election_timeout_ms: self.pace.longest_timeout_ms().unwrap_or(0),
             response_time_ms: self.pace.response_ms(),
+            is_leaderless: self.profile.is_leaderless,
+            plans_begun: self.agenda.plans_begun(),
             ..self.report
         });
-        self.agenda.fill(report, options, &self.profile);
+    }
+
+    pub(super) fn results(&self, options: &Options) -> Vec<PlanResult> {
+        self.agenda.results(options, &self.profile)
     }
 }
 
@@ -135,7 +171,7 @@ pub(super) fn conclude(stepper: &mut impl Stepper, options: &Options, store: &St
         let leader = victory.leader;
         let reader = options.readers.iter().min_by_key(|&&node| node != leader);
         let node = reader.copied().unwrap_or(leader);
-        for key in ledger::keys(player.trace()) {
+        for key in round::keys(player.trace()) {
             player.play(Move::Call(node, ledger.read(key)))?;
             let peers = Vec::from_iter(group.iter().copied().filter(|&peer| peer != node));
             player.play(Move::Talk(Talk {

@@ -4,10 +4,13 @@
 //! with a node that may have been removed, a reset connection if no requested fault breaks connections, and a cluster that
 //! may not have formed yet.
 
+use serde::{Deserialize, Serialize};
+
 use super::ProgressReport;
-use crate::progress::Service;
+use crate::progress::{self, Service};
+use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::{Options, Quorums, Stepper};
-use crate::trace::{Fate, Message, Trace};
+use crate::trace::{Fate, Message};
 
 /// The shortest first span of a check.
 const SPAN_MS_MIN: u64 = 2000;
@@ -15,7 +18,7 @@ const SPAN_MS_MIN: u64 = 2000;
 const STEP_SHARE: f64 = 0.12;
 const FIRST_STEPS: usize = 200;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct Majorities {
     pub(super) report: ProgressReport,
     /// The steps of all rounds, and of their checks.
@@ -39,15 +42,17 @@ impl Majorities {
     /// Notes the result of a check that took this many steps.
     pub(super) fn record(&mut self, service: Service, steps: usize) {
         self.checking_steps += steps;
-        self.report.late += usize::from(service == Service::Late);
+        self.report.late += usize::from(service == Service::AfterJump);
         match service {
-            Service::Prompt(_) | Service::Late => self.report.passed += 1,
+            Service::Prompt(_) | Service::Late | Service::AfterJump => self.report.passed += 1,
             Service::Undecided => self.report.undecided += 1,
             Service::Finding => {}
         }
     }
 
-    pub(super) fn learn_from(&mut self, trace: &Trace, options: &Options) {
+    pub(super) fn learn_from(&mut self, stepper: &dyn Stepper, options: &Options) {
+        let trace = stepper.trace();
+        self.report.excused += usize::from((0..trace.nodes.len()).any(|node| has_lost_state(node, stepper)));
         self.steps += trace.steps.len();
         let updates = trace
             .calls
@@ -85,7 +90,7 @@ impl Quorums {
                     .iter()
                     .filter(|node| role.contains(node) && !members.contains(node)),
             );
-            others.sort_by_cached_key(|&&node| may_abstain(node, stepper));
+            others.sort_by_key(|&&node| may_abstain(node, stepper));
             members.extend(others.into_iter().take(missing));
         }
         members.sort_by_key(|member| nodes.iter().position(|node| node == member));
@@ -96,11 +101,21 @@ impl Quorums {
     pub(super) fn must_serve(&self, nodes: &[usize], stepper: &dyn Stepper) -> bool {
         let is_within = |message: &Message| nodes.contains(&message.from) && nodes.contains(&message.to);
         (self.must_reconnect || !stepper.trace().resets().any(is_within))
-            && !nodes.iter().any(|&node| may_abstain(node, stepper))
+            && !nodes.iter().any(|&node| has_lost_state(node, stepper))
+            && progress::has_enough_members(stepper, nodes)
     }
 }
 
-fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
+fn has_lost_state(node: usize, stepper: &dyn Stepper) -> bool {
     !stepper.stores_state(node) && stepper.trace().has_restarted(node)
-        || stepper.trace().may_be_no_member(node)
+}
+
+fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
+    has_lost_state(node, stepper) || stepper.trace().may_be_no_member(node)
+}
+
+impl Merge for Majorities {
+    fn merge(&mut self, before: &Majorities, after: &Majorities) {
+        merge_fields!(self, before, after: report, steps, checking_steps, dispensable);
+    }
 }

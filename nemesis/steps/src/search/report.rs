@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::search::merge::{Merge, merge_fields};
 use crate::trace::Trace;
 
 /// The fewest rounds that show that a search holds no message, and that it compares too few decisions.
@@ -19,6 +20,9 @@ const ROUNDS_WITHOUT_LEADER_CHANGE: usize = 3;
 pub struct SearchReport {
     /// The rounds that were played to their end.
     pub rounds: usize,
+    /// The number of clusters that have played rounds at once. Absent for one cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clusters: Option<usize>,
     /// The rounds in which a message between two nodes was held.
     pub rounds_with_messages: usize,
     /// The rounds in which at least two operations returned a value, so that a disagreement could show.
@@ -44,7 +48,7 @@ pub struct SearchReport {
     pub contests: usize,
     /// The rounds of random steps, which need no recognition.
     pub unstructured_rounds: usize,
-    /// The nodes that restart in the shrunk round of a violation, and had no data in their data directories.
+    /// The nodes that restart in the shrunk round of a violation, and store no state.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub restarts_without_data: Vec<String>,
 }
@@ -53,12 +57,17 @@ pub struct SearchReport {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogReport {
+    /// Whether every node completes writes without an election. No changes of leader are counted then.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_leaderless: bool,
     /// How often another node took over, and then completed a call.
     pub leader_changes: usize,
     /// The writes and other updates that succeeded.
     pub acknowledged_writes: usize,
-    /// The acknowledged writes whose key was read after a later change of leader.
+    /// The acknowledged writes whose key was read after a later change of leader. Without a leader: at another node.
     pub writes_read_again: usize,
+    /// The plans in which a leader was elected, whether or not they have reached their situation.
+    pub plans_begun: usize,
     /// The longest election timeout, in milliseconds on the nodes' clocks. 0 if no node has timed out.
     pub election_timeout_ms: u64,
     /// How long the timers of a leader had to run until a call succeeded, in milliseconds.
@@ -75,6 +84,8 @@ pub struct ProgressReport {
     pub late: usize,
     /// The checks that ended without a result.
     pub undecided: usize,
+    /// The rounds in which a node that stores nothing has restarted, so that no check could rely on that node.
+    pub excused: usize,
 }
 
 /// The shape of a proposal.
@@ -135,16 +146,23 @@ impl SearchReport {
         })
     }
 
-    /// Says that the search of a log has reached fewer than a third of the plans that it could play, with the remedy.
+    /// Whether the rounds have tested next to nothing.
+    pub fn is_fruitless(&self) -> bool {
+        self.shortfall().is_some() || self.log.is_some() && self.plans_reached.is_empty()
+    }
+
+    /// Says that the search of a log has begun fewer than a third of the plans that it could play, with the remedy.
     pub fn few_plans(&self) -> Option<String> {
         let (reached, missed) = (self.plans_reached.len(), self.plans_missed.len());
         let possible = reached + missed + self.plans_not_played.len();
         let remedy = if 2 * missed > possible {
-            "`harness docs stepped-rounds` says what keeps the search from steering a program"
+            "`harness docs steps` says what keeps the search from steering a program"
         } else {
             "raise --time-limit"
         };
-        (self.log.is_some() && self.lasting_shortfall().is_none() && 3 * reached < possible).then(|| {
+        // A correct system may never get into some situations, so a plan need not be reached to count here.
+        let begun = reached.max(self.log?.plans_begun);
+        (self.lasting_shortfall().is_none() && 3 * begun < possible).then(|| {
             format!(
                 "the stepped rounds reached only {reached} of {}; {remedy}",
                 counted(possible, "possible plan")
@@ -171,9 +189,12 @@ impl SearchReport {
                     ..
                 } => "no write succeeded in the stepped rounds",
                 LogReport {
+                    is_leaderless: true, ..
+                } => "no read succeeded at another node in the stepped rounds",
+                LogReport {
                     leader_changes: 0, ..
                 } => "the stepped rounds could not change the leader",
-                _ => "no read succeeded after a change of leader in the stepped rounds",
+                _ => "no read succeeded after a leader change in the stepped rounds",
             }
             .to_owned(),
         }
@@ -219,7 +240,7 @@ impl SearchReport {
 
 impl ProgressReport {
     fn summary(self) -> String {
-        let mut text = format!("{} passed", counted(self.passed, "progress check"));
+        let mut text = format!("{} passed", counted(self.passed, "liveness check"));
         for (count, fate) in [
             (self.late, "of them only after a jump of the clocks"),
             (self.undecided, "undecided"),
@@ -233,11 +254,18 @@ impl ProgressReport {
 }
 
 impl LogReport {
-    /// `210 changes of leader; 240 of 290 acknowledged writes were read again after a change`
+    /// `210 leader changes; 240 of 290 acknowledged writes were read again after a change`
     fn summary(&self) -> String {
+        if self.is_leaderless {
+            let writes = counted(self.acknowledged_writes, "acknowledged write");
+            return format!(
+                "no leader; {} of {writes} read again at another node",
+                self.writes_read_again
+            );
+        }
         format!(
-            "{} of leader; {} of {} read again after a change",
-            counted(self.leader_changes, "change"),
+            "{}; {} of {} read again after a change",
+            counted(self.leader_changes, "leader change"),
             self.writes_read_again,
             counted(self.acknowledged_writes, "acknowledged write")
         )
@@ -261,4 +289,22 @@ impl Protocol {
 
 fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+impl Merge for SearchReport {
+    fn merge(&mut self, before: &SearchReport, after: &SearchReport) {
+        merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared);
+    }
+}
+
+impl Merge for LogReport {
+    fn merge(&mut self, before: &LogReport, after: &LogReport) {
+        merge_fields!(self, before, after: leader_changes, acknowledged_writes, writes_read_again);
+    }
+}
+
+impl Merge for ProgressReport {
+    fn merge(&mut self, before: &ProgressReport, after: &ProgressReport) {
+        merge_fields!(self, before, after: passed, late, undecided, excused);
+    }
 }

@@ -123,7 +123,7 @@ pub fn test_anomalies(trace: Trace, stepper: &mut impl Stepper) -> Trace {
     let mut anomalies = anomalies(&trace);
     // A late request explains more bugs than a late response does.
     let causes = Causes::new(&trace);
-    anomalies.sort_by_cached_key(|it| it.overtaken_by.is_some() && causes.request_of(it.step).is_some());
+    anomalies.sort_by_key(|it| it.overtaken_by.is_some() && causes.request_of(it.step).is_some());
     for anomaly in &mut anomalies {
         let Ok(is_needed) = experiment(&trace, anomaly, stepper) else {
             break;

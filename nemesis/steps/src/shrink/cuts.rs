@@ -1,5 +1,7 @@
 //! The ways to make a trace smaller, each with a guess of the chance that the finding survives it.
 
+use serde::{Deserialize, Serialize};
+
 use super::causes::Causes;
 use crate::trace::{Action, Call, Crash, Outcome, Trace};
 
@@ -7,7 +9,7 @@ use crate::trace::{Action, Call, Crash, Outcome, Trace};
 pub(super) const SMALL_FILL: usize = 12;
 
 /// A change to a trace.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Cut {
     pub(crate) kind: Kind,
     /// The step that the cut is about. 0 for the kinds that are about the whole trace.
@@ -17,7 +19,7 @@ pub(crate) struct Cut {
     pub(crate) chance: f64,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Kind {
     /// Removes the steps from which no chain of messages leads to the finding.
     Unrelated,
@@ -40,13 +42,34 @@ pub(crate) enum Kind {
     Restart,
     /// Removes the subject and all later steps, so that the progress check begins earlier.
     Tail,
+    /// Replaces the subject and all later moves by a read at the leader, which perhaps `informs` all nodes first.
+    Shortcut { informs: bool },
+    /// Removes the calls on the subject's key.
+    Key,
+    /// Removes the calls on all keys but the key of the violation.
+    OtherKeys,
+    /// Removes all waits that only repeat a message.
+    Heartbeats,
+    /// Removes everything from one successful election up to the next.
+    Election,
+}
+
+impl Cut {
+    pub(crate) fn is_among(&self, cuts: &[Cut]) -> bool {
+        cuts.iter()
+            .any(|it| (it.kind, it.subject) == (self.kind, self.subject))
+    }
 }
 
 pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
     let causes = Causes::new(trace);
     let all = || 0..trace.steps.len();
     let action = |step: usize| trace.steps[step].action;
-    let mut cuts = Vec::new();
+    let mut cuts = if trace.has_keys() {
+        super::themes::propose(trace, &causes)
+    } else {
+        Vec::new()
+    };
     let mut add = |kind, subject, steps: Vec<usize>, chance| {
         if !steps.is_empty() {
             cuts.push(Cut {
@@ -100,6 +123,13 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
         let chain = causes.with_effects(&[step]);
         let is_vital = causes.leads_to_witness(step);
         let call = trace.calls.iter().find(|call| call.started == step);
+        if trace.is_overdue_timer(step) {
+            // The step itself would come back with the next input of its node.
+            if !is_vital {
+                add(Kind::Effects, step, chain[1..].to_vec(), 0.6);
+            }
+            continue;
+        }
         if !is_vital && chain.len() > 2 && (call.is_some() || matches!(action(step), Action::Wait { .. })) {
             add(
                 Kind::Effects,

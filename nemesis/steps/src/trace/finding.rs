@@ -1,9 +1,12 @@
 //! What a round can end in: a violation, a crash or a stall. The search, replay and shrinking treat them alike.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Action, Trace};
+
+/// So many messages in a row are several attempts of a proposer.
+const DUEL_MESSAGES_MIN: usize = 24;
 
 /// The kind of a finding. A greater kind takes the headline from a lesser kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,6 +50,34 @@ pub struct ProgressCheck {
     pub is_stall: bool,
 }
 
+/// A trace for another process. Unlike a stored trace, it keeps the fields that only shrinking needs.
+#[derive(Debug, Clone)]
+pub struct WholeTrace(pub Trace);
+
+impl Serialize for WholeTrace {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let WholeTrace(trace) = self;
+        let signature = trace.exit.as_ref().map_or("", |exit| &exit.signature);
+        let confirms_from = trace
+            .progress_check
+            .as_ref()
+            .and_then(|check| check.confirms_from);
+        (trace, signature, confirms_from).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for WholeTrace {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<WholeTrace, D::Error> {
+        let (mut trace, signature, confirms_from): (Trace, _, _) = Deserialize::deserialize(deserializer)?;
+        trace.exit = trace.exit.map(|exit| Exit { signature, ..exit });
+        trace.progress_check = trace.progress_check.map(|check| ProgressCheck {
+            confirms_from,
+            ..check
+        });
+        Ok(WholeTrace(trace))
+    }
+}
+
 /// A confirmed stall, as the history records it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -61,6 +92,10 @@ pub struct StallNote {
     pub elapsed_ms: u64,
     /// Whether the search has never seen an update succeed, so that stepping itself may be the cause.
     pub is_doubtful: bool,
+    /// Whether one of the connected nodes had restarted.
+    pub follows_restart: bool,
+    /// Whether several proposers of a decree kept beginning new attempts without waiting.
+    pub is_duel: bool,
 }
 
 impl StallNote {
@@ -81,6 +116,8 @@ impl StallNote {
             function: call.function.clone(),
             elapsed_ms: check.elapsed_ms,
             is_doubtful,
+            follows_restart: check.nodes.iter().any(|&node| trace.has_restarted(node)),
+            is_duel: trace.has_duel(check),
         })
     }
 }
@@ -132,6 +169,19 @@ impl Trace {
         })
     }
 
+    /// Whether a chain of messages goes on and on without a timer, while several nodes have open proposals.
+    fn has_duel(&self, check: &ProgressCheck) -> bool {
+        let is_proposing = |&&node: &&usize| {
+            self.calls
+                .iter()
+                .any(|it| it.node == node && it.argument.is_some() && it.ended.is_none())
+        };
+        let is_endless = |step| self.lineage(step).nth(DUEL_MESSAGES_MIN).is_some();
+        !self.has_keys()
+            && check.nodes.iter().filter(is_proposing).count() > 1
+            && (check.first_step..self.steps.len()).any(is_endless)
+    }
+
     /// Whether the round ends with a node that exits when it is restarted.
     pub fn is_failed_restart(&self) -> bool {
         let last = self.steps.last().map(|step| step.action);
@@ -145,5 +195,36 @@ impl Trace {
         self.progress_check
             .as_ref()
             .map_or(self.steps.len(), |check| check.first_step)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Whether a stall with open proposals at these nodes, and a chain of so many messages, is a duel.
+    fn is_duel(proposers: [usize; 2], chain: usize) -> bool {
+        let deliveries = (0..chain).map(|it| json!({"do": "deliver", "message": it}));
+        let actions = [json!({"do": "propose", "node": 0, "value": 1})]
+            .into_iter()
+            .chain(deliveries);
+        let message = |it| json!({"from": it % 2, "to": 1 - it % 2, "bytes": 1, "sent": it, "fate": "held"});
+        let call = |node| json!({"node": node, "function": "propose", "argument": 1, "started": 0, "outcome": "pending"});
+        let trace = json!({
+            "nodes": ["n1", "n2"], "key": 0, "is_violation": false, "calls": proposers.map(call),
+            "steps": Vec::from_iter(actions.map(|it| json!({"action": it, "elapsed_ms": 0, "log": []}))),
+            "messages": Vec::from_iter((0..chain).map(message)),
+            "progress_check": {"nodes": [0, 1], "first_step": 0, "span_ms": 1, "elapsed_ms": 1, "is_stall": true},
+        });
+        StallNote::of(&serde_json::from_value(trace).unwrap(), false)
+            .unwrap()
+            .is_duel
+    }
+
+    #[test]
+    fn a_duel_needs_two_proposers_that_never_wait() {
+        assert!(is_duel([0, 1], 100) && !is_duel([0, 0], 100) && !is_duel([0, 1], 4));
     }
 }

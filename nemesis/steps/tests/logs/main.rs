@@ -3,8 +3,12 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;
+mod coverage;
+mod leaderless;
 mod multi_paxos;
+mod parallel;
 mod raft;
+mod rates;
 mod registers;
 mod run;
 mod search;

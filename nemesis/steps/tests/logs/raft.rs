@@ -255,7 +255,8 @@ impl Raft {
                 } else {
                     (m.now_ms - self.ticked_ms) / TICK_MS
                 };
-            let is_loyal = self.role == Role::Leader || self.has_leader && ticks < ELECTION_TICKS;
+            let trusts_leader = ticks < ELECTION_TICKS || m.setup.habit == Habit::SinglePreVote;
+            let is_loyal = self.role == Role::Leader || self.has_leader && trusts_leader;
             term > self.state.term && !is_loyal && !self.has_embargo(m)
         } else {
             self.state.vote.is_none_or(|vote| vote == from)
@@ -671,7 +672,8 @@ impl Replica for Raft {
         } else if self.ticks_left() == 0 && self.role == Role::Candidate && m.is_majority(self.votes.len()) {
             self.count_vote(m.id, m);
         } else if self.ticks_left() == 0 && !self.has_embargo(m) {
-            self.campaign(m.setup.has_pre_vote, m);
+            let is_retry = self.role == Role::Candidate && m.setup.habit == Habit::SinglePreVote;
+            self.campaign(m.setup.has_pre_vote && !is_retry, m);
         }
         self.finish_event(m);
     }

@@ -52,7 +52,7 @@ pub fn run(setup: Setup, seed: u64, shrinks: bool) -> Run {
     }
 }
 
-fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
+pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
     let mut cluster = Cluster::<R>::new(setup, seed, SEARCH_BUDGET);
     let mut search = Search::new(options(setup), seed);
     let mut stall = None;

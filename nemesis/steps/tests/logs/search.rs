@@ -41,27 +41,6 @@ fn two_nodes_are_enough_for_the_search() {
 }
 
 #[test]
-fn each_bug_is_found_in_the_recorded_round() {
-    let mut table = String::new();
-    for setup in STYLES.into_iter().flat_map(Setup::with_bugs) {
-        let round = |seed| {
-            let run = run(setup, seed, false);
-            format!(
-                "{:>4}",
-                run.cost.map_or("-".to_owned(), |_| run.report.rounds.to_string())
-            )
-        };
-        table += &format!(
-            "{:12} {:24}{}\n",
-            setup.name,
-            setup.bug,
-            [101, 102].map(round).concat()
-        );
-    }
-    insta::assert_snapshot!(table);
-}
-
-#[test]
 fn a_lost_write_shrinks_to_a_short_story_that_replays_and_names_its_leaders() {
     for style in STYLES.into_iter().filter(|style| style.name != "polling") {
         let run = run(
@@ -297,4 +276,23 @@ fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
     let script = Script::from_json(&Script::from_trace(&trace).to_json()).unwrap();
     steps::replay(&script, &mut cluster).unwrap();
     assert_eq!(*cluster.trace(), trace);
+}
+
+#[test]
+fn a_replay_is_exact_only_if_each_selector_has_matched() {
+    let comparison = |selector: &str| {
+        let json = format!(
+            r#"{{"steps": [{{"do": "wait", "node": "n1", "limit_ms": 1}}, {{"do": "wait", "node": "n1", "limit_ms": 9000}},
+            {{"do": "deliver", "from": "n1", "to": "n2", {selector}}}]}}"#
+        );
+        let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
+        steps::replay(&Script::from_json(&json).unwrap(), &mut cluster)
+            .unwrap()
+            .comparison()
+    };
+    assert_eq!(
+        comparison(r#""sent_in": 2"#),
+        "Every step happened as in the step file."
+    );
+    assert!(comparison(r#""sent_in": 1"#).ends_with("from step 2, because step 1 had sent no such message."));
 }

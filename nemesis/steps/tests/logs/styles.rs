@@ -40,6 +40,8 @@ pub enum Habit {
     SilentRivals,
     /// The nodes elect a leader before the first step.
     EarlyLeader,
+    /// A candidate repeats its election without another pre-vote, and a follower is loyal until its own timeout.
+    SinglePreVote,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -111,6 +113,18 @@ pub const SILENT_RIVALS: Setup = Setup {
     ..with_habit("silent-rivals", Habit::SilentRivals)
 };
 pub const EARLY_LEADER: Setup = with_habit("early-leader", Habit::EarlyLeader);
+/// Pre-votes with deadlines instead of ticks: the voters often time out too, so many elections need a second attempt.
+pub const DEADLINES: Setup = Setup {
+    name: "deadlines",
+    timers: Timers::BeforeInput,
+    counts_ticks: false,
+    ..TICKS
+};
+pub const SINGLE_PRE_VOTE: Setup = Setup {
+    name: "single-pre-vote",
+    habit: Habit::SinglePreVote,
+    ..DEADLINES
+};
 
 const fn with_habit(name: &'static str, habit: Habit) -> Setup {
     Setup {

@@ -31,6 +31,8 @@ pub struct Cluster {
     /// For each message of the trace.
     packets: Vec<Packet>,
     connections: Vec<Connection>,
+    /// The sender, the receiver and the content of each message that waits in its sender.
+    queued: Vec<(usize, usize, Packet)>,
     now_ms: u64,
 }
 
@@ -46,6 +48,7 @@ impl Cluster {
             trace: Trace::default(),
             packets: Vec::new(),
             connections: Vec::new(),
+            queued: Vec::new(),
             now_ms: 0,
         };
         cluster.options = cluster.search_options(false);
@@ -65,9 +68,11 @@ impl Cluster {
             },
         )];
         roles.extend((proposers[0] > 0).then(|| (proposers.clone(), 1)));
+        let learners = Vec::from_iter(self.style.learner_nodes().take(self.style.learners));
         Options {
             quorums: Some(Quorums {
                 roles,
+                required: learners.clone(),
                 must_reconnect: true,
                 ..Quorums::default()
             }),
@@ -75,10 +80,10 @@ impl Cluster {
             readers: if self.style.learning == Learning::None {
                 Vec::new()
             } else {
-                proposers.clone()
+                self.style.learner_nodes().collect()
             },
             proposers,
-            learners: Vec::new(),
+            learners,
             crashable: (0..self.style.nodes()).collect(),
             proposals_start_nodes: false,
             may_reset: true,
@@ -148,6 +153,7 @@ impl Cluster {
                 .position(|c| c.is_open && (c.dialer, c.listener) == (from, to))
         };
         let connection = match (self.style.transport, request) {
+            _ if self.style.has(Habit::Queues) => return self.queued.push((from, to, packet)),
             (Transport::Udp, _) => return self.record(from, to, packet, None, Fate::Held),
             (Transport::PerRequest | Transport::OnDemand, Some(connection)) => connection,
             (Transport::PerRequest | Transport::PerMessage, _) => self.connect(from, to, packet),
@@ -175,6 +181,38 @@ impl Cluster {
         };
         if self.connections[connection as usize].is_open {
             self.record(from, to, packet, Some(connection), Fate::Held);
+        }
+    }
+
+    fn send_queued(&mut self) {
+        for (from, to, packet) in std::mem::take(&mut self.queued) {
+            let is_ahead = |m: &Message| {
+                (m.from, m.to, m.fate) == (from, to, Fate::Held)
+                    && m.connection
+                        .is_some_and(|it| self.connections[it as usize].is_open)
+            };
+            if self.trace.messages.iter().any(is_ahead) {
+                self.queued.push((from, to, packet));
+            } else {
+                let connection = self.connect(from, to, packet);
+                self.record(from, to, packet, Some(connection), Fate::Held);
+            }
+        }
+    }
+
+    /// Ends the calls whose proposal has just reached a separate learner that knows a value.
+    fn read_from_learner(&mut self, action: Action) {
+        let Action::Deliver { message } = action else {
+            return;
+        };
+        let Some(value) = self.nodes[self.trace.messages[message].to].decision else {
+            return;
+        };
+        let proposer = self.trace.origin(action);
+        for call in 0..self.trace.calls.len() {
+            if self.trace.calls[call].node == proposer && self.trace.calls[call].ended.is_none() {
+                self.end_call(call, Outcome::Ok(value.into()));
+            }
         }
     }
 
@@ -208,7 +246,12 @@ impl Cluster {
     }
 
     fn start_call(&mut self, node: usize, argument: Option<i64>) -> usize {
-        assert!(self.style.proposer_nodes().contains(&node));
+        let servers = if argument.is_some() {
+            self.style.proposer_nodes()
+        } else {
+            self.style.learner_nodes()
+        };
+        assert!(servers.contains(&node));
         let function = if argument.is_some() { "propose" } else { "read" }.to_owned();
         let call = Call {
             attempt: steps::Attempt::First,
@@ -261,6 +304,7 @@ impl Cluster {
         let (due_ms, timer) = timers.remove(next);
         self.now_ms = self.now_ms.max(due_ms);
         self.run(node, |node| node.on_timer(timer));
+        self.send_queued();
         true
     }
 
@@ -316,6 +360,8 @@ impl Cluster {
     fn crash(&mut self, id: usize) {
         self.nodes[id].now_ms = self.now_ms;
         self.nodes[id].restart();
+        self.send_queued();
+        self.queued.retain(|(from, ..)| *from != id);
         for call in 0..self.trace.calls.len() {
             if self.trace.calls[call].node == id && self.trace.calls[call].ended.is_none() {
                 self.end_call(call, Outcome::Info);
@@ -352,6 +398,7 @@ impl Stepper for Cluster {
             key: self.trace.key + 1,
             ..Trace::default()
         };
+        self.queued.clear();
         (self.packets, self.connections) = (Vec::new(), Vec::new());
         for from in ids
             .clone()
@@ -366,6 +413,16 @@ impl Stepper for Cluster {
     }
 
     fn perform(&mut self, action: Action) -> Result<(), Stopped> {
+        let receiver = match action {
+            Action::Deliver { message } => Some(self.trace.messages[message].to),
+            Action::Propose { node, .. } => Some(node),
+            _ => None,
+        };
+        if self.style.has(Habit::TimersFirst)
+            && let Some(node) = receiver
+        {
+            self.perform(Action::Wait { node, limit_ms: 0 })?;
+        }
         let start_ms = self.now_ms;
         if let Action::Deliver { message }
         | Action::Duplicate { message }
@@ -422,6 +479,10 @@ impl Stepper for Cluster {
             .collect::<Vec<_>>()
         {
             while self.fire_timer(node, self.now_ms) {}
+        }
+        self.send_queued();
+        if self.style.learners > 0 {
+            self.read_from_learner(action);
         }
         self.trace.steps.push(Step {
             action,

@@ -4,7 +4,9 @@
 
 mod cluster;
 mod node;
+mod parallel;
 mod proposer;
+mod remedies;
 mod scripts;
 mod search;
 mod shrinking;
@@ -15,7 +17,7 @@ mod wire;
 
 use cluster::Cluster;
 use steps::{Action, Search, Stepper, Trace};
-use style::{Bug, Style};
+use style::{Bug, STYLES, Style};
 
 /// Searches for at most `rounds` rounds. Returns the number of the first round that is a violation, and the nodes.
 fn find(style: Style, bug: Bug, seed: u64, rounds: usize) -> Option<(usize, Cluster)> {
@@ -24,6 +26,10 @@ fn find(style: Style, bug: Bug, seed: u64, rounds: usize) -> Option<(usize, Clus
     let round =
         (1..=rounds).find(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation)?;
     Some((round, cluster))
+}
+
+fn style(name: &str) -> Style {
+    STYLES.into_iter().find(|style| style.name == name).unwrap()
 }
 
 fn deliveries(trace: &Trace) -> usize {

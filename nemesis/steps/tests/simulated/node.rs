@@ -228,7 +228,7 @@ impl Node {
         }
         if !is_prepare && self.style.learning == Learning::FromVotes {
             self.style
-                .proposer_nodes()
+                .learner_nodes()
                 .for_each(|learner| self.respond(learner, response, None));
         } else {
             self.respond(from, response, connection);

@@ -45,8 +45,10 @@ impl Node {
             phase.request.value = value;
         }
         self.proposer.calls.push((call, value));
-        self.set_timer(self.style.deadline_ms, Timer::Deadline(call));
-        if self.proposer.calls.len() == 1 {
+        if !self.style.has(Habit::Prints) {
+            self.set_timer(self.style.deadline_ms, Timer::Deadline(call));
+        }
+        if self.proposer.calls.len() == 1 || self.style.has(Habit::RetriesOnCall) {
             self.begin_attempt();
         }
     }
@@ -138,7 +140,9 @@ impl Node {
                 self.emit(Output::Send(target, request, None));
             }
         }
-        self.set_timer(self.style.timeout_ms, Timer::Phase);
+        if !self.style.has(Habit::RetriesOnCall) {
+            self.set_timer(self.style.timeout_ms, Timer::Phase);
+        }
     }
 
     pub fn on_found(&mut self, from: usize) {
@@ -274,6 +278,8 @@ impl Node {
             .count();
         let is_complete = if self.style.has(Habit::AsksEverybody) {
             open == 0 || is_late && phase.asked == phase.targets.len()
+        } else if self.style.has(Habit::CountsOnTimer) && kind == Kind::Prepare {
+            is_late
         } else {
             is_late || open == 0 || self.style.gathering != Gathering::All
         };

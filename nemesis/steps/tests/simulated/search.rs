@@ -4,11 +4,7 @@ use steps::{Action, Options, Search, SearchReport, Shortfall, Stepper};
 
 use crate::cluster::Cluster;
 use crate::style::{BUGS, Bug, Habit, STYLES, Style};
-use crate::{count_violations, find};
-
-fn style(name: &str) -> Style {
-    STYLES.into_iter().find(|style| style.name == name).unwrap()
-}
+use crate::{count_violations, find, style};
 
 /// The report of a search in a correct system.
 fn report(style: Style, rounds: usize) -> SearchReport {
@@ -165,4 +161,14 @@ fn a_round_has_only_the_faults_that_the_options_allow() {
         }
     }
     assert!(kills > 0);
+}
+
+#[test]
+fn a_proposer_that_asks_everybody_in_turn_is_suspended_after_its_own_promise() {
+    for seed in 1..=10 {
+        assert!(
+            find(style("peers-loop"), Bug::AcceptKeepsPromise, seed, 7).is_some(),
+            "{seed}"
+        );
+    }
 }

@@ -54,7 +54,7 @@ pub enum Learning {
     Announced,
     /// Like `Announced`, but the proposer waits for acknowledgements before it responds.
     Acknowledged,
-    /// The acceptors send their votes to all proposers.
+    /// The acceptors send their votes to all separate learners, or else to all proposers.
     FromVotes,
 }
 
@@ -93,6 +93,16 @@ pub enum Habit {
     AsksEverybody,
     /// Timers fire as soon as the clocks pass them, in any step, as a timerfd does.
     Punctual,
+    /// A node has one queue for each peer, and sends the next message when the last one has arrived or failed.
+    Queues,
+    /// Calls have no deadline. They end when a decision is printed.
+    Prints,
+    /// A proposer has no timeout. Each call starts a new attempt.
+    RetriesOnCall,
+    /// Only a timer starts the second phase.
+    CountsOnTimer,
+    /// Overdue timers fire in a separate step before each input.
+    TimersFirst,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -101,6 +111,8 @@ pub struct Style {
     pub acceptors: usize,
     /// The number of separate proposers. With 0, every acceptor proposes.
     pub proposers: usize,
+    /// The number of separate learners, from which the clients read the results of their proposals.
+    pub learners: usize,
     pub transport: Transport,
     pub encoding: Encoding,
     pub gathering: Gathering,
@@ -116,6 +128,7 @@ const PEERS: Style = Style {
     name: "peers-tcp",
     acceptors: 3,
     proposers: 0,
+    learners: 0,
     transport: Transport::OnDemand,
     encoding: Encoding::Json,
     gathering: Gathering::Quorum,
@@ -153,7 +166,7 @@ const GREETED: Style = Style {
 };
 
 #[rustfmt::skip]
-pub const STYLES: [Style; 34] = {
+pub const STYLES: [Style; 39] = {
     use {Encoding::*, Gathering::*, Habit::*, Refusals::*, Transport::*};
     [
         PEERS,
@@ -190,6 +203,11 @@ pub const STYLES: [Style; 34] = {
         Style { name: "roles-punctual", resends: 0, habits: &[Punctual], ..ROLES },
         Style { name: "peers-loop", transport: PerRequest, gathering: Sequential, refusals: Counted, learning: Learning::None, habits: &[AsksEverybody], ..PEERS },
         Style { name: "roles-loop", transport: PerRequest, gathering: Sequential, refusals: Counted, resends: 0, habits: &[AsksEverybody], ..ROLES },
+        Style { name: "peers-queues", transport: PerMessage, encoding: Text, learning: Learning::None, habits: &[Queues], ..PEERS },
+        Style { name: "peers-votes", encoding: Text, learning: Learning::FromVotes, habits: &[], ..PEERS },
+        Style { name: "peers-timer", transport: Udp, encoding: Text, refusals: Silent, timeout_ms: 5000, habits: &[Prints, CountsOnTimer], ..PEERS },
+        Style { name: "peers-printed", transport: Udp, encoding: Text, refusals: Silent, learning: Learning::FromVotes, habits: &[Prints, RetriesOnCall], ..PEERS },
+        Style { name: "roles-learners", learners: 2, refusals: Silent, learning: Learning::FromVotes, resends: 0, habits: &[Prints], ..ROLES },
     ]
 };
 
@@ -276,7 +294,7 @@ impl Style {
     }
 
     pub fn nodes(&self) -> usize {
-        self.acceptors + self.proposers
+        self.acceptors + self.proposers + self.learners
     }
 
     /// The acceptors come first among the nodes.
@@ -284,7 +302,16 @@ impl Style {
         if self.proposers == 0 {
             0..self.acceptors
         } else {
-            self.acceptors..self.nodes()
+            self.acceptors..self.acceptors + self.proposers
+        }
+    }
+
+    /// The nodes that learn the decision.
+    pub fn learner_nodes(&self) -> std::ops::Range<usize> {
+        if self.learners == 0 {
+            self.proposer_nodes()
+        } else {
+            self.nodes() - self.learners..self.nodes()
         }
     }
 

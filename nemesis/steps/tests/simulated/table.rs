@@ -1,41 +1,116 @@
-//! The whole table of styles and bugs: the first round that finds each bug in each style.
+//! The rate at which the search finds each bug, over many styles and seeds.
 //!
-//! After a change to the search, rewrite the table with `INSTA_UPDATE=always`, and review the difference. `-` means
-//! that the style cannot have the bug. `?` means that the bug was not found; many of these bugs are harmless in
-//! their style. `rates` measures with more seeds.
+//! The minimum rates leave room for chance, so a change that only shifts random numbers should pass. `SEED=2` draws
+//! other runs, and the example `rates` measures single pairs of a style and a bug.
 
 use steps::{Search, Stepper};
 
 use crate::cluster::Cluster;
 use crate::find;
-use crate::style::{BUGS, STYLES, Style};
+use crate::style::{BUGS, Bug, Habit, Learning, STYLES, Style, Transport};
 
 const ROUNDS: usize = 60;
+/// The runs for each bug. Each has another seed, and the styles take turns.
+const RUNS: usize = 24;
+/// The limits for all runs together. A miss counts with all its rounds.
+const TOTAL_PERCENT_MIN: usize = 95;
+const MEAN_ROUNDS_MAX: usize = 15;
+
+/// The fewest runs that have to find a bug. The lower numbers are for bugs that often need a lucky contest.
+fn finds_min(bug: Bug) -> usize {
+    use Bug::*;
+    match bug {
+        PromiseExpires => 7,
+        VoteBallotFromPromise => 12,
+        PromiseFromVote => 14,
+        BallotReused | LatePromiseAsksAgain | RefusalLowersPromise | TimeoutEndsPromises
+        | TimeoutEndsVoting => 17,
+        DuplicatePromises | StaleVotes => 19,
+        _ => 22,
+    }
+}
+
+/// Why the search seldom or never finds a bug in a style. Such pairs get no runs.
+fn expected_miss(style: &Style, bug: Bug) -> Option<&'static str> {
+    use Bug::*;
+    Some(match bug {
+        AcceptKeepsPromise
+        | FewPromises
+        | FewVotes
+        | FirstVoteKept
+        | LatePromiseChangesValue
+        | PromiseBeforeSync
+        | PromiseExpires
+        | PromiseFromVote
+        | SameValueKeepsBallot
+        | SecondVoteNotStored
+        | StaleVotes
+        | ThirdVoteIgnored
+        | VoteBallotFromPromise
+        | VoteBeforeSync
+        | VoteKeepsBallot
+        | VotesKept
+            if style.acceptors == 4 =>
+        {
+            "quorums share two acceptors, so one mistake is harmless"
+        }
+        ComparesRounds | PromiseBeforeSync | PromiseBelowPromise | PromiseFromVote | PromiseNotStored
+        | SameBallot | VotesComparedByRound | VotesKept
+            if style.has(Habit::Leases) =>
+        {
+            "a lease refuses the rival until the competing ballots are over"
+        }
+        BestBallotKept if style.proposers == 0 => "the proposer's own newer vote hides the kept ballot",
+        DuplicatePromises | DuplicateVotes if style.nodes() == 3 && style.resends == 0 => {
+            "one response completes a quorum even without its copy"
+        }
+        TimeoutEndsPromises | TimeoutEndsVoting
+            if style.transport == Transport::Greeted || style.has(Habit::RetriesOnCall) =>
+        {
+            "no phase times out before its call ends"
+        }
+        CountsOwnRefusal | TimeoutEndsVoting if style.learning == Learning::FromVotes => {
+            "the learner counts the votes, not the proposer"
+        }
+        StaleVotes if style.has(Habit::Queues) => "an old vote cannot arrive after its sender's next promise",
+        StalePromises if style.has(Habit::CountsOnTimer) => {
+            "the search delivers a new promise before the timer counts the old promise"
+        }
+        _ => return None,
+    })
+}
 
 #[test]
-#[ignore = "needs half a minute"]
-fn each_bug_is_found_in_the_recorded_round() {
-    let names = STYLES.iter().enumerate();
-    let mut lines: Vec<String> = names
-        .map(|(column, style)| format!("{column:2}: {}", style.name))
-        .collect();
-    let columns = (0..STYLES.len()).map(|column| format!("{column:3}"));
-    lines.push(format!("{:24}{}", "", columns.collect::<String>()));
-    let (mut admitted, mut found) = (0, 0);
-    for bug in BUGS {
-        let cell = |style: &Style| {
-            if !style.admits(bug) {
-                return "  -".to_owned();
+#[ignore = "needs twenty seconds"]
+fn each_bug_is_found_at_its_minimum_rate() {
+    let seed: usize = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
+    let (mut finds, mut rounds, mut rare) = (0, 0, Vec::new());
+    for (number, bug) in BUGS.into_iter().enumerate() {
+        let styles = STYLES
+            .iter()
+            .filter(|style| style.admits(bug) && expected_miss(style, bug).is_none());
+        let (styles, first) = (Vec::from_iter(styles), (seed * BUGS.len() + number) * RUNS);
+        let mut misses = Vec::new();
+        for run in first..first + RUNS {
+            let style = styles[run % styles.len()];
+            let round = find(*style, bug, run as u64, ROUNDS).map(|(round, _)| round);
+            rounds += round.unwrap_or(ROUNDS);
+            if round.is_none() {
+                misses.push((style.name, run));
             }
-            let round = find(*style, bug, 1, ROUNDS).map(|(round, _)| round);
-            (admitted, found) = (admitted + 1, found + usize::from(round.is_some()));
-            round.map_or("  ?".to_owned(), |round| format!("{round:3}"))
-        };
-        let cells: String = STYLES.iter().map(cell).collect();
-        lines.push(format!("{:24}{cells}", format!("{bug:?}")));
+        }
+        let found = RUNS - misses.len();
+        println!("{bug:?}: {found} of {RUNS}; missed styles and seeds: {misses:?}");
+        finds += found;
+        if found < finds_min(bug) {
+            rare.push(bug);
+        }
     }
-    lines.push(format!("{found} of {admitted} found within {ROUNDS} rounds"));
-    insta::assert_snapshot!(lines.join("\n"));
+    let runs = RUNS * BUGS.len();
+    println!("{finds} of {runs} found, in {rounds} rounds");
+    assert!(rare.is_empty(), "found too seldom: {rare:?}");
+    assert!(100 * finds >= TOTAL_PERCENT_MIN * runs, "too few finds in all");
+    assert!(rounds <= MEAN_ROUNDS_MAX * runs, "the finds take too many rounds");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 
 /// The next failover may take this many times as long as the slowest one so far.
 const FAILOVER_MARGIN: f64 = 1.5;
+const ELECTION_NS_MAX: u64 = 10_000_000_000;
 
 /// Advice for a failure of the rule `progress` or `worked-under-faults`.
 pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
@@ -39,7 +40,13 @@ pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         return Some(advice);
     }
     let has_faults = run.coverage.faults.iter().any(|span| span.installed_ns.is_some());
-    if stall.is_some_and(|stall| stall.is_final) || !has_faults {
+    // A system that declares no failover time may only have been electing a leader.
+    let may_be_election = run.failover_ns() == 0
+        && stall.is_some_and(|stall| stall.lasted_ns / stall.spans.max(1) as u64 <= ELECTION_NS_MAX)
+        && run.successes().any(|it| {
+            it.start_ns > to_ns && (function == "operation" || run.history.function_name(it) == function)
+        });
+    if stall.is_some_and(|stall| stall.is_final) && !may_be_election || !has_faults {
         return Some(logs(dominant.finding(run)));
     }
     let mut ends: Vec<u64> = run
@@ -143,5 +150,5 @@ fn with_edit(cause: &str, finding: String, edit: EditRow) -> AdviceRow {
 /// Advice for a system that stopped serving for no reason that an option could remove.
 pub fn logs(finding: String) -> AdviceRow {
     let remedy = "the logs in nodes/ of the run, because this may be a liveness bug";
-    AdviceRow::new("standstill", finding, remedy)
+    AdviceRow::new(super::STANDSTILL, finding, remedy)
 }

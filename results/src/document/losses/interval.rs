@@ -33,16 +33,26 @@ impl Interval<'_> {
 
 /// The intervals of the invalid objects that lost data.
 pub fn intervals<'a>(history: &'a History, analysis: &AnyAnalysis) -> Vec<Interval<'a>> {
-    let has_lost = analysis
+    let losses = analysis
         .findings
         .iter()
-        .any(|it| it.severity == Severity::DataLost);
-    if !has_lost || !history.has_times() {
+        .filter(|it| it.severity == Severity::DataLost);
+    let lost: usize = losses.map(|it| it.objects).sum();
+    if lost == 0 || !history.has_times() {
         return Vec::new();
     }
-    let keys = analysis.invalid_keys.iter();
-    let mut objects: BTreeMap<u32, Vec<&Operation>> = keys.map(|key| (*key, Vec::new())).collect();
     let final_ns = phase_start_ns(history, Phase::Final).unwrap_or(0);
+    // Without final reads, only the checker can tell whether a last read was merely late.
+    let is_lost = |key: &&u32| {
+        let violation = analysis.violations.iter().find(|it| it.key == **key);
+        final_ns > 0
+            || lost == analysis.keys.invalid
+            || violation.is_some_and(|it| Severity::new(it.code) == Severity::DataLost)
+    };
+    let keys = analysis.invalid_keys.iter().filter(is_lost);
+    // The times of a stepped round mean nothing.
+    let keys = keys.filter(|key| !history.setup.is_stepped(history.keys[**key as usize]));
+    let mut objects: BTreeMap<u32, Vec<&Operation>> = keys.map(|key| (*key, Vec::new())).collect();
     for operation in history.operations.iter().filter(|it| it.outcome != Outcome::Fail) {
         objects
             .entry(operation.key)

@@ -12,7 +12,7 @@ impl ViolationRow {
     /// The operations of [`ViolationRow::shown`] and the updates that wrote their values, ordered by invocation.
     pub fn shown_with_sources(&self) -> Vec<&CoreRow> {
         let mut rows: Vec<&CoreRow> = self.shown().iter().chain(&self.sources).collect();
-        rows.sort_by_cached_key(|row| row.index);
+        rows.sort_by_key(|row| row.index);
         rows
     }
 

@@ -4,15 +4,35 @@
 //! a value came from, above all if the update was reported as failed.
 
 use super::operation::{CoreRow, core_operations, operation_row};
+use super::state;
 use crate::text::visible;
-use checker::Violation;
+use checker::{AnyModel, Capability, Violation};
 use history::{History, Operation, Outcome, Value};
 
 /// Maximum number of updates that are listed for one violation.
 const SOURCES_MAX: usize = 4;
 
+/// The operations that are listed without a letter.
+pub(super) fn sources(history: &History, model: AnyModel, violation: &Violation) -> Vec<CoreRow> {
+    let mut numbers = writers(history, violation);
+    // The counterexample of a user's model has the last changes of its state as members.
+    let starts_from_states = violation.possible.is_some() && violation.frontier.is_none();
+    let is_alone =
+        violation.core.len() == 1 && numbers.is_empty() && model.has(Capability::WeakerConsistency);
+    if starts_from_states || is_alone {
+        numbers = state::operations(history, violation);
+    }
+    numbers.retain(|number| violation.core.iter().all(|it| it.operation != *number));
+    numbers.sort_unstable();
+    numbers.dedup();
+    numbers
+        .into_iter()
+        .map(|number| operation_row(history, number))
+        .collect()
+}
+
 /// Finds the updates outside a counterexample that wrote a value which one of its operations returned.
-pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> {
+fn writers(history: &History, violation: &Violation) -> Vec<u32> {
     let core: Vec<&Operation> = core_operations(history, violation).collect();
     let results = core
         .iter()
@@ -41,9 +61,7 @@ pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> 
             );
         }
     }
-    numbers.sort_unstable();
-    let rows = numbers.into_iter().map(|number| operation_row(history, number));
-    rows.collect()
+    numbers
 }
 
 /// Whether an operation tries to store a value: as its argument, or as the new value of a compare-and-set.

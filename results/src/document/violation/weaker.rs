@@ -3,10 +3,9 @@
 use crate::text;
 use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
 use checker::{Family, Kind, Severity, Violation};
-use history::timeline::phase_start_ns;
-use history::{History, Note, Outcome, Phase, functions};
+use history::History;
 
-const MAY_BE_LOST: &str = "The object has no final read, so a value that looks stale may be lost.";
+const MAY_BE_LOST: &str = "The history does not show whether the missing update was late or lost.";
 const UPDATES_IN_ORDER: &str = "Updates respect real time, and no client goes back in time.";
 const NOT_ORDERED: &str =
     "No legal order keeps both the order of each client and the real-time order of the updates.";
@@ -18,30 +17,7 @@ pub fn still(history: &History, violation: &Violation) -> Vec<String> {
     if evidence::counts_jobs(history) {
         return Vec::new();
     }
-    remaining(
-        &violation.still,
-        violation.code,
-        lacks_final_read(history, violation.key),
-    )
-}
-
-/// Whether clients read an object, but not in the final phase, as after `--fail-fast`. In a history without
-/// phases, the last reads count as final.
-fn lacks_final_read(history: &History, key: u32) -> bool {
-    let has_phases = history
-        .notes
-        .iter()
-        .any(|(_, note)| matches!(note, Note::Phase(_)));
-    let final_ns = phase_start_ns(history, Phase::Final).unwrap_or(u64::MAX);
-    let successes = || {
-        history
-            .operations
-            .iter()
-            .filter(|it| it.key == key && it.outcome == Outcome::Ok)
-    };
-    has_phases
-        && successes().any(|it| functions::retrieves(history.function_name(it)))
-        && successes().all(|it| it.start_ns < final_ns)
+    remaining(&violation.still, violation.code)
 }
 
 /// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
@@ -53,21 +29,22 @@ fn is_data_lost(code: &str) -> bool {
 
 /// Describes the weaker consistency models that are known to hold or to be violated. If all are violated,
 /// returns a single sentence.
-fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) -> Vec<String> {
+fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
     let mut decided = still.promises.clone();
     decided.retain(|model| answer(*model) != Answer::Unknown);
+    let is = |family: Family| Kind::of(code).is_some_and(|kind| *kind.family == family);
+    let warning = is(Family::MISSED_UPDATE).then(|| MAY_BE_LOST.to_owned());
     let is_none_kept = decided.iter().all(|model| answer(*model) == Answer::Broken);
     if decided.len() > 1 && is_none_kept && decided.len() == still.promises.len() {
         // No scope is needed: a model that a part of the history violates is also violated by the whole.
-        return vec!["No weaker consistency model holds either.".to_owned()];
+        return warning
+            .into_iter()
+            .chain(["No weaker consistency model holds either.".to_owned()])
+            .collect();
     }
     if is_data_lost(code) {
         return Vec::new();
     }
-    // Only a final read tells a stale value from a lost one. On a regular object, no read has missed an update.
-    let may_be_lost =
-        lacks_final_read && !is_none_kept && !decided.contains(&Guarantee::Regular(Answer::Holds));
-    let warning = may_be_lost.then(|| MAY_BE_LOST.to_owned());
     let scope = still.of.filter(|_| !is_none_kept).map(|operations| {
         format!(
             "This covers only the {} operations up to the violation; any other may take effect at any time \
@@ -84,10 +61,24 @@ fn remaining(still: &RemainingGuarantees, code: &str, lacks_final_read: bool) ->
             .filter(|it| matches!(it, Guarantee::Versions(_) | Guarantee::Age(_)));
         lags.any(|it| answer(*it) == wanted)
     };
-    let sentences = decided.iter().map(|model| match model {
-        Guarantee::OrderedSequential(Answer::Holds) if !lag(Answer::Holds) => UPDATES_IN_ORDER.to_owned(),
+    // A lost update stays missing for longer than any read has shown.
+    let is_bound = |model: &Guarantee| {
+        matches!(
+            model,
+            Guarantee::Versions(Bound::AtMost(_)) | Guarantee::Age(Bound::AtMost(_))
+        )
+    };
+    let shown = decided
+        .iter()
+        .filter(|model| !(is(Family::MISSED_UPDATE) && is_bound(model)));
+    let sentences = shown.map(|model| match model {
+        Guarantee::OrderedSequential(Answer::Holds) if !lag(Answer::Holds) || !is(Family::STALE_READ) => {
+            UPDATES_IN_ORDER.to_owned()
+        }
         Guarantee::OrderedSequential(Answer::Broken) if lag(Answer::Broken) => NOT_ORDERED.to_owned(),
         Guarantee::OrderedSequential(Answer::Broken) if is_sequential => UPDATES_OUT_OF_ORDER.to_owned(),
+        // Stale reads alone break this model if a client misses its own update.
+        Guarantee::OrderedSequential(Answer::Broken) => NOT_ORDERED.to_owned(),
         _ => model.sentence(),
     });
     warning.into_iter().chain(scope).chain(sentences).collect()
@@ -172,7 +163,9 @@ mod tests {
         assert!(after_a_missed_write(&[("final", 0), ("read", 0)]).is_empty());
         // As after `--fail-fast`, and after final reads that all failed.
         for ending in [&[("tear-down", 0)][..], &[("final", 0), ("tear-down", 0)]] {
-            assert_eq!(after_a_missed_write(ending)[0], MAY_BE_LOST);
+            let unknown = after_a_missed_write(ending);
+            assert!(unknown[0] == MAY_BE_LOST && !unknown.contains(&only_stale));
+            assert!(!unknown.concat().contains("at most"), "{unknown:?}");
         }
     }
 
@@ -180,11 +173,7 @@ mod tests {
     fn a_partial_check_of_weaker_models_names_its_scope() {
         let sentences = |of: Option<usize>, ordered: Answer, regular: Answer| {
             let promises = vec![Guarantee::OrderedSequential(ordered), Guarantee::Regular(regular)];
-            remaining(
-                &RemainingGuarantees { promises, of },
-                "register.stale-read",
-                false,
-            )
+            remaining(&RemainingGuarantees { promises, of }, "register.stale-read")
         };
         let (holds, broken) = (Answer::Holds, Answer::Broken);
         assert_eq!(sentences(None, holds, broken).len(), 2);
@@ -204,7 +193,7 @@ mod tests {
                 Guarantee::OrderedSequential(regular),
                 Guarantee::Regular(Answer::Broken),
             ];
-            remaining(&RemainingGuarantees { promises, of: None }, code, false).len()
+            remaining(&RemainingGuarantees { promises, of: None }, code).len()
         };
         for code in ["register.lost-write", "register.diverged", "set.dirty-read"] {
             assert_eq!(
@@ -222,9 +211,9 @@ mod tests {
                 Guarantee::Sequential(sequential),
                 Guarantee::OrderedSequential(Answer::Broken),
             ];
-            remaining(&RemainingGuarantees { promises, of: None }, "general", false)
+            remaining(&RemainingGuarantees { promises, of: None }, "general")
         };
         assert_eq!(sentences(Answer::Holds)[1], UPDATES_OUT_OF_ORDER);
-        assert_ne!(sentences(Answer::Unknown)[0], UPDATES_OUT_OF_ORDER);
+        assert_eq!(sentences(Answer::Unknown)[0], NOT_ORDERED);
     }
 }

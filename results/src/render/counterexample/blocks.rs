@@ -55,7 +55,7 @@ impl<'a> Counterexample<'a> {
     }
 
     /// The faults that were active at the first operation, and the starts and ends of faults after it.
-    fn fault_lists(&self) -> [Block<'a>; 3] {
+    fn fault_lists(&self) -> [Block<'a>; 4] {
         let faults = &self.faults;
         let first = visible(self.violation.labels().first().unwrap_or(&""), 10);
         let list = |title: String, is_during: bool| {
@@ -63,12 +63,20 @@ impl<'a> Counterexample<'a> {
                 .during
                 .iter()
                 .filter(|it| (it.timing == Timing::During) == is_during);
-            let item = |event: &FaultEvent<'_>| (self.offset(event.at_s), event.text());
+            let item = |event: &FaultEvent<'_>| (self.offset(event.at), event.text());
             Block::List(title, events.map(item).collect())
         };
+        let actions = faults
+            .actions
+            .iter()
+            .map(|(at, action)| (self.offset(*at), action.summary()));
         [
             list(format!("Faults active when {first} began:"), false),
             list(format!("After {first} began:"), true),
+            Block::List(
+                "The last actions of the nemesis, not interpreted:".to_owned(),
+                actions.collect(),
+            ),
             Block::text(faults.omitted_note().into_iter().chain(faults.earlier_note())),
         ]
     }

@@ -1,11 +1,14 @@
 //! The faults in the layout of a counterexample. They are not part of the proof, and need not be the cause.
 
-use crate::document::{FaultRow, Results, ViolationRow, last_update_ms};
+use super::clock::Clock;
+use crate::document::{FaultRow, NemesisRow, Results, ViolationRow, last_update_ms};
 use crate::text::{count, visible};
 use checker::Severity;
 
 /// Maximum number of faults in [`Faults::earlier`].
 const EARLIER_MAX: usize = 12;
+/// Maximum number of [`Faults::actions`] before the first operation.
+const EARLIER_ACTIONS_MAX: usize = 2;
 
 /// The faults up to the end of a counterexample. Later faults cannot have caused it.
 #[derive(Default)]
@@ -16,8 +19,12 @@ pub struct Faults<'a> {
     pub omitted_earlier: usize,
     /// The starts and ends of the faults that were active during the operations, in order.
     pub during: Vec<FaultEvent<'a>>,
-    /// Number of events that `during` omits.
+    /// Number of events during the operations that are omitted.
     pub omitted: usize,
+    /// The last uninterpreted actions of another tool's nemesis, with their times.
+    pub actions: Vec<(f64, &'a NemesisRow)>,
+    /// The scale of all times.
+    pub clock: Clock<'a>,
     json: &'static str,
 }
 
@@ -25,7 +32,8 @@ pub struct Faults<'a> {
 pub struct FaultEvent<'a> {
     pub fault: &'a FaultRow,
     pub is_start: bool,
-    pub at_s: f64,
+    /// On the [`Faults::clock`].
+    pub at: f64,
     pub timing: Timing,
 }
 
@@ -45,14 +53,19 @@ impl FaultEvent<'_> {
     /// `kill n3`, `start n3`
     pub fn text(&self) -> String {
         let fault = self.fault;
-        visible(
+        let text = visible(
             if self.is_start {
                 &fault.beginning
             } else {
                 &fault.ending
             },
             200,
-        )
+        );
+        if fault.started_s > Some(self.at) {
+            format!("{text} (being set up)")
+        } else {
+            text
+        }
     }
 }
 
@@ -61,40 +74,47 @@ impl<'a> Faults<'a> {
     pub const SUMMARY_EVENTS_MAX: usize = 8;
 
     /// Selects the faults of a violation. Without a violation, selects the last faults of the run.
-    pub fn new(results: &'a Results, violation: Option<&ViolationRow>, events_max: usize) -> Faults<'a> {
+    pub fn new(results: &'a Results, violation: Option<&'a ViolationRow>, events_max: usize) -> Faults<'a> {
         // A stepped round has no faults, and earlier faults do not affect it.
         if violation.is_some() && results.stepped_violation() == violation {
             return Faults::default();
         }
-        let [from_s, to_s] = violation.map_or([f64::MAX; 2], |violation| violation.window_s);
-        let window_s = [from_s, to_s.max(from_s)];
-        let mut faults = Vec::from_iter(&results.faults);
-        faults.sort_by(|a, b| {
-            a.ended_s
-                .unwrap_or(f64::MAX)
-                .total_cmp(&b.ended_s.unwrap_or(f64::MAX))
-        });
-        let events = faults.into_iter().flat_map(|fault| events(fault, window_s));
+        let clock = violation.map(Clock::new).unwrap_or_default();
+        let [from, to] = violation.map_or([f64::MAX; 2], |violation| clock.window(violation));
+        let faults = results.faults.iter();
+        let mut faults = Vec::from_iter(faults.filter_map(|it| Some((it, clock.fault(results, it, to)?))));
+        faults.sort_by(|(_, (_, a)), (_, (_, b))| a.unwrap_or(f64::MAX).total_cmp(&b.unwrap_or(f64::MAX)));
+        let events = faults
+            .into_iter()
+            .flat_map(|(fault, period)| events(fault, period, from));
         let (mut earlier, mut during): (Vec<_>, Vec<_>) = events.partition(|it| it.timing == Timing::Earlier);
         // Each earlier fault has two events.
         let omitted_earlier = (earlier.len() / 2).saturating_sub(EARLIER_MAX);
         earlier.drain(..2 * omitted_earlier);
         let omitted = during.len().saturating_sub(events_max);
-        sort_by_relevance(&mut during, violation.map_or(to_s, focus_s));
+        let timed = violation.filter(|it| it.has_times());
+        sort_by_relevance(&mut during, timed.map_or(to, focus_s));
         during.truncate(events_max);
         for events in [&mut earlier, &mut during] {
             events.sort_by(|a, b| {
-                a.at_s
-                    .total_cmp(&b.at_s)
+                a.at.total_cmp(&b.at)
                     .then(a.fault.id.cmp(&b.fault.id))
                     .then(b.is_start.cmp(&a.is_start))
             });
         }
+        let actions = results.uninterpreted_actions().into_iter();
+        let mut actions = Vec::from_iter(actions.filter_map(|it| Some((clock.action(it)?, it))));
+        actions.retain(|(at, _)| *at < to);
+        let during_actions = actions.iter().filter(|(at, _)| *at >= from).count();
+        let kept = (during_actions + EARLIER_ACTIONS_MAX).min(events_max);
+        actions.drain(..actions.len().saturating_sub(kept));
         Faults {
+            actions,
+            clock,
             earlier,
             omitted_earlier,
             during,
-            omitted,
+            omitted: omitted + during_actions.saturating_sub(kept),
             json: super::json_name(results),
         }
     }
@@ -106,7 +126,16 @@ impl<'a> Faults<'a> {
 
     /// The earlier faults in one sentence, for outputs that do not list them.
     pub fn earlier_note(&self) -> Option<String> {
-        let last = self.earlier.last()?.fault.with_times();
+        let end = self.earlier.last()?;
+        let last = if self.clock == Clock::Seconds {
+            end.fault.with_times()
+        } else {
+            format!(
+                "{} (until {})",
+                visible(&end.fault.beginning, 80),
+                self.clock.text(end.at)
+            )
+        };
         Some(match self.earlier.len() / 2 + self.omitted_earlier {
             1 => format!("An earlier fault may have left damage: {last}."),
             all => format!(
@@ -117,25 +146,23 @@ impl<'a> Faults<'a> {
     }
 }
 
-/// The start and the end of a fault, as far as they precede the end of a window.
-fn events(fault: &FaultRow, [from_s, to_s]: [f64; 2]) -> Vec<FaultEvent<'_>> {
-    let Some(started_s) = fault.started_s.filter(|started_s| *started_s < to_s) else {
-        return Vec::new();
-    };
-    let ended_s = fault.ended_s.filter(|ended_s| *ended_s < to_s);
-    let event = |is_start: bool, at_s: f64| FaultEvent {
+/// The start and the end of a fault. The first operation starts at `from`.
+fn events(fault: &FaultRow, (start, end): (f64, Option<f64>), from: f64) -> Vec<FaultEvent<'_>> {
+    let event = |is_start: bool, at: f64| FaultEvent {
         fault,
         is_start,
-        at_s,
-        timing: match ended_s {
-            Some(ended_s) if ended_s < from_s => Timing::Earlier,
-            _ if at_s >= from_s => Timing::During,
+        at,
+        timing: match end {
+            Some(end) if end < from => Timing::Earlier,
+            _ if at >= from => Timing::During,
             Some(_) => Timing::Active,
             None => Timing::Throughout,
         },
     };
-    let end = ended_s.map(|ended_s| event(false, ended_s));
-    [event(true, started_s)].into_iter().chain(end).collect()
+    [event(true, start)]
+        .into_iter()
+        .chain(end.map(|end| event(false, end)))
+        .collect()
 }
 
 /// The likely time of the cause. Data is lost after it was acknowledged, and the read that misses it may come
@@ -152,11 +179,11 @@ fn focus_s(violation: &ViolationRow) -> f64 {
 fn sort_by_relevance(events: &mut [FaultEvent<'_>], focus_s: f64) {
     let key = |event: &FaultEvent<'_>| {
         let group: u8 = match event.fault.ended_s {
-            _ if event.at_s >= focus_s => 1,
+            _ if event.at >= focus_s => 1,
             Some(ended_s) if ended_s < focus_s => 2,
             _ => 0,
         };
-        (group, (event.at_s - focus_s).abs())
+        (group, (event.at - focus_s).abs())
     };
     events.sort_by(|a, b| key(a).0.cmp(&key(b).0).then(key(a).1.total_cmp(&key(b).1)));
 }
@@ -186,9 +213,24 @@ mod tests {
         row.core[1].input = serde_json::Value::Null;
         let faults = Faults::new(&results, Some(&row), Faults::SUMMARY_EVENTS_MAX);
         (
-            faults.during.iter().map(|event| event.at_s).collect(),
+            faults.during.iter().map(|event| event.at).collect(),
             faults.omitted,
         )
+    }
+
+    #[test]
+    fn a_fault_counts_while_it_is_being_set_up() {
+        let document = include_str!("../../../tests/report/golden/results-first.json");
+        let mut results: Results = serde_json::from_str(document).unwrap();
+        let row = results.violations.swap_remove(0);
+        results.faults.truncate(1);
+        let fault = &mut results.faults[0];
+        (fault.requested_s, fault.started_s, fault.ended_s) = (0.0, Some(row.window_s[1] + 1.0), None);
+        assert!(
+            Faults::new(&results, Some(&row), 1).during[0]
+                .text()
+                .ends_with("(being set up)")
+        );
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::text::{beside, transaction, visible};
 pub enum Role {
     /// The proof needs the operation, and refers to it by its letter.
     Member,
-    /// An update with a value that a member returned.
+    /// The operation wrote a value that a member returned, or set the state that the members contradict.
     Source,
 }
 

@@ -35,7 +35,7 @@ pub fn events(history: &History) -> Vec<HistoryEvent<'_>> {
     }
     let notes = history.notes.iter();
     unnumbered.extend(notes.map(|(time_ns, note)| (*time_ns, HistoryEvent::Note(*time_ns, note))));
-    unnumbered.sort_by_cached_key(|(time_ns, _)| *time_ns);
+    unnumbered.sort_by_key(|(time_ns, _)| *time_ns);
     let free = free_numbers(history, &numbered);
     for ((_, event), free) in unnumbered.into_iter().zip(free) {
         let invoke = match event {

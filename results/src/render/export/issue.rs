@@ -5,21 +5,22 @@
 //! links or mentions in it.
 
 mod reproduce;
+mod summary;
 mod timeline;
 
 use super::Run;
-use crate::document::{Outcome, Results, ViolationRow};
+use crate::document::{Outcome, Results};
 use crate::excerpts;
 use crate::redaction::Redaction;
 use crate::render::counterexample::{Counterexample, Faults};
 use crate::render::markdown::{blocks, bounded, cell, code_block, prose, table};
 use crate::render::summary::{crashes, steps};
-use crate::text::{capitalized, line, listed, visible};
+use crate::text::{capitalized, counted, listed, visible};
 use indexmap::IndexSet;
 use regex::Regex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
-use steps::Crash;
+use steps::{Crash, Finding};
 
 /// Replaces the sections that exceed the size limit of an issue tracker.
 const CUT: &str = "The rest was too long for this report.";
@@ -43,6 +44,8 @@ static VERSION: LazyLock<Regex> =
 pub struct Repetition {
     /// How often the violation recurred: `9 of 10 runs`.
     pub rate: Option<String>,
+    /// The `about` of the step file.
+    pub about: Option<String>,
     /// The description of the system in its descriptor.
     pub description: String,
     /// The comment above the workload in the descriptor.
@@ -90,21 +93,22 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     let counterexample = Counterexample::first(results);
     let faults = Faults::new(results, violation, FAULT_EVENTS_MAX);
     let mut sections = vec![format!("# {}", title(results, &faults))];
-    sections.extend(summary(results, violation));
-    sections.push(configuration(results, repetition, &redaction));
-    sections.extend(timeline::sections(counterexample.as_ref(), &faults, repetition));
-    if let Some(counterexample) = &counterexample {
-        sections.extend(blocks(counterexample.proof()));
-        sections.extend(blocks([counterexample.weaker_models()]));
-        sections.extend(headed("Steps", blocks(steps(results))));
-        // The steps have the log lines of their round.
-        if results.stepped_violation().is_none() {
+    sections.extend(summary::sections(run, results, repetition, &redaction));
+    sections.extend(reproduce::command_section(results, repetition, &redaction));
+    // The times and clients of a stepped round mean nothing, and its steps have the log lines.
+    if results.stepped_violation().is_none() && !results.is_finding() {
+        sections.extend(timeline::sections(counterexample.as_ref(), &faults, repetition));
+        if let Some(counterexample) = &counterexample {
+            sections.extend(blocks(counterexample.proof()));
+            sections.extend(blocks([counterexample.weaker_models()]));
             sections.extend(headed("Logs", node_logs(run, counterexample)));
         }
     }
-    if counterexample.is_none() {
-        sections.extend(headed("Steps", blocks(steps(results))));
-    }
+    sections.extend(headed(
+        "Configuration",
+        Vec::from_iter(configuration(run, results, repetition, &redaction)),
+    ));
+    sections.extend(headed("Steps", blocks(steps(results))));
     sections.extend(headed("Crashes", blocks(crashes(results))));
     sections.extend(headed(
         "How to reproduce",
@@ -137,7 +141,10 @@ fn title(results: &Results, faults: &Faults<'_>) -> String {
         (None, true) => "unavailable",
         (None, false) => "crash",
     };
-    let title = checker::Kind::of(code).and_then(|kind| kind.title);
+    let title = match results.stepped_finding() {
+        Some(Finding::Stall) => Some("a connected quorum makes no progress"),
+        _ => checker::Kind::of(code).and_then(|kind| kind.title),
+    };
     let problem = title.map_or_else(|| checker::kind_name(code), str::to_owned);
     let events = faults.earlier.iter().chain(&faults.during);
     let nouns = events.map(|event| match (event.fault.kind.as_str(), event.fault.power) {
@@ -177,29 +184,14 @@ fn with_system(results: &Results, title: &str) -> String {
     format!("{}{}: {title}", visible(&system.name, 60), visible(&version, 60))
 }
 
-/// The expected and the observed behaviour, and the idea of the scenario.
-fn summary(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
-    let expected = match violation.and_then(ViolationRow::rule) {
-        Some(rule) => capitalized(rule),
-        None if violation.is_some() => "The operations have a legal order.".to_owned(),
-        None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
-    };
-    let happened = match (violation, liveness_failures(results)) {
-        (Some(violation), _) => violation.sentence.clone(),
-        (None, failures) if failures.is_empty() => results.reason.sentence.clone(),
-        (None, failures) => format!("{}.", capitalized(&failures.join("; "))),
-    };
-    let mut sections = vec![
-        format!("**Expected:** {}", prose(&line(&expected))),
-        format!("**Happened:** {}", prose(&line(&happened))),
-    ];
-    let scenario = results.run.as_ref().and_then(|run| run.scenario.as_ref());
-    sections.extend(scenario.map(|it| format!("**Scenario:** {}", prose(&visible(&it.about, 400)))));
-    sections
-}
-
-/// A table of the version, the settings and the workload.
-fn configuration(results: &Results, repetition: &Repetition, redaction: &Redaction) -> String {
+/// A table of the executable, the settings and the workload.
+fn configuration(
+    run: &Run<'_>,
+    results: &Results,
+    repetition: &Repetition,
+    redaction: &Redaction,
+) -> Option<String> {
+    let clients = BTreeSet::from_iter(run.history.operations.iter().map(|it| run.history.client(it)));
     let mut rows = Vec::new();
     let mut row = |name: &str, text: &str| {
         if !text.is_empty() {
@@ -208,28 +200,29 @@ fn configuration(results: &Results, repetition: &Repetition, redaction: &Redacti
         }
     };
     row("System", &repetition.description);
-    if let Some(system) = &results.system {
-        row("Version", system.version.as_deref().unwrap_or("unknown"));
-        if let (Some(program), Some(sha256)) = (&system.program, &system.sha256) {
-            row("Executable", &format!("{program}, SHA-256 {sha256}"));
-        }
+    if let Some(system) = &results.system
+        && let (Some(program), Some(sha256)) = (&system.program, &system.sha256)
+    {
+        row("Executable", &format!("{program}, SHA-256 {sha256}"));
     }
     row("Settings", &repetition.settings.join(", "));
     if let Some(run) = &results.run {
         row("Nodes", &run.nodes.join(", "));
+        // The history of a search also has the clients of all other rounds.
+        let clients = if results.stepped_finding().is_some() {
+            "the calls of the steps".to_owned()
+        } else {
+            counted(clients.len(), "client")
+        };
         let workload = format!(
-            "{}, with {} clients. {}",
-            run.workload, run.clients, repetition.workload_comment
+            "{}, with {clients}. {}",
+            run.workload, repetition.workload_comment
         );
         row("Workload", workload.trim_end());
         row("Machine", &run.environment.os);
     }
     row("How often", repetition.rate.as_deref().unwrap_or(""));
-    if rows.is_empty() {
-        String::new()
-    } else {
-        table("| | |", rows)
-    }
+    (!rows.is_empty()).then(|| table("| | |", rows))
 }
 
 /// Excerpts of the nodes' logs from the time of the violation.

@@ -80,7 +80,7 @@ fn phases<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
 fn faults<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
     let end_ns = run.history.end_ns();
     let mut spans: Vec<_> = run.coverage.faults.iter().collect();
-    spans.sort_by_cached_key(|span| span.installed_ns);
+    spans.sort_by_key(|span| span.installed_ns);
     for span in spans {
         let Some(active) = span.active_ns(end_ns) else {
             continue;

@@ -157,13 +157,29 @@ pub fn draw(
 }
 
 /// Like [`draw`], for a history whose times are [positions in its file](untimed).
-pub fn draw_untimed(history: &History, unit: &str, violations: &[&[CoreRow]]) -> Overview {
+pub fn draw_untimed(
+    history: &History,
+    unit: &str,
+    faults: &[LaneSpan],
+    violations: &[&[CoreRow]],
+) -> Overview {
     let (start_ns, end_ns) = time_range(history);
     let axis = &Axis::linear((start_ns, end_ns), LEFT, RIGHT);
-    let top = TAGS + GAP;
+    let lanes_top = TAGS + LANE;
+    let top = GAP
+        + if faults.is_empty() {
+            TAGS
+        } else {
+            lanes_top + history.nodes.len() as f64 * LANE
+        };
     let bottom = top + THROUGHPUT;
     let mut svg = Svg::new(WIDTH, bottom + 26.0);
     bands(&mut svg, violations, axis, bottom);
+    if !faults.is_empty() {
+        lanes::draw_background(&mut svg, history, lanes_top);
+        lanes::draw(&mut svg, faults, axis, lanes_top);
+        legend::draw(&mut svg, &legend::of_faults(faults));
+    }
     let bins = Bins::new(history, start_ns, end_ns);
     plot_title(
         &mut svg,

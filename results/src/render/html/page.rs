@@ -127,10 +127,12 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
     let mut others = Vec::from_iter(shapes.others.iter().zip(shapes.shown.len() + 1..).map(other));
     let more_others = others.split_off(others.len().min(LISTED_MAX));
     let axis_unit = (!untimed::has_usable_times(history)).then(|| untimed::axis_unit(history));
-    let history = &*match axis_unit {
-        Some(_) => Cow::Owned(untimed::with_positions_as_times(history)),
-        None => with_faulty_nodes(history, coverage),
-    };
+    let retimed = axis_unit.map(|_| untimed::with_positions_as_times(history));
+    let by_position = retimed
+        .as_ref()
+        .filter(|it| !it.notes.is_empty())
+        .map(Coverage::new);
+    let history = &*with_faulty_nodes(retimed.as_ref().unwrap_or(history), coverage);
     let listed = Vec::from_iter(
         rows.iter()
             .map(|row| untimed::with_times_of(history, row.shown())),
@@ -142,7 +144,7 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
     };
     let embedded = Vec::from_iter(shapes.shown.iter().chain(&shapes.others).map(embedded));
     let members = Vec::from_iter(shapes.shown.iter().map(|index| &listed[*index][..]));
-    let faults = lanes::faults(history, coverage);
+    let faults = lanes::faults(history, by_position.as_ref().unwrap_or(coverage));
     let view_context = ViewContext {
         coverage,
         faults: &faults,
@@ -166,7 +168,7 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         has_times: axis_unit.is_none(),
         is_foreign: history.header.is_none() && run.is_none(),
         overview: match axis_unit {
-            Some(unit) => overview::draw_untimed(history, unit, &members),
+            Some(unit) => overview::draw_untimed(history, unit, &faults, &members),
             None => overview::draw(history, coverage, &faults, &members),
         },
         operations: embed(
@@ -203,11 +205,7 @@ impl Page<'_> {
             Outcome::Invalid if self.results.reason.code == CRASH => "CRASHED".to_owned(),
             // The history is legal, but the run missed another requirement, such as --availability.
             Outcome::Invalid => "REQUIREMENT NOT MET".to_owned(),
-            Outcome::Unknown if self.results.is_finding() => {
-                let is_stall = self.results.reason.code == ::evidence::PROGRESS;
-                format!("UNKNOWN: {}", if is_stall { "STALLED" } else { "CRASHED" })
-            }
-            Outcome::Unknown => "UNKNOWN".to_owned(),
+            Outcome::Unknown => self.results.label().to_owned(),
             Outcome::Error => "NO VERDICT".to_owned(),
         }
     }
@@ -241,6 +239,7 @@ impl Page<'_> {
                 .search_summary()
                 .map(|summary| format!("Stepped rounds: {summary}.")),
         );
+        let all = all.chain(results.untested_sentences());
         all.filter(|sentence| !above.iter().flatten().any(|it| it == sentence))
             .collect()
     }

@@ -198,6 +198,14 @@ pub fn node_name(name: &str, chars_max: usize) -> String {
     if chars.len() <= chars_max {
         return String::from_iter(chars);
     }
+    // A numbered host needs no domain.
+    if let Some(host @ [first, .., last]) = chars.split(|it| *it == '.').next()
+        && first.is_ascii_alphabetic()
+        && last.is_ascii_digit()
+        && host.len() <= chars_max
+    {
+        return String::from_iter(host);
+    }
     let tail = (chars_max / 3).max(1);
     let head = chars_max.saturating_sub(tail + 1);
     String::from_iter(

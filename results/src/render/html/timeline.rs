@@ -13,14 +13,14 @@ mod holds;
 mod labels;
 
 use super::axis::Axis;
-use super::svg::{Svg, node_name};
+use super::svg::{Svg, node_name, text_width};
 use super::untimed;
 use crate::render::counterexample::{Counterexample, OperationLine};
 use crate::text::stretch;
 use checker::Violation;
 use evidence::coverage::Coverage;
 use history::holds::{Hold, HoldEnd};
-use history::{Fault, History, Operation};
+use history::{Fault, History, Operation, Outcome};
 use labels::{Area, LabelSpace};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,6 +105,11 @@ pub fn draw(
     let has_times = history.end_ns() > 0;
     let by_event = (!has_times).then(|| untimed::with_positions_as_times(history));
     let history = by_event.as_ref().unwrap_or(history);
+    let by_position = by_event
+        .as_ref()
+        .filter(|it| !it.notes.is_empty())
+        .map(Coverage::new);
+    let coverage = by_position.as_ref().unwrap_or(coverage);
     let holds = history::holds::holds(history, Some(violation.key));
     let members = Vec::from_iter(counterexample.members().map(|line| operation(history, line)));
     let others = others(history, counterexample, violation.key, &holds, context);
@@ -171,7 +176,15 @@ fn operation<'h>(history: &'h History, line: &OperationLine<'_>) -> &'h Operatio
 
 /// The time axis that covers the shown operations. Breaks that contain a fault's start or end are wider.
 fn axis(coverage: &Coverage, shown: &[&Operation]) -> Axis {
-    let moments = shown.iter().flat_map(|it| [it.start_ns, it.known_end_ns()]);
+    // The bar of an unknown outcome has no end, so the time of its timeout does not matter.
+    let end_ns = |it: &Operation| {
+        if it.outcome == Outcome::Info {
+            it.start_ns
+        } else {
+            it.known_end_ns()
+        }
+    };
+    let moments = shown.iter().flat_map(|it| [it.start_ns, end_ns(it)]);
     let faults = coverage.faults.iter().filter_map(|span| span.active_ns(u64::MAX));
     let changes: Vec<u64> = faults.flat_map(<[u64; 2]>::from).collect();
     Axis::new(moments.collect(), &changes, LEFT + 6.0, RIGHT - 14.0)
@@ -235,7 +248,7 @@ fn others<'h>(
     others.retain(|it| !is_member(it.invoke));
     others.retain(|it| wanted.contains(&it.invoke) || distance(it) <= Some(distance_max));
     others.sort_by_cached_key(|it| (!wanted.contains(&it.invoke), distance(it)));
-    others.truncate(count_max);
+    others.truncate(count_max.max(counterexample.violation.sources.len()));
     others
 }
 
@@ -337,7 +350,8 @@ impl Drawing<'_> {
             };
             let x = self.axis.x(tick);
             svg.line("grid", [x, top, x, bottom]);
-            svg.text("tick", "middle", [x, bottom + 17.0], &text);
+            let middle = x.min(WIDTH - text_width(&text, 11.0) / 2.0);
+            svg.text("tick", "middle", [middle, bottom + 17.0], &text);
         }
         for (left, right, duration_ns) in self.axis.breaks() {
             svg.rect("break", [left, top, right - left, bottom - top], "not to scale");

@@ -1,7 +1,7 @@
 //! The axis for a history without usable times: the positions of its events, one per second.
 
 use crate::document::CoreRow;
-use history::{History, NEVER, Note, Operation};
+use history::{FaultStep, History, NEVER, Note, Operation};
 
 const POSITION_NS: u64 = 1_000_000_000;
 
@@ -52,7 +52,20 @@ pub fn with_positions_as_times(history: &History) -> History {
     for operation in &mut timed.operations {
         [operation.start_ns, operation.end_ns] = [operation.invoke, operation.complete].map(time_ns);
     }
-    timed.notes.clear();
+    let fault_ns = |note: &Note| {
+        let Note::Fault(note) = note else { return None };
+        let mut actions = history
+            .nemesis_actions()
+            .iter()
+            .filter(|it| it.faults.contains(&note.id));
+        // A fault lasts from the request of its first action to the completion of its second.
+        let side = usize::from(matches!(note.step, FaultStep::Healing | FaultStep::Healed));
+        Some(actions.nth(side)?.positions?[side] as u64 * POSITION_NS)
+    };
+    let notes = timed.notes.into_iter();
+    timed.notes = notes
+        .filter_map(|(_, note)| Some((fault_ns(&note)?, note)))
+        .collect();
     timed
 }
 

@@ -47,6 +47,10 @@ impl Names {
     pub fn new(results: &Results, series: &[(&Results, Option<&str>)], number: usize) -> Names {
         let any_run = || series.iter().find_map(|(results, _)| results.run.as_ref());
         let run = results.run.as_ref().or_else(any_run);
+        // The runs of a regression suite differ in their options, and a new file must not rename the others.
+        let is_alike =
+            |(other, _): &&(&Results, _)| other.run.as_ref().or(any_run()).map(schedule) == run.map(schedule);
+        let number = series.iter().take(number).filter(is_alike).count();
         Names {
             class: run.map_or("history".to_owned(), class),
             options: run.map(options).unwrap_or_default(),
@@ -70,6 +74,10 @@ impl Names {
             number => format!("{name}{} #{number}", self.options),
         }
     }
+}
+
+fn schedule(run: &RunInfo) -> Option<&serde_json::Value> {
+    run.options.get("schedule")
 }
 
 /// `system.workload.nemesis`, the class name that CI servers use to group cases.

@@ -45,6 +45,24 @@ fn with_roles() -> History {
     script.history()
 }
 
+/// A `history.txt`, which has neither times nor the nodes of its operations, with a violation during a partition.
+fn jepsen_text() -> History {
+    let mut text = "\n".repeat(10_000);
+    text += ":nemesis :info :start [:isolated {\"db1.example.org\" #{\"db2.example.org\"}}]\n";
+    for value in [17, 42] {
+        text += &format!("{value} :invoke :propose {value}\n{value} :ok :propose {value}\n");
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    history::Import::default().read(file.path()).unwrap().history
+}
+
+#[test]
+fn a_partition_without_times_is_drawn_with_the_names_of_its_hosts() {
+    let page = render(&jepsen_text()).2;
+    assert!(page.contains(">✂ isolated") && page.contains(">db2</text>"));
+}
+
 #[test]
 fn only_nodes_with_an_operation_or_a_fault_have_a_lane() {
     let page = render(&with_roles()).2;
@@ -66,7 +84,7 @@ fn texts_do_not_overlap_on_a_laptop_or_on_a_phone() {
     let mut chrome = chrome();
     for width in [1_366, 390] {
         chrome.resize(width, 768);
-        for history in [with_roles(), failing(), passing()] {
+        for history in [with_roles(), jepsen_text(), failing(), passing()] {
             chrome.open(&render(&history).2, "");
             assert_eq!(problems(&mut chrome), json!([]), "{width} px");
         }

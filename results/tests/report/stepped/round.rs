@@ -216,7 +216,11 @@ impl Round {
             }
             _ => return self.count_response(to, self.contents[index]),
         };
-        self.trace.steps[now].log.push(LogLine { node: to, text });
+        self.trace.steps[now].log.push(LogLine {
+            node: to,
+            text,
+            time_us: None,
+        });
     }
 
     fn count_response(&mut self, node: usize, (kind, ballot, value): Content) {

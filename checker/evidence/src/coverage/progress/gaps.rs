@@ -75,7 +75,7 @@ pub fn find(
 
 fn all(kinds: &[Kind]) -> Kind {
     let mut attempts: Vec<Attempt> = kinds.iter().flat_map(|kind| kind.attempts.clone()).collect();
-    attempts.sort_by_cached_key(|attempt| attempt.start_ns);
+    attempts.sort_by_key(|attempt| attempt.start_ns);
     Kind {
         name: ANY.to_owned(),
         attempts,

@@ -12,6 +12,7 @@ struct Run {
     invokes_every_ms: u64,
     failover_ms: Option<u64>,
     fixed_primary: bool,
+    election_timeout_ms: Option<u64>,
 }
 
 impl Run {
@@ -24,6 +25,7 @@ impl Run {
             invokes_every_ms: 50,
             failover_ms: None,
             fixed_primary: false,
+            election_timeout_ms: None,
         }
     }
 
@@ -84,6 +86,9 @@ impl Run {
             json!({"schema": "harness.history/v1", "run": "r", "system": "mydb", "workload": "register", "model": "cas-register", "seed": 1,
                    "nodes": ["n1", "n2", "n3", "n4", "n5"], "clients": 10, "nemesis": ["kill"], "client_timeout_ns": 1_000_000_000,
                    "started_at": "2026-11-23T06:45:12Z", "failover_ns": ms * 1_000_000})
+        }));
+        lines.extend(self.election_timeout_ms.map(|ms| {
+            json!({"process": "harness", "type": "info", "f": "search", "value": {"log": {"election_timeout_ms": ms}}, "time": 0})
         }));
         for ms in (0..20_000).step_by(self.invokes_every_ms as usize) {
             for (node, f) in (1..=5).flat_map(|node| [(node, "propose"), (node, "read")]) {
@@ -173,6 +178,19 @@ fn a_majority_without_success_is_a_stall_of_that_function() {
     // Success on the minority side does not count.
     let progress = run.judge(|ms, node, f| f == "read" || node < 3 || !(2_000..5_100).contains(&ms));
     assert_eq!(progress.stalls.len(), 1);
+}
+
+#[test]
+fn a_span_that_is_too_short_for_the_measured_elections_is_no_stall() {
+    let stalls = [300, 1500].map(|ms| {
+        let run = Run {
+            election_timeout_ms: Some(ms),
+            ..Run::new()
+        }
+        .fault(&halves(), 2_000, 5_100);
+        run.judge(|ms, _, _| !(2_000..5_100).contains(&ms)).stalls.len()
+    });
+    assert_eq!(stalls, [2, 0]);
 }
 
 #[test]

@@ -46,7 +46,7 @@ pub fn expand(history: &mut History) {
     };
     let mut operations = expand_operations(history, &drains);
     let events = renumber_events(&mut operations, &mut history.setup.lines);
-    operations.sort_by_cached_key(|expanded| expanded.operation.invoke);
+    operations.sort_by_key(|expanded| expanded.operation.invoke);
     let mut errors = std::mem::take(&mut history.errors);
     let redelivered = std::mem::take(&mut history.redelivered);
     for (expanded, index) in operations.iter().zip(0u32..) {

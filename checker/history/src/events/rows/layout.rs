@@ -35,9 +35,10 @@ impl Layout {
                 is_invocation(field, mapping)
             }
         });
+        let may_precede_events = is_note(row) && (!has_end || row.has(Role::Type) || !row.has(Role::Start));
         if row.at(EXPORT_COLUMN).is_some() {
             Some(Layout::Export)
-        } else if has_start && has_function && !is_invocation && !is_note(row) {
+        } else if has_start && has_function && !is_invocation && !may_precede_events {
             Some(Layout::Records)
         } else {
             let has_type = may_have(Role::Type) && has_function || type_candidate(row, mapping).is_some();
@@ -108,7 +109,7 @@ pub fn is_plain_event(row: &Row<'_>, mapping: &Mapping) -> bool {
         field.is_some_and(|field| !field.column.is_nested)
     };
     let is_complete = has(Role::Process) && has(Role::Type) && (has(Role::Function) || row.has(Role::Value));
-    is_note(row) || is_complete && Layout::detect(row, mapping) != Some(Layout::Records)
+    (is_note(row) || is_complete) && Layout::detect(row, mapping) != Some(Layout::Records)
 }
 
 /// A field that has no role or the wrong role, and contains the type of an event.

@@ -10,7 +10,7 @@ mod sides;
 
 use super::times::{self, Notation, Times};
 use super::{advice, outcome};
-use crate::builder::Parsed;
+use crate::builder::{Builder, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::events::{Decoder, needs_result};
 use crate::fields::columns::Columns;
@@ -20,6 +20,7 @@ use crate::fields::vocabulary::Role;
 use crate::functions::{self, Argument, Returns};
 use crate::order::{self, SameTime};
 use crate::subscription::WATCH;
+use crate::syntax::json::parse;
 use crate::text::counted;
 use crate::{EventType, History, Outcome, Value};
 use clients::Clients;
@@ -83,6 +84,10 @@ impl Records {
         let mapping = columns.mapping;
         let name = outcome::function(row, mapping).ok_or_else(|| advice::missing(row, Role::Function))?;
         let function = mapping.function(&name);
+        let is_nemesis = row.text(Role::Process).as_deref() == Some("nemesis");
+        if is_nemesis && !mapping.has_own_model && functions::find(function).is_none() {
+            return add_nemesis_action(row, &name, notation, &mut decoder.builder);
+        }
         columns.specialize(row, function);
         advice::refuse_conflicts(row, &[Role::Start, Role::End])?;
         let stated = outcome::stated_type(row, mapping)?;
@@ -216,6 +221,21 @@ impl Records {
         }
         Ok(())
     }
+}
+
+fn add_nemesis_action(
+    row: &Row<'_>,
+    name: &str,
+    notation: Notation,
+    builder: &mut Builder,
+) -> Result<(), Problem> {
+    let start = times::start(row).ok_or_else(|| advice::missing(row, Role::Start))?;
+    let time = builder.read_time(&notation.time(start, builder.clock)?, start.column.unit)?;
+    let value = [Role::Output, Role::Value, Role::Input]
+        .into_iter()
+        .find_map(|role| parse(&row.non_null(role)?.json));
+    builder.nemesis_event(name, value.unwrap_or_default(), Some(time));
+    builder.skip_event()
 }
 
 /// Removes the results of an update if all of them are 0 or all are `""`: they are an unused member of the

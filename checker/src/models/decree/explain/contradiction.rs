@@ -42,7 +42,7 @@ impl Case<'_> {
         }
 
         let mut firsts: Vec<u32> = by_value.into_values().collect();
-        firsts.sort_by_cached_key(complete);
+        firsts.sort_by_key(complete);
         firsts.truncate(VALUES_MAX);
         firsts
     }

@@ -137,7 +137,7 @@ impl Case<'_> {
     /// orders.
     fn violation(&self, kind: Kind, sentence: &str, rule: &str, core: &[u32]) -> Violation {
         let mut core = core.to_vec();
-        core.sort_by_cached_key(|number| self.operation(*number).invoke);
+        core.sort_by_key(|number| self.operation(*number).invoke);
         let others = self.operations.iter().filter(|number| !core.contains(number));
         let others = others.map(|number| self.operation(*number));
         let (proposals, reads): (Vec<&Operation>, Vec<&Operation>) =

@@ -2,52 +2,11 @@
 
 use super::{Case, RegisterCall, value_found, value_written};
 use crate::models::register::Op;
-use crate::objects::check::final_phase_start_ns;
 use crate::objects::object::Object;
 use crate::objects::{recorded, rollback};
 use history::{NEVER, Operation, Outcome, Value};
-use rustc_hash::{FxHashMap, FxHashSet};
 
 impl Case<'_> {
-    /// The last read of each node, or of each client if the node is unknown. Only reads at the end of the run
-    /// that follow all acknowledged updates count. Empty if the run was stopped early.
-    pub(super) fn last_reads(&self, call: &RegisterCall) -> Vec<&Operation> {
-        let Some(end_ns) = final_phase_start_ns(self.register.history) else {
-            return Vec::new();
-        };
-        let updates = self
-            .operations(call)
-            .filter(|operation| operation.outcome == Outcome::Ok && self.value_written(operation).is_some());
-        let last_update = updates.map(|update| update.complete).max();
-        let mut last: FxHashMap<(u16, u64), &Operation> = FxHashMap::default();
-        for read in self.operations(call).filter(|operation| self.is_read(operation)) {
-            if Some(read.invoke) > last_update && read.start_ns >= end_ns {
-                let client = match read.node {
-                    u16::MAX => self.register.history.client(read),
-                    _ => 0,
-                };
-                last.insert((read.node, client), read);
-            }
-        }
-        last.into_values().collect()
-    }
-
-    /// Whether another update may have replaced the value that `write` stored. An update with an unknown
-    /// outcome counts only if some operation observed its value.
-    pub(super) fn may_be_replaced(&self, write: &RegisterCall, written: Value) -> bool {
-        let own = self.operation(write);
-        let operations = || self.operations(write);
-        let found: FxHashSet<Value> = operations().filter_map(|read| self.value_found(read)).collect();
-        operations().any(|other| {
-            let replaces =
-                |value: Value| value != written && (other.outcome == Outcome::Ok || found.contains(&value));
-            other.outcome != Outcome::Fail
-                && !std::ptr::eq(other, own)
-                && !other.precedes(own)
-                && self.value_written(other).is_some_and(replaces)
-        })
-    }
-
     /// Whether `old`, which `reader` observed, is older than the value of `write`: every possible writer of
     /// `old` completed before `write` was invoked.
     pub(super) fn is_older(&self, old: Value, write: &RegisterCall, reader: &RegisterCall) -> bool {
@@ -144,10 +103,6 @@ impl Case<'_> {
     pub(super) fn value_found(&self, operation: &Operation) -> Option<Value> {
         let needs = self.register.access(operation).needs;
         needs.filter(|_| operation.outcome == Outcome::Ok)
-    }
-
-    fn is_read(&self, operation: &Operation) -> bool {
-        operation.outcome == Outcome::Ok && self.register.op(operation) == Some(Op::Read)
     }
 
     pub(super) fn operations(&self, call: &RegisterCall) -> impl Iterator<Item = &Operation> {

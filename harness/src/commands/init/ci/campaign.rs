@@ -5,7 +5,7 @@ use crate::cli::{self, Command, Parsed};
 use crate::plan::config::Origins;
 use anyhow::{Context, Result, bail};
 
-const CAMPAIGN: &str = "campaign --time 1h --unknown pass";
+const CAMPAIGN: &str = "campaign --time 1h --unknown pass-weak";
 
 /// The options of a test that become options of the campaign, each with the number of its values.
 const MOVED: [(&str, usize); 10] = [
@@ -21,7 +21,8 @@ const MOVED: [(&str, usize); 10] = [
     ("-vv", 0),
 ];
 /// The options that a campaign replaces by its own seeds, repetition and reports.
-const OMITTED: [(&str, usize); 12] = [
+const OMITTED: [(&str, usize); 13] = [
+    ("--jobs", 1),
     ("--seed", 1),
     ("--test-count", 1),
     ("--confirm", 1),
@@ -77,7 +78,7 @@ pub fn of_run(run: &str) -> Result<String> {
 
 /// Splits a line into words that keep their quotes, so that the job's shell still expands variables. An expression of
 /// GitHub, such as `${{ github.run_id }}`, stays in one word.
-fn quoted_words(line: &str) -> Vec<&str> {
+pub(super) fn quoted_words(line: &str) -> Vec<&str> {
     let is_whole = |word: &str| shlex::split(word).is_some() && word.rfind("${{") <= word.rfind("}}");
     let (mut words, mut rest) = (Vec::new(), line.trim());
     while !rest.is_empty() {

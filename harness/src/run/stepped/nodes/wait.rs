@@ -1,7 +1,7 @@
 //! The step in which time passes, and the timers of some nodes fire.
 
 use super::{Backoff, Nodes};
-use anyhow::Result;
+use crate::run::stepped::interruption::Stepped;
 use cluster::Tick;
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ impl Nodes<'_> {
         nodes: &[usize],
         limit: Duration,
         has_responded: impl Fn() -> bool,
-    ) -> Result<usize> {
+    ) -> Stepped<usize> {
         let (mut passed, mut woken, mut is_settled) = (Duration::ZERO, nodes[0], false);
         let running = |it: &Self| nodes.iter().filter(|&&node| it.is_up(node)).count();
         let running_before = running(self);
@@ -87,6 +87,23 @@ impl Nodes<'_> {
             self.settle()?;
         }
         Ok(sender(self).unwrap_or(woken))
+    }
+
+    /// Whether input would wake any timer of a node.
+    pub fn has_poller(&self, node: usize) -> bool {
+        self.clocks.next_poller_timeout(node).is_some()
+    }
+
+    /// Fires the timers that input would wake in this step. Returns whether there were any.
+    pub fn fire_overdue_timers(&mut self, node: usize) -> Stepped<bool> {
+        match self.clocks.next_poller_timeout(node) {
+            Some(left) if left <= SLACK && !self.is_paused(node) => {
+                self.advance(left + SLACK);
+                self.clocks.wake_pollers(node);
+                self.settle().map(|()| true)
+            }
+            _ => Ok(false),
+        }
     }
 
     /// Waits for the only busy node, and returns whether it has become idle without any output. Most ticks end so.

@@ -5,8 +5,8 @@
 
 use super::ClusterStepper;
 use crate::client::operate;
-use crate::run::stepped::nodes::Stuck;
-use anyhow::{Context, Result, bail};
+use crate::run::stepped::interruption::{Interruption, Stepped};
+use anyhow::Context;
 use cluster::Cluster;
 use descriptor::MemberChange;
 use futures_util::FutureExt;
@@ -25,8 +25,8 @@ type Response = BoxFuture<'static, Outcome>;
 type MemberList = BTreeMap<String, String>;
 
 impl ClusterStepper<'_> {
-    pub(super) fn operator_step(&mut self, node: usize, request: &Request) -> Result<()> {
-        self.nodes.begin_step()?;
+    pub(super) fn operator_step(&mut self, node: usize, request: &Request) -> Stepped {
+        self.begin_step(Action::Operate { node })?;
         let member = request.member.unwrap_or(node);
         let response = match MemberStep::named(&request.name) {
             None => Some(self.send_request(node, &request.name, member)?),
@@ -51,7 +51,7 @@ impl ClusterStepper<'_> {
             .expect("the cluster outlives its steps")
     }
 
-    fn send_request(&self, node: usize, name: &str, member: usize) -> Result<Response> {
+    fn send_request(&self, node: usize, name: &str, member: usize) -> Stepped<Response> {
         let mut requests = self.plan.system.operator_requests.iter();
         let request = requests
             .find(|it| it.name == name)
@@ -80,7 +80,7 @@ impl ClusterStepper<'_> {
     }
 
     /// `None` unless the node responds without its peers and its timers.
-    fn member_list(&self, node: usize) -> Result<Option<MemberList>> {
+    fn member_list(&self, node: usize) -> Stepped<Option<MemberList>> {
         let (cluster, name) = (self.cluster(), self.plan.nodes[node].clone());
         let task = tokio::spawn(async move { cluster.members(&name).await.ok() });
         let settled = self.resume_after_input(node).and_then(|()| self.nodes.settle());
@@ -89,7 +89,7 @@ impl ClusterStepper<'_> {
     }
 
     /// Whether all members list a node, or all other members do not.
-    fn all_agree(&self, member: usize, is_listed: bool) -> Result<bool> {
+    fn all_agree(&self, member: usize, is_listed: bool) -> Stepped<bool> {
         for node in (0..self.plan.nodes.len()).filter(|&node| is_listed || node != member) {
             if self
                 .member_list(node)?
@@ -102,14 +102,14 @@ impl ClusterStepper<'_> {
         Ok(true)
     }
 
-    fn remove(&self, node: usize, member: usize) -> Result<Option<Response>> {
+    fn remove(&self, node: usize, member: usize) -> Stepped<Option<Response>> {
         let id = self
             .member_list(node)?
             .and_then(|mut list| list.remove(&self.plan.nodes[member]));
         Ok(id.map(|id| self.send_change(node, member, Some(id))))
     }
 
-    fn add(&mut self, node: usize, member: usize) -> Result<Option<Response>> {
+    fn add(&mut self, node: usize, member: usize) -> Stepped<Option<Response>> {
         if !self.trace.has_attempted(MemberStep::Add, member) {
             if !self.all_agree(member, false)? {
                 return Ok(None);
@@ -120,7 +120,7 @@ impl ClusterStepper<'_> {
     }
 
     /// Kills a removed node. Its messages are lost, because the new member has the same address.
-    fn retire(&mut self, member: usize) -> Result<()> {
+    fn retire(&mut self, member: usize) -> Stepped {
         self.nodes.crash(member, Crash::Kill)?;
         for (message, id) in self.trace.messages.iter().zip(&self.ids) {
             if message.fate == Fate::Held && [message.from, message.to].contains(&member) {
@@ -132,7 +132,7 @@ impl ClusterStepper<'_> {
     }
 
     /// Starts a node without data, if another node lists it. Returns whether it did.
-    fn join(&mut self, member: usize) -> Result<bool> {
+    fn join(&mut self, member: usize) -> Stepped<bool> {
         let name = &self.plan.nodes[member];
         for node in (0..self.plan.nodes.len()).filter(|&node| node != member && self.can_join) {
             if let Some(list) = self.member_list(node)?.filter(|list| list.contains_key(name)) {
@@ -147,14 +147,14 @@ impl ClusterStepper<'_> {
     }
 
     /// A new member may need its peers to start, so its exit is no finding.
-    fn start_new_member(&mut self, member: usize) -> Result<()> {
+    fn start_new_member(&mut self, member: usize) -> Stepped {
         match self.nodes.restart(member) {
             Ok(None) => Ok(()),
-            Err(error) if !error.is::<Stuck>() => Err(error),
+            Err(error) if !matches!(error, Interruption::Stuck(_)) => Err(error),
             _ => {
-                (self.can_join, self.has_broken_connection) = (false, false);
+                (self.can_join, self.round.has_broken_connection) = (false, false);
                 let name = &self.plan.nodes[member];
-                bail!(Stuck(format!(
+                Err(Interruption::Stuck(format!(
                     "{name} does not start as a new member while its messages are held"
                 )))
             }

@@ -2,8 +2,7 @@
 
 use super::ClusterStepper;
 use crate::run::stepped::handshakes;
-use crate::run::stepped::nodes::Stuck;
-use anyhow::{Result, bail};
+use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::network::{HoldEvents, SentMessage};
 use steps::{Action, Fate, Message, Step};
 
@@ -13,7 +12,7 @@ const MESSAGES_PER_STEP_MAX: usize = 5000;
 
 impl ClusterStepper<'_> {
     /// Completes the handshakes of new connections, and returns the other events of the step.
-    fn take_events(&mut self) -> Result<HoldEvents> {
+    fn take_events(&mut self) -> Stepped<HoldEvents> {
         let mut events = std::mem::take(&mut self.events);
         let is_blocked = |sent: &SentMessage| {
             let mut messages = self.trace.messages.iter();
@@ -67,7 +66,7 @@ impl ClusterStepper<'_> {
     }
 
     /// Adds a step to the trace, with everything that has happened in it.
-    pub(super) fn record(&mut self, action: Action) -> Result<()> {
+    pub(super) fn record(&mut self, action: Action) -> Stepped {
         let (step, mut events) = (self.trace.steps.len(), self.take_events()?);
         if self.calls.read_again(&self.trace, action, events.sent.is_empty()) {
             self.nodes.settle()?;
@@ -75,7 +74,7 @@ impl ClusterStepper<'_> {
             events = self.take_events()?;
         }
         if events.sent.len() > MESSAGES_PER_STEP_MAX {
-            bail!(Stuck(format!(
+            return Err(Interruption::Stuck(format!(
                 "{} sends messages without a pause",
                 self.plan.nodes[events.sent[MESSAGES_PER_STEP_MAX].from]
             )));
@@ -116,12 +115,13 @@ impl ClusterStepper<'_> {
             waiting: Vec::new(),
         });
         tracing::trace!("{}", self.describe_last_step());
-        self.has_served = self.has_served
+        self.round.has_served = self.round.has_served
             || self
                 .trace
                 .calls
                 .iter()
                 .any(|call| call.is_ok() && self.options.is_update(call));
-        self.oracle.judge(&mut self.trace, &self.nodes.errors)
+        self.oracle
+            .judge(self.setup.rules, &mut self.trace, &self.nodes.errors)
     }
 }

@@ -2,12 +2,10 @@
 
 use super::ClusterStepper;
 use crate::plan::Mode;
-use crate::plan::stepping::Task;
-use crate::run::stepped::nodes::{SlowStart, Stuck};
+use crate::run::stepped::interruption::Stepped;
 use crate::run::stepped::receipts::Receipts;
-use anyhow::Result;
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha8Rng;
+use crate::run::stepped::round::Purpose;
+use cluster::network::HoldEvents;
 use std::time::{Duration, Instant};
 use steps::{Fate, Outcome, Trace};
 
@@ -18,11 +16,13 @@ const SLOW_START: Duration = Duration::from_secs(3);
 const ROUNDS_PER_START: u64 = 100;
 
 impl ClusterStepper<'_> {
-    pub(super) fn begin(&mut self) -> Result<()> {
+    pub(super) fn begin(&mut self) -> Stepped {
         self.end_round();
-        self.storage.end_round(&self.trace);
         tracing::debug!("round {} had {} steps", self.rounds, self.trace.steps.len());
-        self.has_broken_connection = false;
+        self.oracle.violation = match &self.setup.purpose {
+            Purpose::Shrink(violation) => violation.clone(),
+            Purpose::Search(_) | Purpose::Replay => None,
+        };
         let has_worked = self
             .trace
             .calls
@@ -30,13 +30,16 @@ impl ClusterStepper<'_> {
             .any(|call| matches!(call.outcome, Outcome::Ok(_)));
         let keeps_nodes = self.plan.mode != Mode::Rounds
             && !self.stepping.is_store
-            && !self.is_repeating
+            && matches!(self.setup.purpose, Purpose::Search(_))
             && self.start_time > SLOW_START
             && !self.rounds.is_multiple_of(ROUNDS_PER_START)
             && has_worked
             && self.nodes.are_up();
-        let seed = self.trace.seed.filter(|_| keeps_nodes || self.is_repeating);
-        let seed = seed.unwrap_or_else(|| self.next_seed());
+        let seed = if keeps_nodes {
+            self.trace.seed
+        } else {
+            Some(self.setup.seed)
+        };
         if keeps_nodes {
             // Messages of the last round must not block their connections.
             let left = self.trace.messages.iter().zip(&self.ids);
@@ -46,37 +49,29 @@ impl ClusterStepper<'_> {
             self.oracle.begin_round()?;
         } else {
             let began = Instant::now();
-            self.start_nodes(seed)?;
+            self.start_nodes()?;
             self.start_time = began.elapsed();
         }
-        if let Some(decrees) = self
-            .calls
-            .spec()
-            .decrees
-            .as_ref()
-            .filter(|_| self.plan.mode == Mode::Rounds && self.rounds > 0)
-        {
+        if let (Some(decrees), 1..) = (self.decrees(), self.rounds) {
             decrees.next_round();
         }
         self.rounds += 1;
+        self.round.has_begun = true;
         // With a single value per round, the second round shows whether a node remembers the first.
-        let is_probe = self.plan.mode == Mode::Rounds
-            && self.rounds <= 2
-            && matches!(self.stepping.task, Task::Search(_));
         self.calls
-            .begin_round((is_probe && !self.is_repeating).then_some(self.rounds));
+            .begin_round(match (self.plan.mode, &self.setup.purpose) {
+                (Mode::Rounds, Purpose::Search(number @ ..=2)) => Some(*number),
+                _ => None,
+            });
         self.trace = Trace {
             nodes: self.plan.nodes.clone(),
-            seed: Some(seed),
-            starts_cold: self.starts_cold,
-            key: if self.is_repeating {
-                self.trace.key
-            } else {
-                self.stepping.key(self.rounds)
-            },
+            seed,
+            starts_cold: self.setup.rules.starts_cold,
+            key: self.setup.key,
+            conditions: self.setup.rules.conditions,
             ..Trace::default()
         };
-        self.storage.begin_round();
+        self.events = HoldEvents::default();
         self.ids.clear();
         self.receipts = Receipts::default();
         self.nodes.take_log();
@@ -84,33 +79,11 @@ impl ClusterStepper<'_> {
         Ok(())
     }
 
-    /// Some nodes cannot start while their messages are held. Others exit in a warm-up, where no step would show why.
-    fn start_nodes(&mut self, seed: u64) -> Result<()> {
+    fn start_nodes(&mut self) -> Stepped {
         self.calls.forget_nodes()?;
-        self.nodes.reset(seed)?;
-        self.calls.spec().recorder.take_exits();
-        match self
-            .nodes
-            .start_all(self.starts_cold)
-            .and_then(|()| self.oracle.begin_round())
-        {
-            Err(error) if self.may_change_start && !error.is::<SlowStart>() && !error.is::<Stuck>() => {
-                (self.may_change_start, self.oracle.excuses_early_exits) = (false, false);
-                self.starts_cold = !self.starts_cold;
-                self.start_nodes(seed).map_err(|_| error)
-            }
-            started => started,
-        }
-    }
-
-    /// The seed of the step file, or a seed of the next round. It is small enough for any reader of JSON.
-    fn next_seed(&self) -> u64 {
-        let mut random = ChaCha8Rng::seed_from_u64(self.plan.seed);
-        random.set_stream(self.rounds);
-        match &self.stepping.task {
-            Task::Search(_) => random.next_u64() >> 16,
-            // The steps of a file without a seed may need luck, which each replay should try anew.
-            Task::Replay(script) => script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
-        }
+        self.nodes.reset(self.setup.seed, self.setup.rules.conditions)?;
+        self.recorder().take_exits();
+        self.nodes.start_all(self.setup.rules.starts_cold)?;
+        self.oracle.begin_round()
     }
 }

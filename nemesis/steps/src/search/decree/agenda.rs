@@ -3,8 +3,13 @@
 //! Recognition comes first, then each plan once. After that, most rounds are contests. If the moves seldom reach
 //! their situations, the guess about the protocol is probably wrong, and most rounds are unstructured.
 
+use serde::{Deserialize, Serialize};
+
 use super::plans::{PLANS, SearchPlan};
 use super::recognise::{Profile, Recognition};
+use super::trials::Trials;
+use crate::search::coverage::{PlanFate, PlanResult};
+use crate::search::merge::{Merge, merge_fields};
 use crate::search::report::SearchReport;
 use crate::stepper::Options;
 
@@ -30,7 +35,9 @@ const ROUNDS_PER_LEASE: usize = 3;
 /// Without a protocol that can be trusted, a survey follows this many other rounds. The number doubles each time.
 const SURVEY_GAP: usize = 2;
 /// The number of plans that are played before the guess is judged.
-const TRIAL_PLANS: usize = 6;
+const FIRST_PLANS: usize = 6;
+/// After the first pass, missed plans get at most one in this many rounds.
+const ROUNDS_PER_TRIAL: usize = 3;
 
 /// The theme of a round.
 #[derive(Debug, Clone, Copy)]
@@ -54,12 +61,13 @@ enum Kind {
     Unstructured,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct Agenda {
     surveys: u32,
     rounds_since_survey: usize,
-    /// The name of each plan that was played since the last survey, and whether it was reached.
-    played: Vec<(&'static str, bool)>,
+    pub(crate) trials: Trials,
+    /// The plans that run on other clusters now.
+    running: Vec<String>,
     contests: usize,
     /// Whether a node has answered a read under a lease. `None` before the first try.
     has_leases: Option<bool>,
@@ -77,7 +85,7 @@ impl Agenda {
         }
         if !profile.has_quorums() || self.is_misguided() {
             let is_due =
-                self.rounds_since_survey >= (SURVEY_GAP << self.surveys.min(10)) + 3 * self.played.len();
+                self.rounds_since_survey >= (SURVEY_GAP << self.surveys.min(10)) + 3 * self.played().count();
             return if is_due {
                 Theme::Survey
             } else {
@@ -85,21 +93,26 @@ impl Agenda {
             };
         }
         let plans = suitable_plans(options, profile);
-        let turns = |plan: &&SearchPlan| self.played.iter().filter(|(name, _)| *name == plan.name).count();
+        let turns = |plan: &&SearchPlan| {
+            self.trials.rounds(plan.name) + self.running.iter().filter(|name| *name == plan.name).count()
+        };
         let plan = plans
             .iter()
             .copied()
             .min_by_key(turns)
             .expect("some plans suit every system");
+        if let Some(open) = self.open_plan(&plans, turns(&plan) == 0) {
+            return Theme::Plan(open);
+        }
         let kind = if turns(&plan) == 0 {
             Kind::Plan
-        } else if self
-            .has_leases
-            .map_or(!options.readers.is_empty() && !profile.reads_locally, |has| {
+        } else if self.has_leases.map_or(
+            self.lease_rounds == 0 && !options.readers.is_empty() && !profile.reads_locally,
+            |has| {
                 has && (self.lease_rounds < FIRST_LEASE_ROUNDS
                     || self.rounds_since_survey.is_multiple_of(ROUNDS_PER_LEASE))
-            })
-        {
+            },
+        ) {
             Kind::Leases
         } else {
             CYCLE[self.rounds_since_survey % CYCLE.len()]
@@ -113,6 +126,19 @@ impl Agenda {
         }
     }
 
+    /// The plan that gets an extra round now. The first trial follows a miss at once, because the other plans may need
+    /// the same remedy.
+    fn open_plan(&self, plans: &[&'static SearchPlan], is_first_pass: bool) -> Option<&'static SearchPlan> {
+        let is_turn = !is_first_pass && self.rounds_since_survey % ROUNDS_PER_TRIAL == 1;
+        let is_due = |name| is_turn || self.trials.rounds(name) == 1 && !self.trials.is_reached(name);
+        let idle = plans
+            .iter()
+            .copied()
+            .filter(|plan| self.running.iter().all(|name| name != plan.name));
+        idle.filter(|plan| is_due(plan.name) && self.trials.is_open(plan.name))
+            .min_by_key(|plan| self.trials.rounds(plan.name))
+    }
+
     /// Notes that a round has been played.
     pub(crate) fn record(&mut self, theme: Theme, is_reached: bool) {
         self.rounds_since_survey += 1;
@@ -120,10 +146,9 @@ impl Agenda {
             Theme::Survey => {
                 self.surveys += 1;
                 self.rounds_since_survey = 0;
-                self.played.clear();
+                self.trials = Trials::default();
             }
-            Theme::Experiment => {}
-            Theme::Plan(plan) => self.played.push((plan.name, is_reached)),
+            Theme::Experiment | Theme::Plan(_) => {}
             Theme::Contest | Theme::Series => self.contests += usize::from(is_reached),
             Theme::Leases(turn) => {
                 self.lease_rounds = turn + 1;
@@ -133,38 +158,67 @@ impl Agenda {
         }
     }
 
-    /// Whether fewer than a third of the first plans have reached their situation.
-    fn is_misguided(&self) -> bool {
-        let first = self.played.get(..TRIAL_PLANS);
-        first
-            .is_some_and(|first| 3 * first.iter().filter(|(_, is_reached)| *is_reached).count() < TRIAL_PLANS)
+    /// Notes that another cluster begins a round, so that the next cluster gets the following theme.
+    pub(crate) fn reserve(&mut self, theme: Theme) {
+        self.rounds_since_survey += 1;
+        match theme {
+            Theme::Plan(plan) => self.running.push(plan.name.to_owned()),
+            Theme::Leases(turn) => self.lease_rounds = turn + 1,
+            _ => {}
+        }
     }
 
-    /// Adds the plans, the contests and the unstructured rounds to a report.
-    pub(crate) fn fill(&self, report: &mut SearchReport, options: &Options, profile: &Profile) {
+    pub(crate) fn release(&mut self, theme: Theme) {
+        match theme {
+            Theme::Plan(plan) => {
+                let position = self.running.iter().position(|name| name == plan.name);
+                self.running.remove(position.expect("the plan was reserved"));
+            }
+            Theme::Leases(_) if self.has_leases.is_none() => self.lease_rounds = 0,
+            _ => {}
+        }
+    }
+
+    /// Whether fewer than a third of the first plans have reached their situation.
+    fn is_misguided(&self) -> bool {
+        let reached = self.played().filter(|plan| self.trials.is_reached(plan.name));
+        self.played().count() >= FIRST_PLANS && 3 * reached.count() < FIRST_PLANS
+    }
+
+    fn played(&self) -> impl Iterator<Item = &'static SearchPlan> {
+        PLANS.iter().filter(|plan| self.trials.rounds(plan.name) > 0)
+    }
+
+    /// Adds the contests and the unstructured rounds to a report.
+    pub(crate) fn fill(&self, report: &mut SearchReport) {
         (report.contests, report.unstructured_rounds) = (self.contests, self.unstructured);
-        if report.protocol.is_none() {
-            return;
-        }
-        for plan in PLANS.iter().filter(|plan| !(plan.suits)(options, profile)) {
-            report
-                .plans_skipped
-                .insert(plan.name.to_owned(), format!("it needs {}", plan.need));
-        }
-        for plan in suitable_plans(options, profile) {
-            let list = if self.played.contains(&(plan.name, true)) {
-                &mut report.plans_reached
-            } else if self.played.contains(&(plan.name, false)) {
-                &mut report.plans_missed
-            } else {
-                &mut report.plans_not_played
-            };
-            list.push(plan.name.to_owned());
-        }
+    }
+
+    pub(crate) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
+        let result = |plan: &SearchPlan| PlanResult {
+            name: plan.name,
+            rule: plan.rule,
+            fate: match plan.obstacle(options, profile) {
+                Some(need) => PlanFate::RuledOut(need),
+                None if self.trials.is_reached(plan.name) => PlanFate::Reached,
+                None if self.trials.rounds(plan.name) > 0 => PlanFate::Missed(None),
+                None => PlanFate::NotPlayed,
+            },
+        };
+        PLANS.iter().map(result).collect()
     }
 }
 
 fn suitable_plans(options: &Options, profile: &Profile) -> Vec<&'static SearchPlan> {
     let plans = PLANS.iter();
-    plans.filter(|plan| (plan.suits)(options, profile)).collect()
+    plans
+        .filter(|plan| plan.obstacle(options, profile).is_none())
+        .collect()
+}
+
+impl Merge for Agenda {
+    fn merge(&mut self, before: &Agenda, after: &Agenda) {
+        merge_fields!(self, before, after: trials, contests, unstructured);
+        self.has_leases = self.has_leases.max(after.has_leases);
+    }
 }

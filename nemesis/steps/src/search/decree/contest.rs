@@ -18,6 +18,7 @@ use super::execute::Move::{
     self, Accept, Ask, Crash, CutPowerAtNextMessage, Exchange, LateRequests, LateResponses, Lose, Prepare,
     Propose, Retry, Starve, Suspend,
 };
+use super::execute::Remedy;
 use super::recognise::{ACCEPT, PREPARE};
 use super::round::{Round, TIMEOUT_MS};
 use crate::search::Played;
@@ -142,7 +143,7 @@ impl Round<'_> {
         self.resume(older, ledger)?;
         self.collect_votes(proposer, &willing, 0.1)?;
         self.attempt(&Exchange(proposer, ACCEPT, voters.clone()))?;
-        if self.profile.outwaits_quorum || self.profile.needs_relays || self.profile.is_sequential {
+        if self.uses(Remedy::WakeProposer) || self.uses(Remedy::DeliverRelays) {
             self.attempt(&Accept(proposer, voters.clone()))?;
         }
         ledger.ask(older.vote, &voters);
@@ -243,7 +244,7 @@ impl Round<'_> {
         let is_loser_newer = loser.vote > winner.vote;
         let voters = if is_loser_newer {
             let mut all = self.random_acceptors();
-            all.sort_by_cached_key(|node| !loser.quorum.contains(node));
+            all.sort_by_key(|node| !loser.quorum.contains(node));
             all
         } else {
             self.quorum_for(loser.proposer, has_voted)
@@ -297,7 +298,7 @@ impl Round<'_> {
         self.collect_votes(proposer, &[], 0.0)?;
         // The old votes of the other acceptors stay for the next challenge.
         let mut voters = self.random_acceptors();
-        voters.sort_by_cached_key(|&node| !has_voted(node));
+        voters.sort_by_key(|&node| !has_voted(node));
         self.attempt(&Accept(proposer, voters)).map(drop)
     }
 

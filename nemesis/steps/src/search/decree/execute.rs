@@ -1,12 +1,17 @@
 //! Carries out the moves of plans and contests with any style of proposer.
 //!
 //! Read next: `moves` for the vocabulary, `effect` for whether a move happened, `exchange` and `network` for the
-//! steps that moves share, `probes` for the calls that reveal a disagreement.
+//! steps that moves share, `probes` for the calls that reveal a disagreement. `remedy` lists the help for a move that
+//! fails, and `unblock` and `queues` give that help.
 
 mod effect;
 mod exchange;
 mod moves;
 mod network;
 mod probes;
+mod queues;
+mod remedy;
+mod unblock;
 
 pub(crate) use moves::Move;
+pub(crate) use remedy::{Remedies, Remedy};

@@ -6,12 +6,15 @@
 mod assignment;
 mod catalogue;
 
+pub(crate) use assignment::Parts;
 pub(crate) use catalogue::PLANS;
 
 use super::execute::Move;
 use super::recognise::{ACCEPT, Broadcast, PREPARE, Profile, Role};
 use super::round::Round;
+use super::trials::Trial;
 use crate::search::Played;
+use crate::search::coverage::Need;
 use crate::stepper::Options;
 use assignment::{Assignment, Position};
 
@@ -19,16 +22,28 @@ use assignment::{Assignment, Position};
 #[derive(Debug)]
 pub(crate) struct SearchPlan {
     pub(crate) name: &'static str,
-    /// Whether the options and the system allow the plan.
-    pub(crate) suits: fn(&Options, &Profile) -> bool,
-    /// What `suits` asks for, in words.
-    pub(crate) need: &'static str,
+    /// What the plan tests. It completes "Not tested: ".
+    pub(crate) rule: &'static str,
+    needs: &'static [Need],
     position: Position,
     /// Whether responses are duplicated. Duplicates lengthen a story, so most plans have none.
     duplicates: bool,
     /// Whether `b` begins after a request for votes of `a`, and so shows which proposer has the higher first ballot.
     shows_ranks: bool,
     moves: fn(&Assignment<'_>) -> Moves,
+}
+
+impl SearchPlan {
+    /// Why the plan cannot be played.
+    pub(crate) fn obstacle(&self, options: &Options, profile: &Profile) -> Option<Need> {
+        self.needs.iter().copied().find(|need| match need {
+            Need::SpareAcceptor => profile.quorum() >= profile.acceptors.len(),
+            Need::Datagrams => !profile.uses_datagrams,
+            Need::LastingConnections => !profile.reuses_connections,
+            Need::QuorumReads => options.readers.is_empty() || profile.reads_locally,
+            need => need.is_denied_by(options),
+        })
+    }
 }
 
 /// The moves of a plan.
@@ -40,19 +55,40 @@ struct Moves {
 }
 
 impl Round<'_> {
-    pub(crate) fn play_plan(&mut self, plan: &SearchPlan) -> Played {
-        let assignment = Assignment::draw(self.options, self.profile, plan.position, self.rng);
+    /// Plays a plan, and notes in the trial how far it got.
+    pub(crate) fn play_plan(&mut self, plan: &SearchPlan, trial: &mut Trial) -> Played {
+        let assignment = match trial.parts.take() {
+            Some(parts) => Assignment::repeat(self.options, self.profile, parts),
+            None => Assignment::draw(self.options, self.profile, plan.position, self.rng),
+        };
+        trial.parts = Some(assignment.parts());
         let (moves, a, b) = ((plan.moves)(&assignment), assignment.a, assignment.b);
         self.duplicates = self.options.may_duplicate && plan.duplicates;
         self.later_proposer = Some(b);
         let mut has_happened = true;
         for next in &moves.situation {
-            has_happened &= self.attempt(next)?;
+            let result = self.attempt(next);
+            if has_happened {
+                trial.considered.clone_from(&self.considered);
+            }
+            has_happened &= result?;
+            trial.moves += usize::from(has_happened);
         }
-        self.is_reached = has_happened;
-        for next in &moves.consequence {
-            self.attempt(next)?;
+        has_happened &= !moves.situation.iter().any(|it| self.is_undone(it));
+        let played = moves
+            .consequence
+            .iter()
+            .try_for_each(|next| self.attempt(next).map(drop));
+        let needs_restart = plan
+            .needs
+            .iter()
+            .any(|it| matches!(it, Need::Crashes | Need::PowerFailures));
+        let has_restart = (0..self.trace().steps.len()).any(|step| self.trace().is_restart(step));
+        self.is_reached = has_happened && (has_restart || !needs_restart);
+        if self.is_reached {
+            trial.considered.clone_from(&self.considered);
         }
+        played?;
         if plan.shows_ranks {
             self.learn_ranks(a, b);
         }

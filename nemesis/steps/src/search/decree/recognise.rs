@@ -13,13 +13,15 @@ mod traffic;
 pub(crate) use profile::{ACCEPT, PREPARE, Profile};
 pub(crate) use traffic::{Broadcast, Role, Traffic};
 
+use serde::{Deserialize, Serialize};
+
 use super::round::Round;
 use crate::search::Played;
 use crate::search::report::Protocol;
 use experiment::Finding;
 
 /// The progress of the recognition.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct Recognition {
     surveys: usize,
     /// The stages that may be the request for votes, the most likely first.

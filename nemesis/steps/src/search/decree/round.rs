@@ -4,6 +4,7 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
+use super::execute::{Remedies, Remedy};
 use super::recognise::{Broadcast, Profile, Role, Traffic};
 use crate::search::{End, Played};
 use crate::stepper::{Options, Stepper};
@@ -26,6 +27,10 @@ pub(crate) struct Round<'a> {
     pub(crate) profile: &'a mut Profile,
     pub(crate) rng: &'a mut ChaCha8Rng,
     pub(crate) traffic: Traffic,
+    /// The remedies in which this round departs from the suggestions of the survey.
+    pub(crate) switched: Remedies,
+    /// The remedies on which a step of this round has depended.
+    pub(crate) considered: Remedies,
     /// Whether responses are duplicated, in case a copy counts as another node's response.
     pub(crate) duplicates: bool,
     /// Whether retransmitted requests also reach the nodes that have responded.
@@ -57,12 +62,15 @@ impl<'a> Round<'a> {
         stepper: &'a mut dyn Stepper,
         options: &'a Options,
         profile: &'a mut Profile,
+        switched: Remedies,
         rng: &'a mut ChaCha8Rng,
     ) -> Round<'a> {
         // Without greetings, it is unknown whether a node connects on demand or after a timer.
         let guess_ms = [0, 0, 30, 110].choose(rng).copied().unwrap_or_default();
         Round {
             traffic: Traffic::new(stepper.trace().nodes.len()),
+            switched,
+            considered: Remedies::new(),
             duplicates: false,
             is_starving: false,
             reconnect_ms: profile.reconnect_ms.unwrap_or(guess_ms),
@@ -89,8 +97,8 @@ impl<'a> Round<'a> {
 
     /// Performs a step, and delivers the auxiliary messages that follow it.
     pub(crate) fn perform(&mut self, action: Action) -> Played {
-        self.last_step = self.trace().steps.len();
         self.step(action)?;
+        self.last_step = self.trace().steps.len() - 1;
         while self.passes_auxiliary
             && let Some(message) = self.find_held(|index, message, role| {
                 matches!(role, Role::Auxiliary(_))
@@ -116,9 +124,13 @@ impl<'a> Round<'a> {
     }
 
     fn step(&mut self, action: Action) -> Played {
+        let (first, responds_late) = (self.trace().steps.len(), self.uses(Remedy::WakeAcceptor));
         self.stepper.perform(action)?;
         let trace = self.stepper.trace();
-        self.traffic.observe(trace, action, self.profile);
+        // The stepper may fire overdue timers in a separate step before the action.
+        for step in first..trace.steps.len() {
+            self.traffic.observe(trace, step, responds_late, self.profile);
+        }
         if trace.has_finding() || trace.steps.len() >= self.steps_max + self.auxiliary.min(AUXILIARY_MAX) {
             return Err(End::Over);
         }

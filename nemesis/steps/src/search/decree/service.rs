@@ -31,7 +31,13 @@ impl DecreeSearch {
         // A separate learner that has missed the decision need not ever hear of it.
         let has_learners = !options.learners.is_empty();
         if majorities.report.passed > 0 && !has_learners {
-            let mut round = Round::new(stepper, options, &mut self.profile, rng);
+            let mut round = Round::new(
+                stepper,
+                options,
+                &mut self.profile,
+                self.agenda.trials.adopted(),
+                rng,
+            );
             round.steps_max = round.rng.random_range(1..=DISTURBANCES_MAX);
             let played = if round.profile.has_quorums() && round.rng.random_bool(0.7) {
                 round.play_contest()
@@ -63,7 +69,7 @@ impl DecreeSearch {
             if !matches!(service, Service::Prompt(_)) {
                 return Ok(false);
             }
-            nodes.sort_by_cached_key(|node| members.contains(node));
+            nodes.sort_by_key(|node| members.contains(node));
         }
         Ok(true)
     }

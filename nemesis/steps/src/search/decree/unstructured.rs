@@ -146,7 +146,7 @@ impl Round<'_> {
         let (mut voters, mut group): (Vec<usize>, Vec<usize>) = (0..nodes).partition(votes);
         group.retain(|node| *node == caller || !proposers.contains(node));
         voters.shuffle(self.rng);
-        voters.sort_by_cached_key(|&node| node != caller);
+        voters.sort_by_key(|&node| node != caller);
         let least = if has_quorums {
             self.profile.quorum()
         } else {

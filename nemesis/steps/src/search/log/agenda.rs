@@ -1,11 +1,13 @@
-//! The plans for a replicated log, which of them a round plays, and which have reached their situation.
+//! Which plan a round plays, and which plans have reached their situation.
 
-use super::moves::Sign;
-use super::profile::Profile;
-use super::round::Round;
-use super::{disorder, membership, operator, reigns, retries, situations, snapshots};
-use crate::search::{Played, SearchReport};
+use serde::{Deserialize, Serialize};
+
+use super::plans::{COMPETING_CALLS, Event, PLANS, Plan, WALK};
+use super::recognise::{Profile, Sign};
+use crate::search::coverage::{Need, PlanFate, PlanResult};
+use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
+use crate::trace::Trace;
 
 /// A plan that has missed its situation gets this many turns before the weights apply.
 const TRIES: usize = 3;
@@ -14,6 +16,12 @@ const HEAVY: usize = 7;
 
 /// The first surveys are each followed by a round of progress checks, with this many writes for each majority.
 const SERVICE_WRITES: [usize; 2] = [1, 6];
+
+/// The shares of the work for scripted plans, walks and competing calls: with a leader, and without one.
+const SHARES: [[usize; 3]; 2] = [[48, 48, 4], [15, 10, 75]];
+/// The work of a round, in messages: for starting its nodes, and as a guess while it runs.
+const START_WORK: usize = 50;
+const RUNNING_WORK: [usize; 3] = [200, 1000, 500];
 
 /// What a round does.
 #[derive(Debug, Clone)]
@@ -30,128 +38,17 @@ pub(super) enum Theme {
     Plan(&'static Plan),
 }
 
-#[derive(Debug)]
-pub(super) struct Plan {
-    pub(super) name: &'static str,
-    /// The relative number of turns.
-    weight: usize,
-    needs: &'static [Need],
-    /// Sets [`Round::is_reached`] once the situation has happened. A correct system may refuse the rest.
-    pub(super) play: fn(&mut Round<'_>) -> Played,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum Need {
-    /// The majority of a leader has a voter that the majority of its rival lacks.
-    FiveNodes,
-    Crashes,
-    /// An election has to end before the new leader has replicated anything.
-    VisibleVictory,
-    Transfers,
-    Compactions,
-    Members,
-    Retries,
-}
-
-const fn plan(
-    name: &'static str,
-    weight: usize,
-    needs: &'static [Need],
-    play: fn(&mut Round<'_>) -> Played,
-) -> Plan {
-    Plan {
-        name,
-        weight,
-        needs,
-        play,
-    }
-}
-
-/// The plans for common mistakes come first.
-static PLANS: [Plan; 32] = {
-    use Need::{Compactions, Crashes, FiveNodes, Members, Retries, Transfers, VisibleVictory};
-    use situations::*;
-    [
-        plan("longer-log", 1, &[], longer_log),
-        plan("deposed-leader", 2, &[], deposed_leader),
-        plan("retry", 8, &[Retries], retries::play),
-        plan("transfer", 6, &[Transfers], operator::transfer),
-        plan("rival-removals", 10, &[Members], membership::rival_removals),
-        plan("late-transfer", 2, &[Transfers], operator::late_transfer),
-        plan("replaced-member", 6, &[Members], membership::replaced_member),
-        plan("removed-voters", 5, &[Members], membership::removed_voters),
-        plan("forgotten-write", 4, &[Crashes], forgotten_write),
-        plan("tie", 3, &[VisibleVictory], tie),
-        plan("comeback", 14, &[FiveNodes], comeback),
-        plan("overwritten", 6, &[], overwritten),
-        plan(
-            "abandoned-transfer",
-            6,
-            &[Transfers],
-            operator::abandoned_transfer,
-        ),
-        plan("straggler", 4, &[], straggler),
-        plan("shorter-request", 1, &[], shorter_request),
-        plan("requested-snapshot", 6, &[Compactions], snapshots::play),
-        plan("figure-8", 2, &[VisibleVictory], figure_8),
-        plan(
-            "tie-with-restart",
-            2,
-            &[Crashes, VisibleVictory],
-            tie_with_restart,
-        ),
-        plan("disorder", 1, &[], disorder::play),
-        plan("late-votes", 4, &[VisibleVictory], late_votes),
-        plan("forgotten-vote", 1, &[Crashes, VisibleVictory], forgotten_vote),
-        plan("bystander", 3, &[FiveNodes], bystander),
-        plan("outcast", 1, &[], outcast),
-        plan("hearsay", 2, &[], hearsay),
-        plan("needless-snapshot", 2, &[], snapshots::needless_snapshot),
-        plan("snapshot", 3, &[], snapshots::play),
-        plan("fresh-snapshot", 1, &[], snapshots::fresh_snapshot),
-        plan("backlog", 1, &[], backlog),
-        plan("forgotten-lease", 2, &[Crashes, VisibleVictory], forgotten_lease),
-        plan(
-            "interrupted-campaign",
-            1,
-            &[Crashes, VisibleVictory],
-            interrupted_campaign,
-        ),
-        plan("compacted-follower", 1, &[], snapshots::compacted_follower),
-        plan("random-reigns", 1, &[], reigns::play),
-    ]
-};
-
-impl Plan {
-    /// Why the plan cannot be played.
-    fn obstacle(&self, options: &Options, profile: &Profile) -> Option<&'static str> {
-        self.needs.iter().find_map(|need| match need {
-            Need::FiveNodes => (profile.nodes < 5).then_some("it needs five nodes"),
-            Need::Crashes => (!options.may_crash()).then_some("no node may be killed"),
-            Need::Transfers => (!options.requests.iter().any(|it| it.names_member))
-                .then_some("no request in [operator] has {member}"),
-            Need::Compactions => options
-                .requests
-                .iter()
-                .all(|it| it.names_member)
-                .then_some("[operator] has no request without {member}"),
-            Need::Members => options
-                .removable
-                .is_empty()
-                .then_some("it needs [node.member], and `member` in --nemesis"),
-            Need::Retries => (!options.may_retry).then_some("it needs `retries = true` in the workload"),
-            Need::VisibleVictory => {
-                (profile.is_known() && profile.broadcasts().is_none() && profile.untried_sign().is_none())
-                    .then_some("only a write shows that a node has won an election")
-            }
-        })
-    }
-}
-
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct Agenda {
-    /// For each plan, how often it was played, and whether it was ever reached.
-    results: [(usize, bool); PLANS.len()],
+    /// For each plan: how often it was played, whether it was ever reached, and on how many other clusters it runs now.
+    turns: [usize; PLANS.len()],
+    reached: [bool; PLANS.len()],
+    running: [usize; PLANS.len()],
+    /// Whether a leader was ever elected in the plan.
+    begun: [bool; PLANS.len()],
+    has_seen_snapshot: bool,
+    /// The work that counts towards each of the [`SHARES`].
+    work: [usize; 3],
     surveys: usize,
     services: usize,
 }
@@ -174,12 +71,51 @@ impl Agenda {
         }
     }
 
-    /// Each plan comes once, then those that have missed their situation, and then all by their weights.
+    /// Whether some plan has not had its first turn. Without a leader, these turns are not urgent.
+    fn is_in_first_pass(&self, options: &Options, profile: &Profile) -> bool {
+        let is_new = |(index, plan): (usize, &Plan)| {
+            self.turns[index] + self.running[index] == 0 && plan.obstacle(options, profile).is_none()
+        };
+        !profile.is_leaderless && PLANS.iter().enumerate().any(is_new)
+    }
+
+    /// The share that has had the least of its work.
+    fn due_share(&self, profile: &Profile) -> usize {
+        let mut work = self.work;
+        for (plan, running) in PLANS.iter().zip(self.running) {
+            work[share(plan)] += running * RUNNING_WORK[share(plan)];
+        }
+        let shares = SHARES[usize::from(profile.is_leaderless)];
+        (0..shares.len())
+            .min_by_key(|&it| (work[it] + RUNNING_WORK[it]) / shares[it])
+            .expect("there are shares")
+    }
+
+    pub(super) fn add_work(&mut self, plan: &Plan, trace: &Trace, options: &Options, profile: &Profile) {
+        if share(plan) > 0 || !self.is_in_first_pass(options, profile) {
+            self.work[share(plan)] += START_WORK + trace.messages.len();
+        }
+    }
+
+    /// Each plan comes once. Within the share of the scripted plans, those follow that have missed their situation, and then
+    /// all by their weights.
     fn next_plan(&self, options: &Options, profile: &Profile) -> &'static Plan {
+        let due = (!self.is_in_first_pass(options, profile)).then(|| self.due_share(profile));
         let possible = PLANS
             .iter()
-            .zip(self.results)
-            .filter(|(plan, _)| plan.obstacle(options, profile).is_none());
+            .enumerate()
+            .map(|(index, plan)| {
+                (
+                    plan,
+                    (
+                        self.turns[index] + self.running[index],
+                        self.reached[index] || self.lacks_snapshots(plan),
+                    ),
+                )
+            })
+            .filter(|(plan, _)| {
+                plan.obstacle(options, profile).is_none() && due.is_none_or(|due| share(plan) == due)
+            });
         let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
             let turns = turns.saturating_sub(plan.weight / HEAVY);
             (
@@ -191,25 +127,64 @@ impl Agenda {
         possible.min_by_key(rank).expect("some plans need nothing").0
     }
 
-    pub(super) fn record(&mut self, played: &Plan, is_reached: bool) {
-        for (_, result) in PLANS
-            .iter()
-            .zip(&mut self.results)
-            .filter(|(plan, _)| plan.name == played.name)
-        {
-            *result = (result.0 + 1, result.1 || is_reached);
-        }
+    /// Notes what a round has shown. A round that was cut off counts only if it has reached its plan.
+    pub(super) fn record(&mut self, played: &Plan, events: &[Event<usize>], nodes: usize, is_cut_off: bool) {
+        let is_reached = played.is_reached(events, nodes);
+        self.turns[played.index()] += usize::from(is_reached || !is_cut_off);
+        self.reached[played.index()] |= is_reached;
+        self.begun[played.index()] |= is_reached || events.iter().any(|it| matches!(it, Event::Wins(_)));
+        self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
     }
 
-    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options, profile: &Profile) {
-        for (plan, (turns, is_reached)) in PLANS.iter().zip(self.results) {
-            let name = plan.name.to_owned();
-            match plan.obstacle(options, profile) {
-                _ if is_reached => report.plans_reached.push(name),
-                Some(reason) => drop(report.plans_skipped.insert(name, reason.to_owned())),
-                None if turns > 0 => report.plans_missed.push(name),
-                None => report.plans_not_played.push(name),
-            }
-        }
+    fn lacks_snapshots(&self, plan: &Plan) -> bool {
+        plan.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot
+    }
+
+    /// Counts a plan as running, so that the next cluster gets another plan.
+    pub(super) fn reserve(&mut self, plan: &Plan) {
+        self.running[plan.index()] += 1;
+    }
+
+    pub(super) fn release(&mut self, plan: &Plan) {
+        self.running[plan.index()] -= 1;
+    }
+
+    pub(super) fn plans_begun(&self) -> usize {
+        self.begun.iter().filter(|&&is_begun| is_begun).count()
+    }
+
+    pub(super) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
+        let result = |(index, plan): (usize, &Plan)| PlanResult {
+            name: plan.name,
+            rule: plan.rule,
+            fate: match plan.obstacle(options, profile) {
+                _ if self.reached[index] => PlanFate::Reached,
+                Some(need) => PlanFate::RuledOut(need),
+                None if self.turns[index] == 0 => PlanFate::NotPlayed,
+                None => PlanFate::Missed(self.lacks_snapshots(plan).then_some(Need::Snapshots)),
+            },
+        };
+        // The scripted plans are named after the rules for leaders.
+        PLANS
+            .iter()
+            .enumerate()
+            .filter(|(_, plan)| !profile.is_leaderless || share(plan) > 0)
+            .map(result)
+            .collect()
+    }
+}
+
+/// The index in a row of [`SHARES`].
+fn share(plan: &Plan) -> usize {
+    match plan.name {
+        WALK => 1,
+        COMPETING_CALLS => 2,
+        _ => 0,
+    }
+}
+
+impl Merge for Agenda {
+    fn merge(&mut self, before: &Agenda, after: &Agenda) {
+        merge_fields!(self, before, after: turns, reached, begun, has_seen_snapshot, work);
     }
 }

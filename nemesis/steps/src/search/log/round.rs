@@ -1,4 +1,23 @@
-//! The state of the search during one round, the order of its parts, and the elections that they share.
+//! The state of the search during one round, and the parts from which plans are built.
+//!
+//! Most plans divide the nodes into two `sides`. `duties` are the work of one leader, `reigns` change the leader at random,
+//! and the `ledger` chooses the keys. `service` has the progress checks.
+
+mod compaction;
+mod duties;
+mod ledger;
+mod members;
+mod operator;
+mod reigns;
+mod retries;
+mod service;
+mod sides;
+
+pub(super) use compaction::{PAIRS_MAX, SHORT_FILL};
+pub(super) use duties::Duty;
+pub(super) use ledger::{Ledger, keys};
+pub(super) use retries::retry_of;
+pub(super) use sides::Side;
 
 use std::panic::Location;
 
@@ -6,58 +25,53 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::agenda::{Plan, Theme};
-use super::ledger::Ledger;
-use super::moves::{Election, Method, Move, Sign, Talk, Until};
-use super::player::{Player, Standing};
-use super::profile::Profile;
+use super::execute::{Election, Move, Player, Standing, Talk, Until};
+use super::recognise::{Method, Profile, Sign};
+use crate::search::Played;
 use crate::search::majorities::Majorities;
-use crate::search::{End, Played};
 use crate::stepper::Options;
-use crate::trace::{Call, Crash};
+use crate::trace::Crash;
 
-/// The number of elections in a round that only watches them.
-const SURVEY_ELECTIONS: usize = 4;
 /// The most crashes in a round. A restart takes as long as dozens of other steps.
 const CRASHES_MAX: usize = 4;
 
-pub(super) struct Round<'a> {
-    pub(super) player: Player<'a>,
-    pub(super) ledger: Ledger<'a>,
-    pub(super) options: &'a Options,
-    pub(super) profile: &'a mut Profile,
-    pub(super) majorities: &'a mut Majorities,
-    /// Whether the situation of the round's plan has happened.
-    pub(super) is_reached: bool,
+pub(crate) struct Round<'a> {
+    pub(crate) player: Player<'a>,
+    pub(crate) ledger: Ledger<'a>,
+    pub(crate) options: &'a Options,
+    pub(crate) profile: &'a mut Profile,
+    pub(crate) majorities: &'a mut Majorities,
+    /// The first step after the plan.
+    pub(crate) plan_end: usize,
     /// Whether the plan aims at stalls, so that progress checks follow it at once.
-    pub(super) needs_checks: bool,
-    pub(super) rng: &'a mut ChaCha8Rng,
-    pub(super) faults: Faults,
+    pub(crate) needs_checks: bool,
+    pub(crate) rng: &'a mut ChaCha8Rng,
+    pub(crate) faults: Faults,
     /// The step before which all acknowledged writes have been read again.
-    pub(super) audited: usize,
+    pub(crate) audited: usize,
     /// The name of the plan. Empty in a survey.
-    plan: &'static str,
+    pub(crate) plan: &'static str,
     crashes: usize,
 }
 
 /// The faults of a round. Few faults at a time give short stories, and leave room for each fault to matter.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Faults {
-    pub(super) late_messages: bool,
-    pub(super) crashes: bool,
-    pub(super) duplicates: bool,
+pub(crate) struct Faults {
+    pub(crate) late_messages: bool,
+    pub(crate) crashes: bool,
+    pub(crate) duplicates: bool,
     /// Whether connections with a backlog are reset, which costs fewer steps than delivering the backlog.
-    pub(super) resets: bool,
+    pub(crate) resets: bool,
     /// Whether some reigns have so many writes that the nodes may take snapshots.
-    pub(super) long_logs: bool,
+    pub(crate) long_logs: bool,
     /// Whether the operator may act before any move.
-    pub(super) operator: bool,
+    pub(crate) operator: bool,
     /// Whether some responses are lost, and clients retry at later leaders.
-    pub(super) retries: bool,
+    pub(crate) retries: bool,
 }
 
 impl<'a> Round<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         player: Player<'a>,
         options: &'a Options,
         profile: &'a mut Profile,
@@ -70,7 +84,7 @@ impl<'a> Round<'a> {
             audited: 0,
             crashes: 0,
             plan: "",
-            is_reached: false,
+            plan_end: 0,
             needs_checks: false,
             majorities,
             player,
@@ -80,103 +94,16 @@ impl<'a> Round<'a> {
         }
     }
 
-    pub(super) fn play(&mut self, theme: Theme) -> Played {
-        let played = match theme {
-            Theme::Plan(plan) => self.play_plan(plan),
-            Theme::Survey {
-                checks_progress: true,
-            } => self.survey(),
-            Theme::Survey {
-                checks_progress: false,
-            } => return self.survey(),
-            Theme::Service { writes } => return self.check_majorities(writes),
-            Theme::SignTrial(sign) => return self.try_sign(sign),
-        };
-        match played {
-            // Nodes that are stuck may use up the steps of the round.
-            Err(End::Over) if !self.player.trace().has_finding() => self.player.steps_max *= 2,
-            played => played?,
-        }
-        self.faults.operator = false;
-        if self.needs_checks || self.majorities.are_due() {
-            self.check_majorities(1)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn play_plan(&mut self, plan: &Plan) -> Played {
-        self.plan = plan.name;
-        self.faults = Faults {
-            late_messages: self.chance(0.5),
-            crashes: self.options.may_crash() && self.chance(0.5),
-            duplicates: self.options.may_duplicate && self.chance(0.25),
-            resets: self.options.may_reset && self.chance(self.profile.reset_share()),
-            long_logs: self.chance(0.3),
-            operator: !(self.options.requests.is_empty() && self.options.removable.is_empty())
-                && self.chance(0.3),
-            retries: self.options.may_retry && self.chance(0.5),
-        };
-        (plan.play)(self)?;
-        if self.needs_checks {
-            return Ok(());
-        }
-        let reigns = usize::from(self.chance(0.15));
-        self.play_reigns(reigns)
-    }
-
-    /// Hands the lead from node to node while all nodes are up to date, to learn how the system elects.
-    fn survey(&mut self) -> Played {
-        for _ in 0..SURVEY_ELECTIONS {
-            let mut nodes = self.shuffled_nodes();
-            nodes.sort_by_cached_key(|&node| Some(node) == self.ledger.leader());
-            let group = &nodes[..self.majority()];
-            let had_leader = self.ledger.leader().is_some();
-            let (methods, start) = (
-                Profile::all_methods(self.player.pace.loyalty_ms()),
-                self.player.now(),
-            );
-            let Some(victory) = self
-                .player
-                .play(Move::Elect(self.election(group, methods, None)))?
-            else {
-                break;
-            };
-            self.profile.record(victory, had_leader);
-
-            self.ledger.reigns.push((start, victory.leader));
-            let peers = others(&nodes, victory.leader);
-            self.audit(victory.leader, &others(group, victory.leader), 3)?;
-            if self.profile.is_known() {
-                break;
-            }
-            self.update_all(victory.leader, &peers)?;
-        }
-        Ok(())
-    }
-
-    /// Finds out whether a sign shows the victory in the first election, which nothing disturbs.
-    fn try_sign(&mut self, sign: Sign) -> Played {
-        let mut group = self.shuffled_nodes();
-        group.truncate(self.majority());
-        let leader = self.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?;
-        if let Some(leader) = leader {
-            self.write(leader)?;
-            self.talk(leader, &group[1..], Until::Responses)?;
-        }
-        let has_served = self.player.trace().calls.iter().any(Call::is_ok);
-        self.profile.record_sign_trial(has_served.then_some(sign));
-        Ok(())
-    }
-
     /// Draws a choice. A plan gets only a few turns, so each place in the code makes up for its earlier draws: after
     /// one variant of a situation, the other variant becomes more likely.
     #[track_caller]
-    pub(super) fn chance(&mut self, probability: f64) -> bool {
+    pub(crate) fn chance(&mut self, probability: f64) -> bool {
         let owed = self
             .profile
             .owed
-            .entry((self.plan, Location::caller()))
+            .entry(self.plan.to_owned())
+            .or_default()
+            .entry(Location::caller().to_string())
             .or_default();
         let is_drawn = self.rng.random_bool((probability + *owed).clamp(0.0, 1.0));
         *owed += probability - f64::from(is_drawn);
@@ -184,38 +111,38 @@ impl<'a> Round<'a> {
     }
 
     /// The size of a bare majority.
-    pub(super) fn majority(&self) -> usize {
+    pub(crate) fn majority(&self) -> usize {
         self.player.trace().nodes.len() / 2 + 1
     }
 
-    pub(super) fn shuffled_nodes(&mut self) -> Vec<usize> {
+    pub(crate) fn shuffled_nodes(&mut self) -> Vec<usize> {
         let mut nodes: Vec<usize> = (0..self.player.trace().nodes.len()).collect();
         nodes.shuffle(self.rng);
         if self.player.now() == 0 && self.chance(0.8) {
             // The first majority shows whether the cluster forms without the other nodes.
-            nodes.sort_by_cached_key(|&node| !self.majorities.is_dispensable(node));
+            nodes.sort_by_key(|&node| !self.majorities.is_dispensable(node));
         }
         nodes
     }
 
-    pub(super) fn make(&mut self, next: Move) -> Played {
+    pub(crate) fn make(&mut self, next: Move) -> Played {
         self.interfere()?;
         self.player.play(next).map(drop)
     }
 
-    pub(super) fn new_talk(&self, leader: usize, peers: &[usize], until: Until) -> Talk {
+    pub(crate) fn new_talk(&self, leader: usize, peers: &[usize], until: Until) -> Talk {
         Talk {
             is_open: self.profile.is_open() || !self.profile.is_known() && until == Until::Responses,
             ..Talk::new(leader, peers, until)
         }
     }
 
-    pub(super) fn talk(&mut self, leader: usize, peers: &[usize], until: Until) -> Played {
+    pub(crate) fn talk(&mut self, leader: usize, peers: &[usize], until: Until) -> Played {
         self.make(Move::Talk(self.new_talk(leader, peers, until)))
     }
 
     /// Lets all nodes get the leader's entries, and hear that they are committed.
-    pub(super) fn update_all(&mut self, leader: usize, peers: &[usize]) -> Played {
+    pub(crate) fn update_all(&mut self, leader: usize, peers: &[usize]) -> Played {
         self.talk(leader, peers, Until::Silence)?;
         self.make(Move::Heartbeat(leader))?;
         self.make(Move::Talk(Talk {
@@ -225,7 +152,7 @@ impl<'a> Round<'a> {
     }
 
     /// An election that ends after this many broadcasts, or else with a write.
-    pub(super) fn election(
+    pub(crate) fn election(
         &self,
         group: &[usize],
         methods: Vec<Method>,
@@ -249,13 +176,13 @@ impl<'a> Round<'a> {
 
     /// Tries to elect the first of `nodes`, with the votes of the next. Returns the winner, who in some systems is
     /// another member of that majority.
-    pub(super) fn elect(&mut self, nodes: &[usize]) -> Played<Option<usize>> {
+    pub(crate) fn elect(&mut self, nodes: &[usize]) -> Played<Option<usize>> {
         let (group, outsiders) = nodes.split_at(self.majority());
         self.elect_within(group, outsiders)
     }
 
     /// Tries to elect the first of a group of any size.
-    pub(super) fn elect_within(&mut self, group: &[usize], outsiders: &[usize]) -> Played<Option<usize>> {
+    pub(crate) fn elect_within(&mut self, group: &[usize], outsiders: &[usize]) -> Played<Option<usize>> {
         if self.faults.resets && self.chance(0.9) {
             self.make(Move::Disconnect(group.to_vec()))?;
         }
@@ -293,7 +220,7 @@ impl<'a> Round<'a> {
     }
 
     /// Holds an election, and returns the winner.
-    pub(super) fn hold(&mut self, election: Election) -> Played<Option<usize>> {
+    pub(crate) fn hold(&mut self, election: Election) -> Played<Option<usize>> {
         let start = self.player.now();
         let leader = self
             .player
@@ -303,11 +230,11 @@ impl<'a> Round<'a> {
         Ok(leader)
     }
 
-    pub(super) fn is_leading(&self, node: usize) -> bool {
+    pub(crate) fn is_leading(&self, node: usize) -> bool {
         self.player.standings[node] == Standing::Leading
     }
 
-    pub(super) fn crash(&mut self, node: usize) -> Played {
+    pub(crate) fn crash(&mut self, node: usize) -> Played {
         if self.take_crash(node) {
             let kind = if self.options.may_cut_power {
                 Crash::PowerFailure
@@ -320,7 +247,7 @@ impl<'a> Round<'a> {
     }
 
     /// Uses up a crash, and returns whether the node may have it.
-    pub(super) fn take_crash(&mut self, node: usize) -> bool {
+    pub(crate) fn take_crash(&mut self, node: usize) -> bool {
         let is_allowed =
             self.options.may_crash() && self.crashes < CRASHES_MAX && self.options.crashable.contains(&node);
         self.crashes += usize::from(is_allowed);
@@ -329,6 +256,6 @@ impl<'a> Round<'a> {
 }
 
 /// The nodes except one, in their order.
-pub(super) fn others(nodes: &[usize], node: usize) -> Vec<usize> {
+pub(crate) fn others(nodes: &[usize], node: usize) -> Vec<usize> {
     nodes.iter().copied().filter(|&other| other != node).collect()
 }

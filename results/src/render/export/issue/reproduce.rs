@@ -75,15 +75,31 @@ pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &R
         let words = redaction.words(&repetition.client_program);
         sections.push(fenced(&visible(&template(&words), 1_000)));
     }
-    if let (Some(run), false) = (&results.run, repetition.argv.is_empty()) {
-        let version = visible(&run.environment.harness, 40);
-        sections.push(format!(
-            "With `harness` {version}, which starts the nodes and injects the faults:"
-        ));
-        let argv = redaction.arguments(&repetition.argv);
-        let typed = format!("harness {}", visible(&command(&argv), 2_000));
-        sections.push(fenced(&typed));
-        sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
-    }
+    sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
     sections
+}
+
+/// The command that repeats the run. Its files are in [`sections`].
+pub(super) fn command_section(
+    results: &Results,
+    repetition: &Repetition,
+    redaction: &Redaction,
+) -> Option<String> {
+    let (Some(run), false) = (&results.run, repetition.argv.is_empty()) else {
+        return None;
+    };
+    let version = visible(&run.environment.harness, 40);
+    let files = if repetition.files.is_empty() {
+        ""
+    } else {
+        ", and the files at the end of this report"
+    };
+    let typed = format!(
+        "harness {}",
+        visible(&command(&redaction.arguments(&repetition.argv)), 2_000)
+    );
+    Some(format!(
+        "**To run it,** use `harness` {version}, which starts the nodes and injects the faults{files}:\n\n{}",
+        fenced(&typed)
+    ))
 }

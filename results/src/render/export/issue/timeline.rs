@@ -13,9 +13,11 @@ pub(super) fn sections(
 ) -> Vec<String> {
     let operations = counterexample.map_or(&[][..], |it| &it.operations[..]);
     let mut rows = Vec::new();
-    for (at_s, event) in chronology(operations, faults) {
+    for (at, event) in chronology(operations, faults) {
+        let at = faults.clock.text(at);
         match event {
-            Event::Fault(event) => rows.push(format!("| {at_s:.3} s | | {} |", fault(event, repetition))),
+            Event::Fault(event) => rows.push(format!("| {at} | | {} |", fault(event, repetition))),
+            Event::Action(action) => rows.push(format!("| {at} | | nemesis: {} |", cell(&action.summary()))),
             Event::Started(line) => rows.push(operation(line, !repetition.client_program.is_empty())),
             Event::Completed(_) => {}
         }

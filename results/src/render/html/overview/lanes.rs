@@ -198,7 +198,7 @@ pub(super) fn versions(history: &History, coverage: &Coverage, end_ns: u64) -> (
                 .map(|it| (index, node, it)),
         );
     }
-    versions.sort_by_cached_key(|(.., it)| it.start_ns);
+    versions.sort_by_key(|(.., it)| it.start_ns);
     let (mut spans, mut names) = (Vec::new(), IndexSet::new());
     for (index, node, it) in versions {
         let title = format!("{} ran {}", visible(node, 20), visible(&it.version, 40));

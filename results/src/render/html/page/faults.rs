@@ -11,7 +11,7 @@ const OPERATIONS_MAX: usize = 6;
 pub struct EventRow {
     /// Time since the counterexample's first operation started.
     pub at: String,
-    /// The fault's CSS class. Empty for operations.
+    /// The fault's CSS class. Empty for operations and uninterpreted actions.
     pub swatch: &'static str,
     /// The operation's letter. Empty for faults.
     pub label: String,
@@ -35,21 +35,27 @@ pub fn rows(layout: &Counterexample<'_>) -> Vec<EventRow> {
     if members.len() > OPERATIONS_MAX {
         members.drain(1..members.len() - 1);
     }
-    let of_operation = |at_s: f64, line: &OperationLine<'_>, verb: &str| EventRow {
-        at: layout.offset(at_s),
+    let of_operation = |at: f64, line: &OperationLine<'_>, verb: &str| EventRow {
+        at: layout.offset(at),
         swatch: "",
         label: line.label.clone(),
         text: verb.to_owned(),
     };
     let events = chronology(&members, &layout.faults).into_iter();
-    let rows = events.filter_map(|(at_s, event)| match event {
-        Event::Started(line) => Some(of_operation(at_s, line, "started")),
-        Event::Completed(line) => Some(of_operation(at_s, line, "completed")),
+    let rows = events.filter_map(|(at, event)| match event {
+        Event::Started(line) => Some(of_operation(at, line, "started")),
+        Event::Completed(line) => Some(of_operation(at, line, "completed")),
+        Event::Action(action) => Some(EventRow {
+            at: layout.offset(at),
+            swatch: "",
+            label: String::new(),
+            text: action.summary(),
+        }),
         Event::Fault(event) => Some(EventRow {
             at: match event.timing {
                 Timing::Earlier => return None,
                 Timing::Throughout => "throughout".to_owned(),
-                Timing::Active | Timing::During => layout.offset(at_s),
+                Timing::Active | Timing::During => layout.offset(at),
             },
             swatch: swatch(&event.fault.kind),
             label: String::new(),

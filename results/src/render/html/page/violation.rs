@@ -162,7 +162,11 @@ fn contexts(
     others: usize,
     key_name: &str,
 ) -> Vec<(&'static str, String)> {
-    let core_only = format!("only these {}", count(core));
+    let core_only = if core == 1 {
+        "only this operation".to_owned()
+    } else {
+        format!("only these {}", count(core))
+    };
     let mut contexts = match nearby {
         0 => vec![("nearest", core_only)],
         _ => vec![

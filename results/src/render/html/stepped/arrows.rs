@@ -3,10 +3,10 @@
 //! An arrow slants from the step that sent the message down to the step that delivers it, and ends with a level
 //! part that carries the label. So the label is in the row of the delivery, where no other message arrives.
 
-use super::shapes::{Arrow, Diagram, GUTTER, Kind, Label, Row};
+use super::shapes::{Arrow, Diagram, Kind, Label, Row};
 use crate::story::{Broadcast, Span, Story, Style, columns};
 use crate::text::visible;
-use steps::{Action, Fate};
+use steps::Fate;
 
 const LABEL_COLUMNS_MAX: usize = 72;
 /// The shortest horizontal distance from a lane to the bend of an arrow.
@@ -18,8 +18,7 @@ const STUB: f64 = 22.0;
 pub fn add_arrow(story: &Story<'_>, diagram: &Diagram, index: usize, arrives: bool, row: &mut Row) {
     let message = &story.trace.messages[index];
     let (x1, x2) = (diagram.x(message.from), diagram.x(message.to));
-    let (y1, y2) = (diagram.rows[story.origin(index)].y, row.y);
-    let (class, kind, tag) = match (arrives, story.mark(diagram.rows.len())) {
+    let (class, kind, tag) = match (arrives, story.mark(row.steps.start)) {
         (false, _) => ("lost", Kind::Lost, Some(Span::plain(" lost"))),
         (true, Some(anomaly)) => (
             "late",
@@ -34,7 +33,7 @@ pub fn add_arrow(story: &Story<'_>, diagram: &Diagram, index: usize, arrives: bo
     };
     let tag = Vec::from_iter(tag);
     let spans = [story.label(index, LABEL_COLUMNS_MAX - columns(&tag)), tag].concat();
-    let label = Label::new(kind, spans, y2 - 9.0, story.in_full(index));
+    let label = Label::new(kind, spans, row.y - 9.0, story.in_full(index));
     let is_loop = message.from == message.to;
     // The direction in which the arrowhead points.
     let direction = if is_loop {
@@ -42,6 +41,9 @@ pub fn add_arrow(story: &Story<'_>, diagram: &Diagram, index: usize, arrives: bo
     } else {
         (x2 - x1).signum()
     };
+    let label = label.within(diagram.room(message.to, -direction) - BEND_MIN - 14.0);
+    (row.y, row.bottom) = (row.y + label.extra_height(), row.bottom + label.extra_height());
+    let (y1, y2) = (diagram.y(story.origin(index)), row.y);
     let end = x2 - direction * if arrives { 4.0 } else { 12.0 };
     let (line, label) = if is_loop {
         let side = x1 - direction * BEND_MIN;
@@ -54,12 +56,11 @@ pub fn add_arrow(story: &Story<'_>, diagram: &Diagram, index: usize, arrives: bo
             x1 - direction * 10.0,
         );
         let label = Label {
-            middle: y2 - 6.0,
+            middle: label.middle + 3.0,
             ..label
         };
         (line, diagram.place(label, side - direction * 5.0, -direction))
     } else {
-        // A label that is longer than its arrow extends beyond the receiver's lane.
         let level = (label.width() + 26.0).min((x2 - x1).abs() - BEND_MIN);
         let bend = x2 - direction * level;
         let line = format!(
@@ -105,7 +106,7 @@ pub fn add_stub(story: &Story<'_>, diagram: &Diagram, broadcast: &Broadcast, y: 
     let has_arrow = |message: usize| match story.trace.messages[message].fate {
         Fate::Held => false,
         Fate::Delivered(_) => true,
-        Fate::Lost(step) => story.trace.steps[step].action == Action::Drop { message },
+        Fate::Lost(step) => story.trace.steps[step].action.message() == Some(message),
     };
     let lost: Vec<usize> = broadcast
         .messages
@@ -130,12 +131,14 @@ pub fn add_stub(story: &Story<'_>, diagram: &Diagram, broadcast: &Broadcast, y: 
         0 => -diagram.inward(broadcast.from),
         crowded => -f64::from(crowded),
     };
-    let has_room = (GUTTER..diagram.right).contains(&(x + preferred * (STUB + 10.0 + label.width())));
+    let has_room = STUB + 6.0 + label.width() <= diagram.room(broadcast.from, preferred);
     let direction = if has_room {
         preferred
     } else {
         diagram.inward(broadcast.from)
     };
+    let label = label.within(diagram.room(broadcast.from, direction) - STUB - 6.0);
+    row.bottom += label.extra_height();
     let end = x + direction * STUB;
     row.arrows.push(Arrow {
         class: "lost",
@@ -154,7 +157,7 @@ pub fn loopback_label(story: &Story<'_>, diagram: &Diagram, loopback: &Broadcast
     let mut spans = story.sequence(&loopback.messages, LABEL_COLUMNS_MAX);
     spans.insert(0, Span::plain("↻ "));
     let label = Label::new(Kind::Loopback, spans, y, tooltip(story, &loopback.messages));
-    diagram.place(label, diagram.x(loopback.from), 0.0)
+    diagram.place_on(label, loopback.from)
 }
 
 /// The first of several messages in full, one per line.

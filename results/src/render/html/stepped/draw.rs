@@ -1,6 +1,6 @@
 //! Writes the space-time diagram as SVG.
 
-use super::shapes::{Diagram, GUTTER, Kind, Label, Row, WIDTH};
+use super::shapes::{Diagram, GUTTER, Kind, LINE_HEIGHT, Label, Row, WIDTH};
 use crate::highlight::palette::value_class;
 use crate::highlight::span::StyledSpan;
 use crate::render::html::svg::Svg;
@@ -43,10 +43,10 @@ pub fn lane_names(diagram: &Diagram) -> String {
 
 pub fn slices(diagram: &Diagram, story: &Story<'_>) -> Vec<String> {
     let slice = |(number, rows): (usize, &[Row])| {
-        let steps = number * SLICE_STEPS..number * SLICE_STEPS + rows.len();
+        let steps = rows[0].steps.start..rows[rows.len() - 1].steps.end;
         let sentences: Vec<String> = steps.clone().map(|step| story.sentence(step)).collect();
         let title = format!("Steps {} to {}", steps.start + 1, steps.end);
-        draw(diagram, steps.start, rows).finish("step-slice", &title, &sentences.join(" "))
+        draw(diagram, number * SLICE_STEPS, rows).finish("step-slice", &title, &sentences.join(" "))
     };
     let slices = diagram.rows.chunks(SLICE_STEPS).enumerate();
     slices.map(slice).collect()
@@ -70,7 +70,7 @@ fn draw(diagram: &Diagram, first: usize, rows: &[Row]) -> Svg {
                 "step-number",
                 "end",
                 [GUTTER - 8.0, row.top + 16.5],
-                &(step + 1).to_string(),
+                &(row.steps.start + 1).to_string(),
             );
         }
         for (_, x) in &diagram.lanes {
@@ -101,7 +101,10 @@ fn draw(diagram: &Diagram, first: usize, rows: &[Row]) -> Svg {
 fn draw_label(svg: &mut Svg, label: &Label, band: &str) {
     let (padding, height) = label.kind.padding_and_height();
     let (class, size) = (label.kind.class(), label.kind.font_size());
-    let background = match (label.kind, label.spans.last().map(|span| span.style)) {
+    let background = match (
+        label.kind,
+        label.lines.iter().flatten().last().map(|span| span.style),
+    ) {
         (Kind::Message | Kind::Lost | Kind::Log, _) => band.to_owned(),
         (Kind::Response, Some(Style::Value(colour))) => format!("step-box {class} {}", value_class(colour)),
         _ => format!("step-box {class}"),
@@ -109,15 +112,20 @@ fn draw_label(svg: &mut Svg, label: &Label, band: &str) {
     svg.group("step-label", &label.title, |svg| {
         svg.rect(
             &background,
-            [label.left, label.middle - height / 2.0, label.width(), height],
+            [
+                label.left,
+                label.middle - height / 2.0,
+                label.width(),
+                height + label.extra_height(),
+            ],
             "",
         );
-        let position = [label.left + padding, label.middle + size * 0.35];
-        svg.spans(
-            &format!("step-text {class}"),
-            position,
-            size,
-            &styled(&label.spans),
-        );
+        for (number, line) in label.lines.iter().enumerate() {
+            let position = [
+                label.left + padding,
+                label.middle + size * 0.35 + LINE_HEIGHT * number as f64,
+            ];
+            svg.spans(&format!("step-text {class}"), position, size, &styled(line));
+        }
     });
 }

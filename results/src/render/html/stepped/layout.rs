@@ -26,8 +26,14 @@ const LINES_MAX: usize = 4;
 
 pub fn diagram(story: &Story<'_>) -> Diagram {
     let nodes = active_nodes(story.trace);
-    let (steps, count) = (0..story.trace.steps.len(), nodes.len());
-    let logs: Vec<Vec<Label>> = steps.map(|step| log_labels(story, step)).collect();
+    let (rows, count) = (story.folded_rows(), nodes.len());
+    let logs = Vec::from_iter(rows.iter().map(|steps| {
+        if steps.len() == 1 {
+            log_labels(story, steps.start)
+        } else {
+            Vec::new()
+        }
+    }));
     let log_width = logs.iter().flatten().map(|label| label.width().max(140.0) + 12.0);
     let right = WIDTH - log_width.fold(0.0, f64::max);
     let (first, last) = (GUTTER + MARGIN, right - MARGIN);
@@ -45,11 +51,23 @@ pub fn diagram(story: &Story<'_>) -> Diagram {
         right,
         rows: Vec::new(),
     };
-    for (step, log) in logs.into_iter().enumerate() {
+    for (steps, log) in rows.into_iter().zip(logs) {
+        let step = steps.start;
         let (top, heading) = (
             diagram.rows.last().map_or(0.0, |row| row.bottom),
             story.heading(step),
         );
+        if steps.len() > 1 {
+            let note = vec![Span::new(story.fold_note(steps.clone()), Style::Quiet)];
+            let mut row = Row::new(steps, top, top + 13.0, top + 26.0);
+            row.labels.push(diagram.place(
+                Label::new(Kind::Wait, note, row.y, String::new()),
+                first.midpoint(last),
+                0.0,
+            ));
+            diagram.rows.push(row);
+            continue;
+        }
         let mut row = event_row(
             story,
             &diagram,
@@ -93,10 +111,10 @@ fn active_nodes(trace: &Trace) -> Vec<usize> {
 }
 
 fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row {
-    let mut row = Row::new(top, top + ABOVE, top + ABOVE + BELOW);
+    let mut row = Row::new(step..step + 1, top, top + ABOVE, top + ABOVE + BELOW);
     let (node, kind, spans) = match story.trace.steps[step].action {
         Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
-            arrows::add_arrow(story, diagram, message, true, &mut row);
+            arrows::add_arrow(story, diagram, message, story.arrives(message), &mut row);
             return row;
         }
         Action::Drop { message } => {
@@ -121,16 +139,12 @@ fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row
             Kind::Request,
             vec![Span::plain(story.operator_event(step).unwrap_or_default())],
         ),
-        Action::Wait { node, .. } => (
-            node,
-            Kind::Wait,
-            vec![Span::plain(format!("waits {}", story.elapsed(step)))],
-        ),
+        Action::Wait { node, .. } => (node, Kind::Wait, vec![Span::plain(story.wait(step))]),
         Action::Crash { node, kind } => (node, Kind::Crash, crash_text(kind)),
     };
     (row.y, row.bottom) = (top + 13.0, top + 26.0);
     let label = Label::new(kind, spans, row.y, story.sentence(step));
-    row.labels.push(diagram.place(label, diagram.x(node), 0.0));
+    row.add(diagram.place_on(label, node));
     row
 }
 
@@ -156,8 +170,7 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
         row.bottom -= 3.0;
     }
     for loopback in story.loopbacks(step) {
-        row.labels
-            .push(arrows::loopback_label(story, diagram, loopback, row.bottom + 9.0));
+        row.add(arrows::loopback_label(story, diagram, loopback, row.bottom + 9.0));
         row.bottom += LOOPBACK_LINE;
     }
     let crash = story
@@ -177,7 +190,7 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
         .map(|(node, text)| (node, Kind::Crash, vec![Span::plain(text)]));
     for (node, kind, spans) in reign.into_iter().chain(crash).chain(responses).chain(endings) {
         let label = Label::new(kind, spans, row.bottom + 11.0, String::new());
-        row.labels.push(diagram.place(label, diagram.x(node), 0.0));
+        row.add(diagram.place_on(label, node));
         row.bottom += BOX_LINE;
     }
 }

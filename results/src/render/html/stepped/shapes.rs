@@ -1,12 +1,18 @@
 //! The parts of the space-time diagram, with their positions in pixels.
 
 use crate::render::html::svg::mono_width;
-use crate::story::{Span, columns};
+use crate::story::{Span, columns, wrap};
+use std::ops::Range;
 
 /// The width of the diagram, which is that of a card on a wide screen.
 pub const WIDTH: f64 = 1208.0;
 /// The width of the column with the step numbers.
 pub const GUTTER: f64 = 36.0;
+
+/// The distance between the lines of a label.
+pub const LINE_HEIGHT: f64 = 14.0;
+/// With very many lanes, a label crosses a lane rather than becoming narrower than this.
+const COLUMNS_MIN: usize = 6;
 
 pub struct Diagram {
     /// The name and x of each lane.
@@ -20,6 +26,8 @@ pub struct Diagram {
 
 /// The band of one step. All its labels are inside it, so labels of different steps cannot overlap.
 pub struct Row {
+    /// Several steps if they are folded.
+    pub steps: Range<usize>,
     pub top: f64,
     /// The height at which the step's message arrives, and at which the responses leave.
     pub y: f64,
@@ -32,8 +40,15 @@ pub struct Row {
 }
 
 impl Row {
-    pub fn new(top: f64, y: f64, bottom: f64) -> Row {
+    /// Adds a label, and room for its further lines.
+    pub fn add(&mut self, label: Label) {
+        self.bottom += label.extra_height();
+        self.labels.push(label);
+    }
+
+    pub fn new(steps: Range<usize>, top: f64, y: f64, bottom: f64) -> Row {
         Row {
+            steps,
             top,
             y,
             bottom,
@@ -95,11 +110,12 @@ impl Kind {
     }
 }
 
-/// One line of text on an opaque background.
+/// Text on an opaque background.
 pub struct Label {
     pub kind: Kind,
-    pub spans: Vec<Span>,
+    pub lines: Vec<Vec<Span>>,
     pub left: f64,
+    /// The height of the first line.
     pub middle: f64,
     /// Shown on hover.
     pub title: String,
@@ -110,15 +126,29 @@ impl Label {
     pub fn new(kind: Kind, spans: Vec<Span>, middle: f64, title: String) -> Label {
         Label {
             kind,
-            spans,
+            lines: vec![spans],
             left: 0.0,
             middle,
             title,
         }
     }
 
+    /// Breaks the text into lines that fit into a width.
+    pub fn within(mut self, width: f64) -> Label {
+        if self.width() > width {
+            self.lines = wrap(&self.lines.concat(), self.kind.columns_in(width).max(COLUMNS_MIN));
+        }
+        self
+    }
+
+    /// The height of the lines after the first.
+    pub fn extra_height(&self) -> f64 {
+        self.lines.len().saturating_sub(1) as f64 * LINE_HEIGHT
+    }
+
     pub fn width(&self) -> f64 {
-        let text = columns(&self.spans) as f64 * mono_width("x", self.kind.font_size());
+        let text = self.lines.iter().map(|line| columns(line)).max().unwrap_or(0) as f64
+            * mono_width("x", self.kind.font_size());
         text + 2.0 * self.kind.padding_and_height().0
     }
 }
@@ -141,6 +171,31 @@ impl Diagram {
 
     pub fn x(&self, node: usize) -> f64 {
         self.lanes[self.lane(node)].1
+    }
+
+    /// The height at which the messages of an earlier step leave.
+    pub fn y(&self, step: usize) -> f64 {
+        self.rows[self.rows.partition_point(|row| row.steps.end <= step)].y
+    }
+
+    /// The free width beside a node's lane, up to the next lane or the edge. `direction` is 1 for right and -1 for left.
+    pub fn room(&self, node: usize, direction: f64) -> f64 {
+        let next = self
+            .lane(node)
+            .checked_add_signed(direction as isize)
+            .and_then(|lane| self.lanes.get(lane));
+        let edge = if direction < 0.0 { GUTTER } else { self.right };
+        (next.map_or(edge, |(_, x)| *x) - self.x(node)).abs() - 4.0
+    }
+
+    /// Places a label on a node's lane, clear of the other lanes.
+    pub fn place_on(&self, label: Label, node: usize) -> Label {
+        let (x, left, right) = (self.x(node), self.room(node, -1.0), self.room(node, 1.0));
+        let label = label.within(left + right);
+        let start = (x - label.width() / 2.0)
+            .min(x + right - label.width())
+            .max(x - left);
+        self.place(label, start, 1.0)
     }
 
     /// Places a label so that it starts at `x` and extends in a direction: 1 for right, -1 for left, 0 for

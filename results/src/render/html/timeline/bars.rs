@@ -19,6 +19,8 @@ pub struct Bar<'a> {
     pub area: Area,
     /// The letter of a member.
     letter: Option<String>,
+    /// Whether the counterexample lists the operation.
+    is_listed: bool,
     /// The CSS classes for the role, `core` or `context`, and for the colour of the value.
     pub role: &'static str,
     pub colour: String,
@@ -71,6 +73,7 @@ impl Drawing<'_> {
                 operation: shown,
                 area: self.bar_area(shown),
                 letter: member.map(|line| line.label.clone()),
+                is_listed: line.is_some(),
                 role: if member.is_some() { "core" } else { "context" },
                 colour: palette.label_class(same_value.map_or("", |line| &line.label)),
                 tooltip: format!("client {}: {in_full}{when}", history.client_name(shown)),
@@ -104,7 +107,7 @@ impl Drawing<'_> {
 
     /// Draws a bar, which is open at its right end if the outcome is unknown.
     ///
-    /// Its label goes to the right or left, or, for a member, also above or below. If the whole call does not
+    /// Its label goes to the right or left, or, for a listed operation, also above or below. If the whole call does not
     /// fit, the label has only the result. A member always has a label, even if that covers something.
     pub(super) fn bar(&mut self, bar: &Bar<'_>) -> Label {
         let Area { x, y, width, height } = bar.area;
@@ -125,6 +128,7 @@ impl Drawing<'_> {
         self.space.occupy(bar.area);
         let (kind, size, weight, places) = match bar.letter {
             Some(_) => (Kind::Required, 12.5, "strong", 4),
+            None if bar.is_listed => (Kind::Optional, 11.5, "light", 4),
             None => (Kind::Optional, 11.5, "light", 2),
         };
         let letter = bar.letter.as_ref().filter(|_| width < LETTER_WIDTH);

@@ -77,7 +77,7 @@ impl Drawing<'_> {
         let (history, (from_ns, to_ns)) = (self.history, self.axis.range());
         let mut spans = Vec::from_iter(&coverage.faults);
         // Stopped nodes are drawn over partitions, because a dead node's links matter less.
-        spans.sort_by_cached_key(|span| !matches!(span.fault, Fault::Partition { .. }));
+        spans.sort_by_key(|span| !matches!(span.fault, Fault::Partition { .. }));
         let mut labels = Vec::new();
         for span in spans {
             let active = span.active_ns(u64::MAX);
@@ -116,7 +116,11 @@ impl Drawing<'_> {
                     self.stopped_node(
                         lane,
                         &self.shape(coverage, span, stopped),
-                        &duration(&span.fault, stopped),
+                        &if self.has_times {
+                            duration(&span.fault, stopped)
+                        } else {
+                            "down".to_owned()
+                        },
                     )
                 });
             }
@@ -257,8 +261,14 @@ impl Drawing<'_> {
             );
         }
         text.extend(shape.fault.flap().map(|_| ", on and off"));
+        // The ticks begin below the last lane.
         let heights = wall.map_or_else(
-            || self.lanes.iter().map(|lane| lane.bottom).collect(),
+            || {
+                self.lanes
+                    .iter()
+                    .map(|lane| lane.bottom.min(self.bottom - LANE_GAP))
+                    .collect()
+            },
             |y| vec![y],
         );
         let along = |y: f64| [0.5, 0.3, 0.7, 0.1, 0.9].map(|share| (shape.left + shape.width * share, y));

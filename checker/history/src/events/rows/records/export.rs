@@ -32,7 +32,7 @@ impl Export {
         if self.positions.is_empty() {
             return;
         }
-        self.phases.sort_by_cached_key(|(start_ns, _)| *start_ns);
+        self.phases.sort_by_key(|(start_ns, _)| *start_ns);
         let notes = self
             .phases
             .into_iter()

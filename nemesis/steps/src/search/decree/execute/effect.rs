@@ -23,7 +23,20 @@ impl Round<'_> {
                 self.broadcast(proposer).phase >= ACCEPT
                     && self.broadcast(proposer).attempt == broadcasts[proposer].attempt
             }
-            Move::Accept(proposer, _) | Move::Choose(proposer, _) => self.successes(proposer) > 0,
+            // A call also succeeds if its node only hears of another proposer's decision.
+            Move::Accept(proposer, ref nodes) | Move::Choose(proposer, ref nodes) => {
+                let has_reached_voter = |attempt| {
+                    self.has_arrived(
+                        Broadcast {
+                            proposer,
+                            attempt,
+                            phase: ACCEPT,
+                        },
+                        nodes,
+                    )
+                };
+                self.successes(proposer) > 0 && (0..=self.broadcast(proposer).attempt).any(has_reached_voter)
+            }
             Move::Retry(proposer, _) => self.broadcast(proposer).attempt > broadcasts[proposer].attempt,
             // These moves vary a situation, and no plan depends on their effect.
             Move::Starve(..)
@@ -37,6 +50,27 @@ impl Round<'_> {
             | Move::CutPowerAtNextMessage(_)
             | Move::StartRead(_)
             | Move::Probe(..) => true,
+        })
+    }
+
+    /// Whether a later move has delivered a request for promises that this move had to keep from an acceptor.
+    pub(crate) fn is_undone(&self, earlier: &Move) -> bool {
+        let Move::Lose(proposer, ref nodes) = *earlier else {
+            return false;
+        };
+        self.has_arrived(
+            Broadcast {
+                phase: PREPARE,
+                ..self.broadcast(proposer)
+            },
+            nodes,
+        )
+    }
+
+    /// Whether a request of the broadcast has reached any of `nodes`.
+    fn has_arrived(&self, broadcast: Broadcast, nodes: &[usize]) -> bool {
+        self.any_message(Role::Request(broadcast), |m| {
+            nodes.contains(&m.to) && matches!(m.fate, Fate::Delivered(_))
         })
     }
 

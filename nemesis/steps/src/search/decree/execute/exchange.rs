@@ -1,40 +1,10 @@
-//! The small actions that moves share: one request or response of a broadcast, and help for a proposer that is stuck.
+//! The small actions that moves share: one request or response of a broadcast.
 
+use super::remedy::Remedy;
 use crate::search::Played;
 use crate::search::decree::recognise::{ACCEPT, Broadcast, PREPARE, Role};
 use crate::search::decree::round::{Round, TIMEOUT_MS};
 use crate::trace::{Action, Fate};
-
-/// The most waits in a row that may end with nothing but a heartbeat.
-const HEARTBEATS_MAX: usize = 25;
-
-/// The number of waits after which a proposer seems to retransmit for a long time.
-const RETRANSMISSIONS_MAX: usize = 3;
-
-/// What is left of the waits and new proposals that one move may use.
-pub(crate) struct Allowance {
-    waits: usize,
-    time_ms: u64,
-    proposals: usize,
-    /// The broadcast of the last wait, and the number of waits in that broadcast.
-    stay: (Option<Broadcast>, usize),
-}
-
-impl Allowance {
-    pub(crate) fn new(waits: usize, proposals: usize) -> Allowance {
-        Allowance {
-            waits,
-            time_ms: 4 * TIMEOUT_MS,
-            proposals,
-            stay: (None, 0),
-        }
-    }
-
-    /// Whether many waits have brought nothing but retransmissions of the broadcast.
-    pub(crate) fn is_stuck_in(&self, broadcast: Broadcast) -> bool {
-        self.stay.0 == Some(broadcast) && self.stay.1 >= RETRANSMISSIONS_MAX
-    }
-}
 
 impl Round<'_> {
     /// Delivers one request or response of the broadcast, for the first of `nodes` that has one. Returns false if none
@@ -71,12 +41,14 @@ impl Round<'_> {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(broadcast == self.broadcast(broadcast.proposer)
+            && self.release_requests(broadcast.proposer, nodes)?)
     }
 
-    /// Gives an acceptor that responds only after a timer the time to respond.
+    /// Helps an acceptor whose response waits in a queue or for a timer.
     pub(crate) fn await_response(&mut self, node: usize) -> Played {
-        if self.profile.responds_late && self.traffic.unanswered[node].is_some() {
+        self.release_response(node)?;
+        if self.traffic.unanswered[node].is_some() && self.consider(Remedy::WakeAcceptor) {
             self.wait(node, TIMEOUT_MS / 10)?;
             self.traffic.unanswered[node] = None;
         }
@@ -107,86 +79,6 @@ impl Round<'_> {
                 .any(|node| self.any_message(Role::Request(broadcast), |m| m.to == node))
     }
 
-    /// Helps a proposer that has got all it can get from `nodes`: with a reset of its other connections, a timer
-    /// or a new proposal. Returns false if the allowance is used up.
-    pub(crate) fn unblock(
-        &mut self,
-        proposer: usize,
-        nodes: &[usize],
-        allowance: &mut Allowance,
-    ) -> Played<bool> {
-        if !self.has_pending_call(proposer) {
-            let is_allowed = allowance.proposals > 0;
-            allowance.proposals = allowance.proposals.saturating_sub(1);
-            return Ok(is_allowed && self.propose(proposer)?);
-        }
-        let current = Role::Request(self.broadcast(proposer));
-        let blocks_on_connections =
-            !self.profile.reuses_connections || self.profile.is_sequential || self.profile.outwaits_quorum;
-        if blocks_on_connections
-            && self.options.may_reset
-            && let Some(request) = self.find_held(|_, message, role| {
-                role == current && message.connection.is_some() && !nodes.contains(&message.to)
-            })
-        {
-            return self.lose(request).map(|()| true);
-        }
-        if self.profile.needs_relays
-            && let Some(relay) = self.find_held(|index, message, role| {
-                let is_rival = message.to != proposer && self.options.proposers.contains(&message.to);
-                let is_learner = self.options.learners.contains(&message.to);
-                role == Role::Relay && !is_rival && !is_learner && self.trace().is_ready(index)
-            })
-        {
-            return self.deliver(relay).map(|()| true);
-        }
-        if self.profile.needs_relays {
-            let (own, all) = (self.options.learner_of(proposer), &self.options.learners);
-            if self.relay_to(own.as_slice(), proposer)? || self.relay_to(all, proposer)? {
-                return Ok(true);
-            }
-        }
-        if allowance.waits == 0 || allowance.time_ms == 0 {
-            return Ok(false);
-        }
-        allowance.waits -= 1;
-        let broadcast = Some(self.broadcast(proposer));
-        allowance.stay = (
-            broadcast,
-            if allowance.stay.0 == broadcast {
-                allowance.stay.1 + 1
-            } else {
-                1
-            },
-        );
-        for _ in 0..HEARTBEATS_MAX {
-            let known = self.traffic.roles.len();
-            allowance.time_ms = allowance.time_ms.saturating_sub(self.wait(proposer, TIMEOUT_MS)?);
-            let sent = &self.traffic.roles[known..];
-            if sent.is_empty()
-                || sent.iter().any(|role| *role != Role::Background)
-                || !self.has_pending_call(proposer)
-            {
-                break;
-            }
-        }
-        Ok(true)
-    }
-
-    /// Delivers to `learners` all relays that a proposer has caused, so that the votes for another proposer cannot
-    /// decide first. Returns false if there are none.
-    fn relay_to(&mut self, learners: &[usize], proposer: usize) -> Played<bool> {
-        let steps = self.trace().steps.len();
-        while let Some(relay) = self.find_held(|message, sent, role| {
-            role == Role::Relay
-                && learners.contains(&sent.to)
-                && self.trace().origin(Action::Deliver { message }) == proposer
-        }) {
-            self.deliver(relay)?;
-        }
-        Ok(self.trace().steps.len() > steps)
-    }
-
     /// If a proposer has asked one acceptor for two different votes in its latest attempt, delivers all its requests
     /// for votes. A correct proposer only repeats itself.
     pub(crate) fn deliver_conflicting_requests(&mut self, proposer: usize) -> Played {
@@ -205,7 +97,7 @@ impl Round<'_> {
     pub(crate) fn lose_requests(&mut self, proposer: usize, nodes: &[usize]) -> Played {
         let broadcast = self.broadcast(proposer);
         for &node in nodes {
-            if self.profile.reuses_connections
+            if (self.profile.reuses_connections || self.uses(Remedy::LoseAhead))
                 && let Some(request) = self.held_request(broadcast, node)
             {
                 self.lose(request)?;

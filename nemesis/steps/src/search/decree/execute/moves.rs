@@ -3,7 +3,8 @@
 //! A move names a proposer and the acceptors that it may reach, in order. The proposer's other messages stay held.
 //! `effect` says whether a move has happened.
 
-use super::exchange::Allowance;
+use super::remedy::Remedy;
+use super::unblock::Allowance;
 use crate::search::Played;
 use crate::search::decree::recognise::{ACCEPT, PREPARE, Role};
 use crate::search::decree::round::Round;
@@ -60,12 +61,9 @@ impl Round<'_> {
         match *next {
             Move::Ask(proposer, phase, ref nodes) => self.ask(proposer, phase, nodes, false),
             Move::Exchange(proposer, phase, ref nodes) => self.ask(proposer, phase, nodes, true),
-            Move::Suspend(proposer, ref nodes) => self.ask(
-                proposer,
-                PREPARE,
-                nodes,
-                self.profile.outwaits_quorum && !self.profile.is_sequential,
-            ),
+            Move::Suspend(proposer, ref nodes) => {
+                self.ask(proposer, PREPARE, nodes, self.outwaits(proposer, nodes))
+            }
             Move::Prepare(proposer, ref nodes) | Move::Resume(proposer, ref nodes) => {
                 self.prepare(proposer, nodes)
             }
@@ -110,6 +108,14 @@ impl Round<'_> {
         Ok(())
     }
 
+    /// Whether the responses of `nodes` leave the proposer's phase open. A proposer that asks in turn may need them
+    /// to get to its own acceptor.
+    fn outwaits(&self, proposer: usize, nodes: &[usize]) -> bool {
+        let last = self.profile.acceptors.iter().rfind(|&&node| node != proposer);
+        let asks_further = nodes.contains(&proposer) && last.is_some_and(|node| !nodes.contains(node));
+        self.profile.outwaits_quorum && (!self.profile.is_sequential || asks_further)
+    }
+
     fn ask(&mut self, proposer: usize, phase: usize, nodes: &[usize], with_responses: bool) -> Played {
         if phase != PREPARE && self.broadcast(proposer).phase != phase {
             return Ok(());
@@ -131,7 +137,8 @@ impl Round<'_> {
             {
                 self.deliver(request)?;
             } else if missing.is_empty()
-                || !(self.profile.is_sequential && self.exchange_one(broadcast, nodes)?
+                || !(self.release_requests(proposer, &missing)?
+                    || self.profile.is_sequential && self.exchange_one(broadcast, nodes)?
                     || self.may_reach_later(broadcast, nodes)
                         && self.unblock(proposer, nodes, &mut allowance)?)
             {
@@ -194,10 +201,9 @@ impl Round<'_> {
         self.ask(proposer, ACCEPT, nodes, true)?;
         let mut allowance = Allowance::new(5, 0);
         while self.has_pending_call(proposer) && self.broadcast(proposer).phase == ACCEPT {
-            let is_slow =
-                self.profile.outwaits_quorum || self.profile.is_sequential || self.profile.needs_relays;
             if !(self.exchange_one(self.broadcast(proposer), nodes)?
-                || is_slow && self.unblock(proposer, nodes, &mut allowance)?)
+                || self.consider(Remedy::WakeProposer) && self.unblock(proposer, nodes, &mut allowance)?
+                || self.deliver_relays(proposer, true)?)
             {
                 return Ok(());
             }
@@ -217,8 +223,11 @@ impl Round<'_> {
     }
 
     fn choose(&mut self, proposer: usize, nodes: &[usize]) -> Played {
-        for _ in 0..2 {
+        for is_repeated in [false, true] {
             if self.successes(proposer) == 0 {
+                if is_repeated && self.has_pending_call(proposer) && self.consider(Remedy::CallAgain) {
+                    self.propose(proposer)?;
+                }
                 self.prepare(proposer, nodes)?;
                 self.accept(proposer, nodes)?;
             }

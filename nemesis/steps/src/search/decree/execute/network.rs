@@ -1,5 +1,6 @@
 //! Delivers and loses chosen messages despite TCP, which keeps the order and loses only whole connections.
 
+use super::remedy::Remedy;
 use crate::search::Played;
 use crate::search::decree::recognise::{ACCEPT, Role};
 use crate::search::decree::round::Round;
@@ -14,6 +15,9 @@ impl Round<'_> {
             self.trace().messages[index].connection,
         );
         let role = self.traffic.roles[index];
+        if matches!(role, Role::Request(_)) {
+            self.empty_queue(self.trace().messages[index].to, from)?;
+        }
         while let Some(next) = self.find_held(|other, message, _| {
             other == index
                 || other < index
@@ -23,7 +27,12 @@ impl Round<'_> {
             let ahead = self.traffic.roles[next];
             let is_refused =
                 matches!(role, Role::Response(broadcast) if self.traffic.is_outbid(ahead, broadcast));
-            if ahead != role && spreads_value(ahead) && !is_refused && self.options.may_reset {
+            if ahead != role
+                && spreads_value(ahead)
+                && !is_refused
+                && self.options.may_reset
+                && !self.consider(Remedy::DeliverAhead)
+            {
                 return self.lose(next);
             }
             self.deliver_ready(next)?;
@@ -89,8 +98,10 @@ impl Round<'_> {
                         && nodes.contains(&message.from)
                         && self.carries_responses(message);
                 let is_in_use = || {
-                    let on_connection = self.find_held(|_, other, role| {
-                        role == current && other.connection == message.connection
+                    let on_connection = self.find_held(|_, other, its_role| {
+                        (its_role == current
+                            || role == Role::Relay && its_role == Role::Response(self.broadcast(proposer)))
+                            && other.connection == message.connection
                     });
                     self.has_pending_call(proposer) && on_connection.is_some()
                 };
@@ -119,7 +130,7 @@ impl Round<'_> {
     }
 
     /// Whether a node has crashed in or after a step. Its earlier connections are then in nobody's way.
-    fn has_crashed_since(&self, node: usize, step: usize) -> bool {
+    pub(super) fn has_crashed_since(&self, node: usize, step: usize) -> bool {
         self.trace().steps[step..].iter().any(|step| match step.action {
             Action::Crash { node: crashed, .. } => crashed == node,
             Action::DeliverAndCutPower { message } => self.trace().messages[message].to == node,
@@ -183,6 +194,6 @@ impl Round<'_> {
 }
 
 /// Whether a message can tell its receiver a value, which would make the nodes agree too early.
-fn spreads_value(role: Role) -> bool {
+pub(super) fn spreads_value(role: Role) -> bool {
     matches!(role, Role::Request(broadcast) if broadcast.phase > 0) || role == Role::Relay
 }

@@ -3,6 +3,7 @@
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
 
 use crate::search::decree::recognise::Profile;
 use crate::stepper::Options;
@@ -22,6 +23,14 @@ pub(crate) struct Assignment<'a> {
     /// The acceptors that the majorities of `left` and `right` have in common: usually one.
     pub(crate) pivot: Vec<usize>,
     pub(crate) right: Vec<usize>,
+}
+
+/// The random choices of an assignment, so that a trial can repeat them.
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
+pub(crate) struct Parts {
+    coin: bool,
+    proposers: [usize; 2],
+    groups: [Vec<usize>; 3],
 }
 
 /// The place of proposer `a`.
@@ -83,6 +92,28 @@ impl<'a> Assignment<'a> {
                 acceptors.len() - 2 * side,
                 (position == Position::Pivot).then_some(a),
             ),
+        }
+    }
+
+    pub(crate) fn parts(&self) -> Parts {
+        Parts {
+            coin: self.coin,
+            proposers: [self.a, self.b],
+            groups: [&self.left, &self.pivot, &self.right].map(Vec::clone),
+        }
+    }
+
+    pub(crate) fn repeat(options: &'a Options, profile: &'a Profile, parts: Parts) -> Self {
+        let ([a, b], [left, pivot, right]) = (parts.proposers, parts.groups);
+        Assignment {
+            options,
+            profile,
+            coin: parts.coin,
+            a,
+            b,
+            left,
+            pivot,
+            right,
         }
     }
 

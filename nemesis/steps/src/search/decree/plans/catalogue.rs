@@ -2,44 +2,77 @@
 
 use super::assignment::{Assignment, Position};
 use super::{Moves, SearchPlan};
+use crate::search::coverage::Need;
 use crate::search::decree::execute::Move::{
     self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, LateRequests, LateResponses,
     Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
 };
-use crate::search::decree::recognise::{ACCEPT, PREPARE, Profile};
-use crate::stepper::Options;
+use crate::search::decree::recognise::{ACCEPT, PREPARE};
 
 pub(crate) static PLANS: [SearchPlan; 19] = [
-    SearchPlan::new("handover", handover).with_duplicates(),
-    SearchPlan::new("race", race),
-    SearchPlan::new("minority-vote", minority_vote).showing_ranks(),
-    SearchPlan::new("unsynced-vote", unsynced_vote).only_if(may_cut_power, "power failures"),
-    SearchPlan::new("unpromised-vote", unpromised_vote).only_if(has_spare_acceptor, "more acceptors"),
-    SearchPlan::new("race-on-new-connection", race_on_new_connection)
-        .only_if(crashes_break_connections, "kills and lasting connections"),
-    SearchPlan::new("late-promises", late_promises),
-    SearchPlan::new("restart", restart).only_if(may_crash, "kills"),
-    SearchPlan::new("split-votes", split_votes).at(Position::PivotOfThreePeers),
-    SearchPlan::new("underbid", underbid).at(Position::LeftAndSenior),
-    SearchPlan::new("starvation", starvation).with_duplicates(),
-    SearchPlan::new("unsynced-promise", unsynced_promise).only_if(may_cut_power, "power failures"),
-    SearchPlan::new("slow-read", slow_read).only_if(reads_ask_acceptors, "reads that ask the acceptors"),
-    SearchPlan::new("repeated-read", repeated_read)
-        .only_if(reads_ask_acceptors, "reads that ask the acceptors"),
-    SearchPlan::new("second-vote", second_vote).at(Position::Pivot),
-    SearchPlan::new("split-promises", split_promises),
-    SearchPlan::new("replayed-promises", replayed_promises)
-        .only_if(may_crash_and_duplicate, "kills and duplicates"),
-    SearchPlan::new("stored-ballot", stored_ballot).only_if(may_crash, "kills"),
-    SearchPlan::new("second-promise", second_promise),
+    SearchPlan::new("handover", "a proposal after a decision", handover).with_duplicates(),
+    SearchPlan::new("race", "two proposals at once", race),
+    SearchPlan::new("minority-vote", "the choice among old votes", minority_vote).showing_ranks(),
+    SearchPlan::new(
+        "unsynced-vote",
+        "a vote that has to survive a power failure",
+        unsynced_vote,
+    )
+    .needing(&[Need::PowerFailures]),
+    SearchPlan::new(
+        "unpromised-vote",
+        "a vote without an earlier promise",
+        unpromised_vote,
+    )
+    .needing(&[Need::SpareAcceptor]),
+    SearchPlan::new(
+        "race-on-new-connection",
+        "a promise that has to survive a restart",
+        race_on_new_connection,
+    )
+    .needing(&[Need::LastingConnections, Need::Crashes, Need::SpareAcceptor]),
+    SearchPlan::new("late-promises", "promises for an earlier ballot", late_promises),
+    SearchPlan::new("restart", "the ballot of a restarted proposer", restart).needing(&[Need::Crashes]),
+    SearchPlan::new("split-votes", "votes from different ballots", split_votes)
+        .at(Position::PivotOfThreePeers),
+    SearchPlan::new("underbid", "a lower ballot after a higher one", underbid).at(Position::LeftAndSenior),
+    SearchPlan::new("starvation", "proposers that reach only a minority", starvation).with_duplicates(),
+    SearchPlan::new(
+        "unsynced-promise",
+        "a promise that has to survive a power failure",
+        unsynced_promise,
+    )
+    .needing(&[Need::PowerFailures]),
+    SearchPlan::new("slow-read", "a decision during a read", slow_read).needing(&[Need::QuorumReads]),
+    SearchPlan::new("repeated-read", "a decision between two reads", repeated_read)
+        .needing(&[Need::QuorumReads]),
+    SearchPlan::new("second-vote", "a second vote of an acceptor", second_vote).at(Position::Pivot),
+    SearchPlan::new(
+        "split-promises",
+        "promises from different ballots",
+        split_promises,
+    ),
+    SearchPlan::new(
+        "replayed-promises",
+        "copies of promises after a restart",
+        replayed_promises,
+    )
+    .needing(&[Need::Datagrams, Need::Crashes, Need::Duplicates]),
+    SearchPlan::new(
+        "stored-ballot",
+        "a vote that has to survive a restart",
+        stored_ballot,
+    )
+    .needing(&[Need::Crashes]),
+    SearchPlan::new("second-promise", "two promises after a vote", second_promise),
 ];
 
 impl SearchPlan {
-    const fn new(name: &'static str, moves: fn(&Assignment<'_>) -> Moves) -> SearchPlan {
+    const fn new(name: &'static str, rule: &'static str, moves: fn(&Assignment<'_>) -> Moves) -> SearchPlan {
         SearchPlan {
             name,
-            suits: |_, _| true,
-            need: "",
+            rule,
+            needs: &[],
             position: Position::Left,
             duplicates: false,
             shows_ranks: false,
@@ -47,8 +80,8 @@ impl SearchPlan {
         }
     }
 
-    const fn only_if(self, suits: fn(&Options, &Profile) -> bool, need: &'static str) -> SearchPlan {
-        SearchPlan { suits, need, ..self }
+    const fn needing(self, needs: &'static [Need]) -> SearchPlan {
+        SearchPlan { needs, ..self }
     }
 
     const fn at(self, position: Position) -> SearchPlan {
@@ -68,30 +101,6 @@ impl SearchPlan {
             ..self
         }
     }
-}
-
-fn may_crash(options: &Options, _: &Profile) -> bool {
-    options.may_crash()
-}
-
-fn may_cut_power(options: &Options, _: &Profile) -> bool {
-    options.may_crash() && options.may_cut_power
-}
-
-fn may_crash_and_duplicate(options: &Options, profile: &Profile) -> bool {
-    options.may_crash() && options.may_duplicate && profile.uses_datagrams
-}
-
-fn crashes_break_connections(options: &Options, profile: &Profile) -> bool {
-    options.may_crash() && profile.reuses_connections && has_spare_acceptor(options, profile)
-}
-
-fn reads_ask_acceptors(options: &Options, profile: &Profile) -> bool {
-    !options.readers.is_empty() && !profile.reads_locally
-}
-
-fn has_spare_acceptor(_: &Options, profile: &Profile) -> bool {
-    profile.quorum() < profile.acceptors.len()
 }
 
 /// A value is chosen, the pivot crashes, and another proposal follows. Exposes a proposer that ignores votes, a vote
@@ -239,7 +248,7 @@ fn unpromised_vote(it: &Assignment<'_>) -> Moves {
             Suspend(b, it.right_quorum()),
             Lose(b, outsider.clone()),
             Prepare(b, it.right_quorum()),
-            Accept(b, [it.right.clone(), outsider].concat()),
+            Accept(b, [&it.right, &outsider, &it.pivot[1..]].concat()),
         ],
         consequence: vec![
             Prepare(a, it.left_quorum()),

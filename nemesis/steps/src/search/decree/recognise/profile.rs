@@ -1,5 +1,7 @@
 //! What the search has learned about the system from earlier rounds.
 
+use serde::{Deserialize, Serialize};
+
 use super::stages::{Nearest, Stages};
 use crate::content::Content;
 
@@ -12,7 +14,7 @@ pub(crate) const ACCEPT: usize = 1;
 const EXAMPLES_MAX: usize = 24;
 
 /// The observed habits of a system.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Profile {
     /// The nodes that get the first requests of proposals.
     pub(crate) acceptors: Vec<usize>,

@@ -3,6 +3,8 @@
 //! Two stages are the phases of Paxos. Later stages announce the decision. All others are *auxiliary*: greetings,
 //! look-ups, checks that a majority is reachable, receipts.
 
+use serde::{Deserialize, Serialize};
+
 use super::profile::{ACCEPT, PREPARE};
 use crate::content::{self, Content};
 use crate::trace::{Action, Fate, Message, Trace};
@@ -14,7 +16,7 @@ const EXAMPLES_MAX: usize = 24;
 /// The least lead in [`Content::similarity`] that is no accident of random bytes.
 const SIMILARITY_MARGIN: u32 = 20_000;
 
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Stage {
     message: Message,
     content: Content,
@@ -30,7 +32,7 @@ struct Stage {
 }
 
 /// The stages that a survey has seen, and their phases under the current guess.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stages {
     /// For each node that the proposer addressed, its requests. The longest list comes first, and defines the stages.
     links: Vec<Vec<Stage>>,
@@ -195,10 +197,14 @@ impl Stages {
 
     /// Remembers a request for promises, if its shape is new.
     pub(super) fn add_first_request(&mut self, content: &Content) {
-        let is_known = self.examples().any(|(_, known)| known.has_shape_of(content));
-        if !is_known && !self.is_opaque && self.first_requests.len() < EXAMPLES_MAX {
+        if !self.has_shape(content) && !self.is_opaque && self.first_requests.len() < EXAMPLES_MAX {
             self.first_requests.push(content.clone());
         }
+    }
+
+    /// Whether a known request has the shape of a content.
+    pub(super) fn has_shape(&self, content: &Content) -> bool {
+        self.examples().any(|(_, known)| known.has_shape_of(content))
     }
 
     /// Each known content with its stage.

@@ -19,10 +19,10 @@ impl Round<'_> {
         self.watch_background()?;
         let proposers = &self.options.proposers;
         let proposer = proposers[proposers.len() - 1 - number % proposers.len()];
-        let start = self.trace().steps.len();
         if !self.propose(proposer)? {
             return Ok(());
         }
+        let start = self.last_step;
         let first = self
             .trace()
             .messages
@@ -75,9 +75,9 @@ impl Round<'_> {
             };
             self.profile.needs_relays |= next.is_none() && relay.is_some();
             self.profile.outwaits_quorum |= next.or(relay).is_none() && silent.is_none();
-            let (to, sent) = (self.trace().messages[message].to, self.trace().messages.len());
+            let to = self.trace().messages[message].to;
             self.perform(Action::Deliver { message })?;
-            if to != proposer && self.trace().messages.len() == sent {
+            if to != proposer && self.trace().sent_in(self.last_step).next().is_none() {
                 silent = Some(to);
             }
         }

@@ -2,7 +2,7 @@
 
 use super::profile::{PREPARE, Profile};
 use crate::content::Content;
-use crate::trace::{Action, Message, Trace};
+use crate::trace::{Action, Fate, Message, Trace};
 
 /// The part that a message plays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,18 +109,23 @@ impl Traffic {
         broadcasts.pop()
     }
 
-    /// Assigns roles to the messages of the trace's last step, whose action was `action`.
-    pub(crate) fn observe(&mut self, trace: &Trace, action: Action, profile: &mut Profile) {
+    /// Assigns roles to the messages of the next step. With `responds_late`, a timer can send a response.
+    pub(crate) fn observe(&mut self, trace: &Trace, step: usize, responds_late: bool, profile: &mut Profile) {
+        let action = trace.steps[step].action;
+        let end = trace.messages.partition_point(|message| message.sent <= step);
+        let new = &trace.messages[self.roles.len()..end];
         let (mut cause, mut receiver, mut is_request) = (None, None, false);
         match action {
             Action::Propose { node, .. } | Action::Read { node } => {
                 self.is_starting[node] = true;
-                if trace.messages[self.roles.len()..].iter().any(|m| m.from == node) {
+                if new.iter().any(|m| m.from == node) {
                     self.progress[node] = (0, Vec::new());
                 }
             }
             Action::Crash { node, .. } => self.progress[node] = (0, Vec::new()),
-            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
+            Action::Deliver { message } | Action::DeliverAndCutPower { message }
+                if trace.messages[message].fate == Fate::Delivered(step) =>
+            {
                 let Message { from, to, .. } = trace.messages[message];
                 (cause, receiver) = (Some(self.roles[message]), Some(to));
                 let response = match self.roles[message] {
@@ -133,20 +138,25 @@ impl Traffic {
             }
             _ => {}
         }
-        let new = &trace.messages[self.roles.len()..];
         let contents: Vec<Content> = new.iter().map(Content::of).collect();
-        let is_late = profile.responds_late && matches!(action, Action::Wait { .. });
+        let is_late = responds_late && matches!(action, Action::Wait { .. });
         let may_respond = |&at: &usize| {
-            (is_request || is_late)
-                && !profile.is_greeting(&contents[at])
+            (if is_released(trace, &new[at]) {
+                !profile.stages.has_shape(&contents[at])
+            } else {
+                is_request || is_late
+            }) && !profile.is_greeting(&contents[at])
                 && self.unanswered[new[at].from].is_some_and(|(asker, _)| asker == new[at].to)
         };
         // A request can also wake overdue timers, which send heartbeats and requests.
-        let response = (0..new.len())
-            .filter(may_respond)
-            .min_by_key(|&at| profile.familiarity(&contents[at]));
+        let response_of = |node: usize| {
+            let own = (0..new.len()).filter(|&at| new[at].from == node);
+            own.filter(may_respond)
+                .min_by_key(|&at| profile.familiarity(&contents[at]))
+        };
+        let responses = Vec::from_iter((0..trace.nodes.len()).filter_map(response_of));
         for (at, (message, content)) in new.iter().zip(contents).enumerate() {
-            let answered = self.unanswered[message.from].take_if(|_| response == Some(at));
+            let answered = self.unanswered[message.from].take_if(|_| responses.contains(&at));
             // A sender may have queued its next message until the last one had arrived.
             let cause = cause.filter(|_| receiver == Some(message.from));
             let role = match (message.copy_of, answered) {
@@ -173,10 +183,11 @@ impl Traffic {
         let is_answered = matches!(cause, Some(Role::Response(_))) || cause == Some(Role::Auxiliary(sender));
         let is_expected = is_proposal || is_answered;
         let is_reaction = matches!(cause, Some(Role::Request(_) | Role::Relay));
-        let has_call = trace
-            .calls
-            .iter()
-            .any(|call| call.node == sender && call.ended.is_none());
+        let has_call = trace.calls.iter().any(|call| {
+            call.node == sender
+                && call.started <= message.sent
+                && call.ended.is_none_or(|end| end > message.sent)
+        });
         let may_request = has_call || self.broadcasts[sender].attempt > 0 && !is_reaction || is_proposal;
         let recognised = if profile.stages.is_opaque {
             let is_request = may_request && !is_reaction && profile.stages.has_guess();
@@ -196,7 +207,8 @@ impl Traffic {
                 if phase == PREPARE {
                     profile.add_acceptor(message.to);
                 }
-                Role::Request(self.broadcast_of(trace, message, content, phase))
+                let queued = self.queued_broadcast(trace, message, content, phase);
+                Role::Request(queued.unwrap_or_else(|| self.broadcast_of(trace, message, content, phase)))
             }
             Some((None, resembles)) if is_expected || resembles && may_request => Role::Auxiliary(sender),
             _ if is_reaction && !profile.is_heartbeat(content) => Role::Relay,
@@ -218,6 +230,42 @@ impl Traffic {
         }
         asked.push(message.to);
         *stage
+    }
+
+    /// The earlier broadcast of a request that has waited in its sender's queue: a broadcast with the same content, or
+    /// else the oldest broadcast that still lacks a message to this receiver.
+    fn queued_broadcast(
+        &self,
+        trace: &Trace,
+        message: &Message,
+        content: &Content,
+        phase: usize,
+    ) -> Option<Broadcast> {
+        if !is_released(trace, message) {
+            return None;
+        }
+        let restart = (0..message.sent)
+            .rfind(|&step| trace.is_restart(step) && trace.actor(step) == Some(message.from));
+        let requests = || {
+            self.roles
+                .iter()
+                .enumerate()
+                .filter_map(|(index, role)| match *role {
+                    Role::Request(it)
+                        if (it.proposer, it.phase) == (message.from, phase)
+                            && Some(trace.messages[index].sent) > restart =>
+                    {
+                        Some((index, it))
+                    }
+                    _ => None,
+                })
+        };
+        let is_sent = |broadcast| {
+            requests().any(|(index, it)| it == broadcast && trace.messages[index].to == message.to)
+        };
+        let twin = requests().rfind(|&(index, _)| self.contents[index] == *content);
+        twin.or_else(|| requests().find(|&(_, it)| !is_sent(it)))
+            .map(|(_, it)| it)
     }
 
     /// Finds the broadcast of a request, and advances its proposer to that broadcast.
@@ -247,4 +295,15 @@ impl Traffic {
         self.broadcasts[message.from].phase = latest.phase.max(phase);
         broadcast
     }
+}
+
+/// Whether a message appeared as soon as an earlier message to the same node had arrived or failed.
+fn is_released(trace: &Trace, message: &Message) -> bool {
+    let step = message.sent;
+    message.connection.is_some()
+        && trace.messages.iter().any(|earlier| {
+            (earlier.from, earlier.to) == (message.from, message.to)
+                && earlier.sent < step
+                && [Fate::Delivered(step), Fate::Lost(step)].contains(&earlier.fate)
+        })
 }

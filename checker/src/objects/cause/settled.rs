@@ -1,0 +1,115 @@
+//! Decides which reads show the final state of an object, so that a missing update is lost and not just late.
+//!
+//! A run marks its final reads. Most files of other tools simply end, perhaps during a fault or a moment after the
+//! last update. Their reads count only if the update is overdue.
+
+use crate::Capability;
+use crate::objects::job::Job;
+use crate::objects::recorded::operation;
+use crate::objects::visibility::{Effect, Observations};
+use history::timeline::{self, CATCH_UP_NS};
+use history::{History, Operation};
+use rustc_hash::FxHashSet;
+use std::sync::OnceLock;
+
+/// An update is overdue after this multiple of the longest observed lag, because reads only sample the lag.
+pub(super) const LAG_FACTOR: u64 = 2;
+/// The lag is measured on this many objects, with about this many pairs of an update and a read in total.
+const OBJECTS_MAX: usize = 100;
+const PAIRS_MAX: usize = 1_000_000;
+
+pub(super) struct Settled<'j, 'a> {
+    job: &'j Job<'a>,
+    invalid_keys: Vec<u32>,
+    /// The periods in which a fault may have kept a node from catching up.
+    faults_ns: Vec<(u64, u64)>,
+    catch_up_ns: OnceLock<u64>,
+}
+
+impl<'j, 'a> Settled<'j, 'a> {
+    pub fn new(job: &'j Job<'a>, invalid_keys: Vec<u32>) -> Self {
+        let faults = timeline::faults(job.history);
+        let known = faults.iter().filter_map(|span| span.active_ns(u64::MAX));
+        // Nothing says when the effect of an uninterpreted action ends.
+        let unknown = job
+            .history
+            .nemesis_actions()
+            .iter()
+            .find(|it| it.faults.is_empty());
+        Settled {
+            job,
+            invalid_keys,
+            faults_ns: known.chain(unknown.map(|it| (it.start_ns, u64::MAX))).collect(),
+            catch_up_ns: OnceLock::new(),
+        }
+    }
+
+    /// See [`timeline::final_reads_ns`].
+    pub fn final_reads_ns(&self, key: u32) -> Option<u64> {
+        let history = self.job.history;
+        // Such a model checks only final reads.
+        if self.job.model.has(Capability::Eventual) {
+            return Some(0);
+        }
+        timeline::final_reads_ns(history, key).or(history.has_drains.then_some(0))
+    }
+
+    /// Whether an update should have reached a read long ago. A fault may delay the update, except on the way to the
+    /// node that has acknowledged it.
+    pub fn is_overdue(&self, update: &Operation, read: &Operation, is_same_node: bool) -> bool {
+        let delays = |(start_ns, end_ns): &(u64, u64)| {
+            *start_ns <= read.end_ns && read.start_ns.saturating_sub(*end_ns) < self.catch_up_ns()
+        };
+        self.is_long_before(update, read) && (is_same_node || !self.faults_ns.iter().any(delays))
+    }
+
+    /// Whether the system had time to catch up between two operations.
+    pub fn is_long_before(&self, first: &Operation, second: &Operation) -> bool {
+        let gap_ns = second.start_ns.saturating_sub(first.end_ns);
+        // The first test usually saves the measurement.
+        gap_ns >= CATCH_UP_NS && gap_ns >= self.catch_up_ns()
+    }
+
+    fn catch_up_ns(&self) -> u64 {
+        *self.catch_up_ns.get_or_init(|| {
+            let (job, keys) = (self.job, &self.invalid_keys);
+            let sample = keys.iter().step_by(keys.len().div_ceil(OBJECTS_MAX));
+            let pairs_max = PAIRS_MAX / sample.len();
+            let objects = sample.filter_map(|key| job.check.observations(job.by_key.get(*key)));
+            let lags_ns = objects.filter_map(|object| longest_lag_ns(job.history, &object, pairs_max));
+            lags_ns
+                .max()
+                .unwrap_or(0)
+                .saturating_mul(LAG_FACTOR)
+                .max(CATCH_UP_NS)
+        })
+    }
+}
+
+/// The longest time for which a node missed an update before it caught up.
+fn longest_lag_ns(history: &History, object: &Observations<'_>, pairs_max: usize) -> Option<u64> {
+    const UPDATES_MIN: usize = 16;
+    let operation = |index: usize| operation(history, &object.calls[index]);
+    let lag_ns = |update: usize| {
+        let mut caught_up = FxHashSet::default();
+        let last_miss = (update..object.calls.len()).rfind(|call| match object.effect(update, *call) {
+            Some(Effect::Missing) => caught_up.contains(&operation(*call).node),
+            effect => {
+                caught_up.extend(effect.map(|_| operation(*call).node));
+                false
+            }
+        })?;
+        Some(
+            operation(last_miss)
+                .start_ns
+                .saturating_sub(operation(update).end_ns),
+        )
+    };
+    let updates = Vec::from_iter((0..object.calls.len()).filter(|it| !object.is_read(*it)));
+    let stride = updates.len() / (pairs_max / object.calls.len().max(1)).max(UPDATES_MIN);
+    updates
+        .into_iter()
+        .step_by(stride.max(1))
+        .filter_map(lag_ns)
+        .max()
+}

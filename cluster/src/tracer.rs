@@ -1,0 +1,301 @@
+//! The process that traces the programs of one node.
+//!
+//! The tracer cannot be a thread: any thread of the harness that waits for a node would also receive the
+//! node's ptrace stops. It is cloned from a multi-threaded process, so it neither allocates nor locks.
+//!
+//! The node must not notice the tracer. Signals are passed on, SIGSTOP holds until SIGCONT, and the kernel
+//! gives an exit status to the real parent once the tracer has seen it. The tracer is not a process of the node,
+//! so pauses and kills do not reach it. It exits with the harness, and the kernel then kills its tracees.
+//!
+//! Read next: `handler` for a stop, `calls` for the system calls that cause one, `page` for the state that the harness
+//! shares, `redirect` and `code.s` for the changes to a program, `translate` for timed waits, `emulation` for a clock
+//! that stands still, `file_calls` and `caller` for the calls that name a file.
+
+pub mod caller;
+pub mod calls;
+pub mod emulation;
+pub mod file_calls;
+mod filters;
+mod handler;
+mod new_programs;
+pub mod page;
+mod processes;
+mod random;
+mod redirect;
+mod signals;
+pub mod sources;
+mod table;
+pub mod timeouts;
+mod translate;
+
+pub use redirect::Redirection;
+
+use crate::kernel::trace::{self, Tracee, Tracing};
+use crate::{kernel, procfs};
+use calls::Call;
+use emulation::Emulation;
+use handler::StopHandler;
+use nix::errno::Errno;
+use nix::libc;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sched::CloneFlags;
+use nix::sys::prctl;
+use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::signalfd::{SfdFlags, SignalFd};
+use nix::sys::socket::{ControlMessage, MsgFlags, getsockopt, sendmsg, sockopt};
+use nix::sys::wait::waitpid;
+use nix::unistd::{Pid, chdir, geteuid, setpgid};
+use page::PageReader;
+use std::fs::File;
+use std::io::{self, IoSlice, Read, Write};
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixListener, UnixStream};
+use timeouts::Expiry;
+
+/// The number of stops that the tracer handles before it looks for new programs again.
+const STOPS_MAX: usize = 64;
+
+/// The requests to use the file that is sent with them. The other requests are the values of [`Expiry`]. The tracer
+/// responds with a zero byte, or with the number of an error.
+const USE_PAGE: u8 = u8::MAX;
+const USE_REPORTS: u8 = u8::MAX - 1;
+
+/// A new address that needs no directory.
+pub fn abstract_socket() -> io::Result<SocketAddr> {
+    SocketAddr::from_abstract_name(format!(
+        "harness-clock-{}-{:x}",
+        Pid::this(),
+        page::true_ns(page::WALL)
+    ))
+}
+
+/// A running tracer. Dropping it kills the tracer and its tracees.
+#[derive(Debug)]
+pub struct Tracer {
+    pub pid: Pid,
+    pub tracing: Tracing,
+    /// Carries the requests. The tracer exits when this closes.
+    lifeline: UnixStream,
+}
+
+impl Tracer {
+    /// Starts the tracer for the clocks in `page`. It creates `socket`. Only a stopped clock has an `emulation`.
+    pub fn start(
+        node: &str,
+        page: &File,
+        socket: &SocketAddr,
+        redirection: &Redirection,
+        calls: &[Call],
+        emulation: Option<Emulation>,
+    ) -> io::Result<Tracer> {
+        let mut tracer = Tracer::spawn(
+            &format!("clock of {node}"),
+            socket,
+            Some(redirection),
+            calls,
+            emulation,
+        )?;
+        tracer.use_page(page)?;
+        Ok(tracer)
+    }
+
+    /// Starts a tracer that changes no clock, and only reports the calls that change files.
+    pub fn start_observer(reports: &UnixStream) -> io::Result<Tracer> {
+        let mut tracer = Tracer::spawn(
+            "observer of files",
+            &abstract_socket()?,
+            None,
+            &calls::calls_when_observed(),
+            None,
+        )?;
+        tracer.report_to(reports)?;
+        Ok(tracer)
+    }
+
+    fn spawn(
+        title: &str,
+        socket: &SocketAddr,
+        redirection: Option<&Redirection>,
+        calls: &[Call],
+        mut emulation: Option<Emulation>,
+    ) -> io::Result<Tracer> {
+        let tracing = Tracing {
+            socket: socket.clone(),
+            filter: calls::filter(calls).into(),
+            traps_counter: emulation.is_some(),
+            has_one_processor: false,
+            pid_per_mille: None,
+            descriptor: None,
+            mounts: None,
+        };
+        let (title, arguments) = (format!("harness: {title}"), procfs::own_arguments());
+        let (lifeline, tracer_end) = trace::request_channel()?;
+        let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
+            if let Some(arguments) = arguments {
+                kernel::set_title(arguments, title.as_bytes());
+            }
+            let lifeline = UnixStream::from(kernel::close_all_but(tracer_end.into()));
+            if let Err(error) = run(&lifeline, socket, redirection, calls, emulation.as_mut()) {
+                let _ = (&lifeline).write_all(&[error.raw_os_error().unwrap_or(libc::EIO) as u8]);
+            }
+            kernel::exit_now(0)
+        };
+        drop(tracer_end);
+        let mut tracer = Tracer {
+            pid,
+            tracing,
+            lifeline,
+        };
+        tracer.read_response()?;
+        Ok(tracer)
+    }
+
+    /// Replaces the page, and reads its start. No traced program may be running.
+    pub fn use_page(&mut self, page: &File) -> io::Result<()> {
+        self.send(USE_PAGE, &[ControlMessage::ScmRights(&[page.as_raw_fd()])])
+    }
+
+    /// Makes the tracer report the calls that name a file.
+    pub fn report_to(&mut self, reports: &UnixStream) -> io::Result<()> {
+        self.send(USE_REPORTS, &[ControlMessage::ScmRights(&[reports.as_raw_fd()])])
+    }
+
+    /// Waits until the tracer has ended these overdue timeouts, and has published the deadlines.
+    pub fn expire(&mut self, expiry: Expiry) -> io::Result<()> {
+        self.send(expiry as u8, &[])
+    }
+
+    fn send(&mut self, request: u8, files: &[ControlMessage<'_>]) -> io::Result<()> {
+        let (socket, byte) = (self.lifeline.as_raw_fd(), [request]);
+        sendmsg::<()>(
+            socket,
+            &[IoSlice::new(&byte)],
+            files,
+            MsgFlags::MSG_NOSIGNAL,
+            None,
+        )?;
+        self.read_response()
+    }
+
+    fn read_response(&mut self) -> io::Result<()> {
+        let mut response = [0];
+        self.lifeline.read_exact(&mut response)?;
+        match response {
+            [0] => Ok(()),
+            [error] => Err(io::Error::from_raw_os_error(error.into())),
+        }
+    }
+}
+
+impl Drop for Tracer {
+    fn drop(&mut self) {
+        // These fail only if the tracer is gone already.
+        let _ = kill(self.pid, Signal::SIGKILL);
+        let _ = waitpid(self.pid, None);
+        let _ = self.tracing.socket.as_pathname().map(std::fs::remove_file);
+    }
+}
+
+/// The main function of the tracer. It writes a zero byte to the lifeline when it is ready.
+fn run(
+    mut lifeline: &UnixStream,
+    socket: &SocketAddr,
+    redirection: Option<&Redirection>,
+    calls: &[Call],
+    mut emulation: Option<&mut Emulation>,
+) -> io::Result<()> {
+    SigSet::all().thread_block()?;
+    kernel::reset_signal(Signal::SIGCHLD)?;
+    prctl::set_name(c"harness-clock")?;
+    setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
+    chdir("/")?;
+    let signals = SignalFd::with_flags(&Signal::SIGCHLD.into(), SfdFlags::SFD_NONBLOCK)?;
+    let listener = UnixListener::bind_addr(socket)?;
+    lifeline.write_all(&[0])?;
+    // A tracer with a clock gets its page before the first program starts.
+    let (mut clock, mut reports): (Option<StopHandler<'_>>, _) = (None, None);
+    let (mut timeout, mut published) = (PollTimeout::NONE, None);
+    loop {
+        let sources = [lifeline.as_fd(), listener.as_fd(), signals.as_fd()];
+        let mut sources = sources.map(|source| PollFd::new(source, PollFlags::POLLIN));
+        match poll(&mut sources, timeout) {
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(error) => return Err(error.into()),
+        }
+        let [has_request, has_new_program, has_signal] = sources.map(|source| source.any() == Some(true));
+        let mut request = None;
+        if has_request {
+            let Some((byte, file)) = trace::receive_byte(lifeline)? else {
+                return Ok(());
+            };
+            request = Expiry::ALL.into_iter().find(|it| *it as u8 == byte);
+            if byte == USE_REPORTS {
+                reports = file.map(UnixStream::from);
+            } else if let (Some(page), Some(redirection)) = (file, redirection) {
+                let page = PageReader(page.into());
+                if let Some(clock) = &mut clock {
+                    clock.page = page;
+                    if let Some(emulation) = &mut clock.emulation {
+                        emulation.note_start(&clock.page);
+                    }
+                } else {
+                    clock = Some(StopHandler {
+                        page,
+                        redirection,
+                        calls,
+                        emulation: emulation.take(),
+                    });
+                }
+            }
+        }
+        if has_new_program {
+            // Fails if the program was killed meanwhile.
+            let _ = seize_next(&listener, socket);
+        }
+        if has_signal {
+            signals.read_signal()?;
+        }
+        timeout = PollTimeout::NONE;
+        for (count, (tracee, status)) in (1..=STOPS_MAX).zip(std::iter::from_fn(Tracee::next_event)) {
+            // Fails if the thread was killed meanwhile.
+            let _ = match &mut clock {
+                Some(clock) => clock.handle(tracee, status, reports.as_ref()),
+                None => handler::observe(tracee, status, reports.as_ref()),
+            };
+            if count == STOPS_MAX {
+                timeout = PollTimeout::ZERO;
+            }
+        }
+        if let Some(StopHandler {
+            emulation: Some(emulation),
+            page,
+            ..
+        }) = &mut clock
+        {
+            if let Some(expiry) = request {
+                emulation.expire(expiry, page);
+            }
+            let deadlines = emulation.deadlines();
+            if published.replace(deadlines) != Some(deadlines) || has_request {
+                page.publish(deadlines);
+            }
+        }
+        if has_request {
+            lifeline.write_all(&[0])?;
+        }
+    }
+}
+
+/// The tracer's side of [`Tracing`].
+fn seize_next(listener: &UnixListener, socket: &SocketAddr) -> io::Result<()> {
+    let (mut program, _) = listener.accept()?;
+    let peer = getsockopt(&program, sockopt::PeerCredentials)?;
+    // An abstract socket has no permissions, so other users could connect.
+    if socket.as_pathname().is_none() && peer.uid() != geteuid().as_raw() {
+        return Err(Errno::EPERM.into());
+    }
+    // The kernel translates the pid from the node's PID namespace.
+    let pid = Pid::from_raw(peer.pid());
+    program.write_all(&[Tracee::seize(pid).map_or_else(|error| error as u8, |()| 0)])
+}

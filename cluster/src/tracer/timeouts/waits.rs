@@ -1,0 +1,365 @@
+//! Threads in a system call with a timeout.
+//!
+//! The tracer removes the timeout from the call, so that the kernel waits indefinitely. At the deadline, the
+//! tracer interrupts the thread and replaces the result with the result of a timeout. If the wait has ended for
+//! another reason by then, its result stays.
+
+use super::Expiry;
+use super::naps::Naps;
+use crate::kernel::trace::{Registers, Tracee};
+use crate::tracer::calls::{Call, Format, Meaning};
+use crate::tracer::emulation::Handled;
+use crate::tracer::page::{Deadlines, PageReader};
+use crate::tracer::processes::Processes;
+use crate::tracer::table::{insert, is_full, table, take};
+use crate::tracer::translate::{self, ERESTART_RESTARTBLOCK};
+use nix::errno::Errno;
+
+/// The longest *short wait*. Runtimes use such waits to yield to their other threads: Go sleeps for 3, 20 and
+/// 100 microseconds in its scheduler, and the JVM for 10 at a safepoint.
+const SHORT_NS: i128 = 100_000;
+
+const PAUSE: u64 = 34;
+const FUTEX: u64 = 202;
+const EPOLL_WAITS: [u64; 3] = [232, 281, 441];
+
+/// The kernel's internal results for a call that it may restart after a signal.
+const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -ERESTART_RESTARTBLOCK..=-512;
+
+pub struct Waits {
+    waits: Vec<Wait>,
+    naps: Naps,
+}
+
+struct Wait {
+    thread: Tracee,
+    /// The registers with which the program made the call.
+    original: Registers,
+    argument: usize,
+    format: Format,
+    meaning: Meaning,
+    kind: Kind,
+    deadline_ns: i128,
+    is_short: bool,
+    phase: Phase,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// A timeout has this result: zero, or a negative error number.
+    Plain(i64),
+    /// The call cannot do without its time, so `pause` replaces it.
+    Sleep,
+    /// The call stores the time that is left in its argument, and restarts with that time. After a restart
+    /// without any time left, the kernel reports the timeout, which includes clearing the sets of `select`.
+    Countdown,
+    /// The socket keeps its timeout, so the tracer repeats the call whenever that timeout passes in true time.
+    Receive,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Blocked,
+    /// The tracer has interrupted the call.
+    Expired,
+    /// The thread has left the call, and continues it with the same deadline unless a signal handler runs.
+    Restarting,
+    /// A signal has interrupted a countdown with this much time left. If the thread goes on with that time, it keeps its
+    /// deadline, so that the timers of a paused node run too.
+    Interrupted {
+        left_ns: i128,
+    },
+    /// The socket's timeout has passed in true time, and the thread is about to repeat the call. The node may
+    /// have been idle a moment ago, so the harness can end the wait in this phase too.
+    Repeating {
+        has_expired: bool,
+    },
+}
+
+/// `None` for a call that sets a timer and does not wait.
+fn kind(call: &Call) -> Option<Kind> {
+    Some(match call.number {
+        7 | 208 | 232 | 281 | 333 | 441 => Kind::Plain(0), // poll, epoll, io_getevents
+        23 | 270 | 271 => Kind::Countdown,                 // select, pselect6, ppoll
+        35 | 230 => Kind::Sleep,
+        128 | 220 => Kind::Plain(error(Errno::EAGAIN)), // rt_sigtimedwait, semtimedop
+        202 | 242 | 243 | 449 | 455 => Kind::Plain(error(Errno::ETIMEDOUT)), // futexes, message queues
+        _ => return None,
+    })
+}
+
+fn error(errno: Errno) -> i64 {
+    -(errno as i64)
+}
+
+impl Waits {
+    pub fn new() -> Waits {
+        Waits {
+            waits: table(),
+            naps: Naps::default(),
+        }
+    }
+
+    /// The threads of a new node must run in the same order in any round.
+    pub fn note_start(&mut self) {
+        self.naps = Naps::default();
+    }
+
+    pub fn is_full(&self) -> bool {
+        is_full(&self.waits)
+    }
+
+    pub fn forget(&mut self, thread: Tracee) {
+        take(&mut self.waits, |wait| wait.thread == thread);
+    }
+
+    /// `None` if the call does not wait, because its time is zero, invalid or in the past.
+    pub fn begin(
+        &mut self,
+        thread: Tracee,
+        registers: Registers,
+        call: &Call,
+        page: &PageReader,
+    ) -> Option<Handled> {
+        let kind = kind(call)?;
+        let time = translate::wait_time(thread, &registers, call, page).filter(|time| time.length_ns > 0)?;
+        let mut wait = Wait::new(
+            thread,
+            registers,
+            call,
+            kind,
+            time.clock.elapsed_ns(),
+            time.length_ns,
+        );
+        let phase = Phase::Interrupted {
+            left_ns: time.length_ns,
+        };
+        if let Some(earlier) = take(&mut self.waits, |it| it.thread == thread && it.phase == phase) {
+            wait.deadline_ns = earlier.deadline_ns;
+        }
+        let now_ns = time.clock.elapsed_ns();
+        if wait.is_nap() && self.naps.end(wait.deadline_ns, now_ns) {
+            page.spend(time.length_ns);
+            let mut skipped = registers;
+            (skipped.call, skipped.result) = (u64::MAX, 0);
+            return thread.set_registers(skipped).ok().map(|()| Handled::Completely);
+        }
+        if !wait.is_short {
+            self.naps.is_work_over = true;
+            self.end_nap(now_ns, page);
+        }
+        self.add(wait).map(|()| Handled::UntilEnd)
+    }
+
+    fn end_nap(&mut self, now_ns: i128, page: &PageReader) {
+        let mut waits = self.waits.iter_mut();
+        if let Some(nap) = waits.find(|wait| wait.is_nap() && wait.phase == Phase::Blocked)
+            && self.naps.end(nap.deadline_ns, now_ns)
+        {
+            page.spend((nap.deadline_ns - now_ns).max(0));
+            nap.expire();
+        }
+    }
+
+    /// Begins a wait on a socket that has this receive timeout.
+    pub fn begin_receive(
+        &mut self,
+        thread: Tracee,
+        registers: Registers,
+        call: &Call,
+        timeout_ns: i128,
+        page: &PageReader,
+    ) -> Option<()> {
+        self.add(Wait::new(
+            thread,
+            registers,
+            call,
+            Kind::Receive,
+            page.elapsed_ns()?,
+            timeout_ns,
+        ))
+    }
+
+    /// `None` if the call does not continue a wait.
+    pub fn restart(&mut self, thread: Tracee, registers: Registers) -> Option<()> {
+        let mut wait = take(&mut self.waits, |wait| {
+            wait.thread == thread
+                && !wait.is_in_call()
+                && wait.original.instruction == registers.instruction
+                && wait.original.stack == registers.stack
+                && wait.original.arguments() == registers.arguments()
+        })?;
+        let has_expired = wait.phase == Phase::Repeating { has_expired: true };
+        wait.phase = Phase::Blocked;
+        if has_expired {
+            wait.expire();
+        }
+        self.add(wait)
+    }
+
+    fn add(&mut self, wait: Wait) -> Option<()> {
+        let (thread, endless) = (wait.thread, wait.without_timeout());
+        self.forget(thread);
+        insert(&mut self.waits, wait)?;
+        thread.set_registers(endless).ok()
+    }
+
+    /// Handles the end of a call. Returns false if the call is not one of these waits.
+    pub fn end(&mut self, thread: Tracee, page: &PageReader) -> bool {
+        let is_in_call = |wait: &Wait| wait.thread == thread && wait.is_in_call();
+        let Some(mut wait) = take(&mut self.waits, is_in_call) else {
+            return false;
+        };
+        self.naps.is_work_over &= wait.is_short;
+        // The registers are inaccessible if the thread was killed meanwhile.
+        if let Ok(ended) = thread.registers()
+            && thread
+                .set_registers(wait.finish(ended.result as i64, page))
+                .is_ok()
+            && !wait.is_in_call()
+        {
+            insert(&mut self.waits, wait);
+        }
+        true
+    }
+
+    /// Interrupts the waits whose deadlines have passed.
+    pub fn expire(&mut self, now_ns: i128, expiry: Expiry, processes: &Processes) {
+        for wait in &mut self.waits {
+            let is_meant = match expiry {
+                Expiry::Timers => false,
+                Expiry::ShortWaits => wait.is_short,
+                Expiry::Pollers => wait.is_poller(processes),
+                Expiry::All => true,
+            };
+            if wait.deadline_ns <= now_ns && is_meant {
+                wait.expire();
+            }
+        }
+    }
+
+    pub fn deadlines(&self, processes: &Processes) -> Deadlines {
+        let is_pending = |wait: &&Wait| {
+            matches!(
+                wait.phase,
+                Phase::Blocked | Phase::Repeating { has_expired: false }
+            )
+        };
+        let blocked = || self.waits.iter().filter(is_pending);
+        Deadlines {
+            earliest_ns: blocked().map(|wait| wait.deadline_ns).min(),
+            short_ns: blocked()
+                .filter(|wait| wait.is_short)
+                .map(|wait| wait.deadline_ns)
+                .max(),
+            timer_ns: None,
+            poller_ns: blocked()
+                .filter(|wait| wait.is_poller(processes))
+                .map(|wait| wait.deadline_ns)
+                .min(),
+        }
+    }
+}
+
+impl Wait {
+    fn new(
+        thread: Tracee,
+        original: Registers,
+        call: &Call,
+        kind: Kind,
+        now_ns: i128,
+        length_ns: i128,
+    ) -> Wait {
+        Wait {
+            thread,
+            original,
+            argument: call.argument,
+            format: call.format,
+            meaning: call.meaning,
+            kind,
+            deadline_ns: now_ns + length_ns,
+            is_short: length_ns <= SHORT_NS,
+            phase: Phase::Blocked,
+        }
+    }
+
+    fn is_poller(&self, processes: &Processes) -> bool {
+        EPOLL_WAITS.contains(&self.original.call) && processes.has_sibling(self.thread)
+    }
+
+    fn is_nap(&self) -> bool {
+        self.is_short && self.kind == Kind::Sleep
+    }
+
+    fn is_in_call(&self) -> bool {
+        matches!(self.phase, Phase::Blocked | Phase::Expired)
+    }
+
+    fn expire(&mut self) {
+        match self.phase {
+            Phase::Blocked => {
+                self.phase = Phase::Expired;
+                // Fails if the thread was killed meanwhile.
+                let _ = self.thread.interrupt();
+            }
+            Phase::Repeating { .. } => self.phase = Phase::Repeating { has_expired: true },
+            Phase::Expired | Phase::Restarting | Phase::Interrupted { .. } => {}
+        }
+    }
+
+    fn without_timeout(&self) -> Registers {
+        let mut registers = self.original;
+        match (self.kind, self.format) {
+            (Kind::Receive, _) => {}
+            (Kind::Sleep, _) => registers.call = PAUSE,
+            (_, Format::Milliseconds) => registers.set_argument(self.argument, u64::MAX),
+            _ => registers.set_argument(self.argument, 0),
+        }
+        registers
+    }
+
+    /// The registers with which the thread leaves the call, given the kernel's result.
+    fn finish(&mut self, result: i64, page: &PageReader) -> Registers {
+        let may_restart = RESTART_RESULTS.contains(&result);
+        let has_expired = self.phase == Phase::Expired && (may_restart || result == error(Errno::EINTR));
+        let is_relative = matches!(self.meaning, Meaning::Timeout { .. });
+        let mut registers = self.original;
+        registers.result = match self.kind {
+            Kind::Countdown => {
+                if let Some(left_ns) = self.store_remainder(page).filter(|&ns| ns > 0 && may_restart) {
+                    self.phase = Phase::Interrupted { left_ns };
+                }
+                result
+            }
+            Kind::Plain(timeout) if has_expired => timeout,
+            Kind::Sleep if has_expired => 0,
+            Kind::Receive if has_expired => error(Errno::EAGAIN),
+            Kind::Receive if result == error(Errno::EAGAIN) && self.phase == Phase::Blocked => {
+                self.phase = Phase::Repeating { has_expired: false };
+                registers.repeat_call();
+                return registers;
+            }
+            // As for a wait with a timeout: the call fails with EINTR after a signal handler, even with
+            // `SA_RESTART`. Otherwise the kernel calls `restart_syscall`. Futexes with priority inheritance
+            // have another result, and always restart.
+            _ if may_restart && (is_relative || (registers.call == FUTEX && result == -512)) => {
+                self.phase = Phase::Restarting;
+                self.store_remainder(page);
+                -ERESTART_RESTARTBLOCK
+            }
+            _ => result,
+        } as u64;
+        registers
+    }
+
+    /// Stores and returns the time that is left, rounded up, if the program has asked for it.
+    fn store_remainder(&self, page: &PageReader) -> Option<i128> {
+        let Meaning::Timeout { remainder } = self.meaning else {
+            return None;
+        };
+        let address = Some(self.original.arguments()[remainder?]).filter(|address| *address != 0)?;
+        let left_ns = (self.deadline_ns - page.elapsed_ns()?).max(0) + translate::unit_ns(self.format) - 1;
+        translate::write_time(self.thread, address, self.format, left_ns)?;
+        Some(left_ns - left_ns % translate::unit_ns(self.format))
+    }
+}

@@ -1,0 +1,146 @@
+//! The calls that an overlay without root treats differently than the real files.
+//!
+//! Each check predicts the difference, so that no program ever sees it. Its error is a phrase that can follow "a program".
+
+use super::layer::Layer;
+use super::{Place, place_of, shown};
+use crate::file_kinds::is_runtime_file;
+use crate::files::path_of;
+use crate::sandbox::has_other_users;
+use crate::tracer::caller::{Caller, Target};
+use crate::tracer::file_calls::Effect;
+use nix::fcntl::{OFlag, open};
+use nix::libc;
+use nix::sys::stat::Mode;
+use nix::unistd::{AccessFlags, access, getegid, geteuid};
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+use std::os::unix::net::UnixDatagram;
+use std::path::Path;
+
+/// The first change of an older file copies it into memory, in each round.
+const COPIED_MIB_MAX: u64 = 256;
+
+/// The C library and common runtimes connect to these by themselves, for names and logs.
+const SYSTEM_SERVICES: [&str; 5] = [
+    "/run/nscd",
+    "/run/systemd",
+    "/run/dbus",
+    "/run/avahi-daemon",
+    "/var/lib/sss",
+];
+
+/// Checks a call that changes a path in the layer.
+pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
+    let path = &target.path;
+    if !layer.has_attributes && target.effect == Effect::Create && path.is_dir() {
+        return Err(format!(
+            "replaces the older directory {} before Linux 6.6",
+            shown(path)
+        ));
+    }
+    // A runtime does without a file that it cannot write.
+    if layer.has(path) || is_runtime_file(path) {
+        return Ok(());
+    }
+    let below_root = |dir: &&Path| layer.root_of(path) != Some(dir);
+    if let Some(foreign) = path
+        .ancestors()
+        .take_while(below_root)
+        .find(|it| !has_known_owner(it))
+        && is_permitted(target)
+    {
+        return Err(format!(
+            "changes {}, a file of another user or group",
+            shown(foreign)
+        ));
+    }
+    let Some(file) = target.file.as_ref().filter(|file| file.is_file()) else {
+        return Ok(());
+    };
+    if matches!(target.effect, Effect::Open(_)) && file.nlink() > 1 && !layer.has_built(path) {
+        return Err(format!(
+            "writes to {}, a file with several hard links",
+            shown(path)
+        ));
+    }
+    let is_copied = target.effect.follows_link() && !target.effect.opens_with(libc::O_TRUNC);
+    if is_copied && file.len() > COPIED_MIB_MAX << 20 {
+        return Err(format!(
+            "changes {}, an older file of more than {COPIED_MIB_MAX} MiB",
+            shown(path)
+        ));
+    }
+    Ok(())
+}
+
+/// Checks a rename or a hard link, which may fail with `EXDEV`.
+pub fn check_move(caller: &Caller, old: &Target, new: &Target, layer: &Layer) -> Result<(), String> {
+    let places = [old, new].map(|target| place_of(target, Some(layer)));
+    let Some(file) = &old.file else { return Ok(()) };
+    if !places.contains(&Place::Layer) || places.contains(&Place::Node) {
+        return Ok(());
+    }
+    let real_device = |it: &Target| {
+        it.path
+            .ancestors()
+            .skip(1)
+            .find_map(|dir| Some(dir.metadata().ok()?.dev()))
+    };
+    let problem = if old.parent.dev() != new.parent.dev() && real_device(old) == real_device(new) {
+        format!("moves or links {} to {}", shown(&old.path), shown(&new.path))
+    } else if file.is_dir() && layer.is_older(&old.path) {
+        format!("renames the older directory {}", shown(&old.path))
+    } else if file.is_dir()
+        && !layer.has_attributes
+        && new.path.parent().is_some_and(|dir| layer.is_older(dir))
+    {
+        format!("renames the directory {} before Linux 6.6", shown(&old.path))
+    } else {
+        return Ok(());
+    };
+    let copies_instead = caller
+        .program()
+        .is_some_and(|it| it.ends_with("mv") || it.ends_with("go"));
+    if copies_instead { Ok(()) } else { Err(problem) }
+}
+
+/// Whether an overlay can copy a real file: its owner and its group need IDs in the sandbox. True if it does not exist.
+pub fn has_known_owner(path: &Path) -> bool {
+    let own = (geteuid().as_raw(), getegid().as_raw());
+    !path
+        .symlink_metadata()
+        .is_ok_and(|it| (it.uid(), it.gid()) != own)
+        || has_other_users()
+}
+
+/// Whether the permissions of the real files allow a change.
+pub fn is_permitted(target: &Target) -> bool {
+    let changes_content = target.file.is_some() && target.effect.follows_link();
+    let changed = if changes_content {
+        Some(target.path.as_path())
+    } else {
+        target.path.parent()
+    };
+    changed.is_some_and(|path| access(path, AccessFlags::W_OK).is_ok())
+}
+
+/// Whether a call uses a path at which the real files have a pipe, or a socket of a running program.
+pub fn is_channel(target: &Target) -> bool {
+    match (target.effect, target.file.as_ref().map(|file| file.file_type())) {
+        (Effect::Read | Effect::Open(_), Some(kind)) => kind.is_fifo(),
+        (Effect::Connect, Some(kind)) => kind.is_socket() && is_bound(&target.path).unwrap_or(false),
+        _ => false,
+    }
+}
+
+/// The owner of the socket does not notice this test, because a datagram socket connects without a message.
+fn is_bound(socket: &Path) -> Option<bool> {
+    // The path may be too long for an address.
+    let socket = open(socket, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
+    let error = UnixDatagram::unbound().ok()?.connect(path_of(&socket)).err();
+    Some(error.is_none_or(|error| error.raw_os_error() == Some(libc::EPROTOTYPE)))
+}
+
+pub fn is_system_service(path: &Path) -> bool {
+    SYSTEM_SERVICES.iter().any(|dir| path.starts_with(dir))
+}

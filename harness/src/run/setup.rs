@@ -1,0 +1,8 @@
+//! What a run prepares before its first operation: the site, the nodes and the clients.
+
+pub mod clients;
+pub mod nodes;
+pub mod old_state;
+pub mod open_files;
+pub mod program;
+pub mod site;

@@ -1,0 +1,54 @@
+//! Prepares this process to run nodes: opens the site, and enters the sandbox if the site needs one.
+
+use crate::plan::Plan;
+use crate::process::{self, error_text, exit, terminal};
+use anyhow::{Result, anyhow};
+use cluster::{Side, Site, sandbox};
+use descriptor::NodeRecipe;
+
+/// Opens the site of a plan. Must be called before the process starts a thread.
+pub fn open(plan: &Plan) -> Result<Site> {
+    let (ports, program) = (&plan.ports(), process::program()?);
+    Ok(plan
+        .placement
+        .open(&plan.nodes, ports, &program, plan.needs_devices())?)
+}
+
+/// Gives a run without the sandbox the mount namespace that a private view of the files needs, if the machine allows that.
+/// Must be called before the process starts a thread.
+pub fn prepare_private_view(plan: &Plan, site: &Site) {
+    // A machine may allow a user namespace and then refuse its IDs, which would leave this process without a user. The first
+    // two probes are for the namespaces and their mounts.
+    let has_namespaces =
+        || cluster::probe::required().is_ok_and(|all| all.iter().take(2).all(|it| it.ok.is_ok()));
+    if plan.stepping.is_some() && !site.backend().info().needs_sandbox && has_namespaces() {
+        // The view names the obstacle if a node needs it.
+        let _ = sandbox::separate_mounts();
+    }
+}
+
+/// Calls `work` in an environment where it can start nodes of this recipe, and returns its exit code.
+///
+/// With a sandbox, `work` runs in a child process, and this process waits for it. `killed` formats the error
+/// if a signal kills the child.
+pub fn enter(
+    site: &Site,
+    recipe: &NodeRecipe,
+    work: impl FnOnce() -> u8,
+    killed: impl FnOnce(u8) -> String,
+) -> Result<u8> {
+    terminal::save();
+    let code = match site.sandbox_ids(recipe).map(sandbox::enter_as) {
+        None => work(),
+        Some(Ok(Side::Inside)) => std::process::exit(work().into()),
+        Some(Ok(Side::Outside { exit_code })) => exit::of_sandbox(exit_code, killed),
+        Some(Err(error)) => {
+            return Err(anyhow!(
+                "{}; see `harness doctor`, or use --network proxy",
+                error_text(&error.into())
+            ));
+        }
+    };
+    terminal::restore();
+    Ok(code)
+}

@@ -1,0 +1,42 @@
+//! Reads the key of a violation once more, with all nodes connected. The checker can then tell a lost write from a
+//! stale read.
+
+use super::budget::FINAL_READS_TIME;
+use super::round::{Found, Purpose, RoundSetup};
+use super::stepper::ClusterStepper;
+use checker::Family;
+use history::timeline::FINAL_READS_NOTE;
+use steps::{Recovery, Stepper};
+
+/// Continues the stepper's last round if it is a violation. Only the reads become part of the history.
+pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found) {
+    let names_causes = stepper
+        .plan
+        .kind
+        .model
+        .kinds()
+        .any(|kind| *kind.family == Family::MISSED_UPDATE);
+    let (key, offset) = (found.trace().key, found.trace().violated_key);
+    if !names_causes || !stepper.trace().is_violation || stepper.trace().key != key {
+        return;
+    }
+    let Some(mut recovery) = Recovery::new(stepper) else {
+        return;
+    };
+    let setup = RoundSetup {
+        purpose: Purpose::Replay,
+        ..found.setup_until(stepper.now() + FINAL_READS_TIME)
+    };
+    let (servers, mut round) = stepper.play(setup.clone(), |it| recovery.find_servers(it));
+    if let Ok(servers) = servers {
+        stepper
+            .recorder()
+            .note_extension(FINAL_READS_NOTE, &(key + offset));
+        round = stepper.play(setup, |it| recovery.read(it, &servers, offset)).1;
+        stepper.recorder().append(round.lines);
+    }
+    // The violation stands without these reads, and shrinking starts new nodes.
+    if let Some(obstacle) = round.interruption {
+        tracing::info!("cannot read the key of the violation again: {obstacle}");
+    }
+}

@@ -1,0 +1,50 @@
+//! What the nodes print during a step.
+
+use super::Nodes;
+use cluster::{Backend, LogMatch, LogStream};
+use steps::LogLine;
+
+/// A round keeps all output up to this size, so that its trace can still be shown.
+const ROUND_BYTES_MAX: usize = 4 << 20;
+/// The size of a line in a trace without its text.
+const LINE_BYTES: usize = 80;
+/// Later steps keep this many lines from the beginning and from the end. A stack trace may end with its cause.
+const FIRST_LINES: usize = 15;
+const LAST_LINES: usize = 5;
+
+impl Nodes<'_> {
+    /// The output of each node since the last call.
+    pub fn take_log(&mut self) -> Vec<LogLine> {
+        let mut lines = Vec::new();
+        let is_maelstrom = self.cluster.network().backend() == Backend::Messages;
+        for (node, log) in self.logs.iter_mut().enumerate() {
+            let mut new: Vec<LogMatch> = std::iter::from_fn(|| log.try_recv().ok()).collect();
+            // The stdout of a Maelstrom node has its messages.
+            new.retain(|line| !is_maelstrom || line.stream != LogStream::Stdout);
+            let errors = new.iter().filter(|line| line.stream != LogStream::Stdout);
+            self.errors[node] = errors.map(|line| line.line.clone()).collect();
+            let sizes = new
+                .iter()
+                .map(|it| LINE_BYTES + it.long_line.as_ref().unwrap_or(&it.line).len());
+            self.logged_bytes += sizes.sum::<usize>();
+            let has_room = self.logged_bytes <= ROUND_BYTES_MAX;
+            let mut kept = Vec::from_iter(new.into_iter().map(|it| {
+                let text = if has_room {
+                    it.long_line.unwrap_or(it.line)
+                } else {
+                    it.line
+                };
+                LogLine {
+                    node,
+                    text: protocols::secret::mask(&text).into_owned(),
+                    time_us: Some(it.at_ns / 1000),
+                }
+            }));
+            if !has_room {
+                LogLine::omit_middle(&mut kept, FIRST_LINES, LAST_LINES);
+            }
+            lines.extend(kept);
+        }
+        lines
+    }
+}

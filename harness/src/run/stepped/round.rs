@@ -1,0 +1,107 @@
+//! What a stepper gets for a round, and what it returns. Both are plain data, because a worker may play the round.
+
+use super::interruption::Interruption;
+use crate::recorder::Line;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use steps::{Conditions, Finding, Trace, WholeTrace};
+
+/// Everything that the policy decides about a round.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct RoundSetup {
+    pub purpose: Purpose,
+    pub rules: Rules,
+    pub key: u64,
+    /// The seed of the nodes' random bytes. It is small enough for any reader of JSON.
+    pub seed: u64,
+    /// The time on the run's clock after which no step begins.
+    pub deadline: Option<Duration>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub enum Purpose {
+    /// The round of the search with this number, from 1. Nodes that start slowly may stay from the last round.
+    Search(u64),
+    /// A round that has been played before. Any finding counts.
+    #[default]
+    Replay,
+    /// A variant of the round with a finding. If that is a violation, no other violation counts.
+    Shrink(Option<Violation>),
+}
+
+/// How a program is stepped. The search adapts the rules after setbacks and findings.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rules {
+    /// Whether the steps begin as soon as the nodes are ready.
+    pub starts_cold: bool,
+    pub conditions: Conditions,
+    /// Whether progress checks leave the connections alone.
+    pub avoids_resets: bool,
+    /// Whether a round goes on after an exit, to look for a wrong answer.
+    pub tolerates_exits: bool,
+    /// Whether an exit after the reset of a connection is no finding, because no requested fault breaks connections.
+    pub excuses_resets: bool,
+    /// Whether an exit before the node's first message is an [`Interruption::EarlyExit`].
+    pub excuses_early_exits: bool,
+}
+
+/// Identifies a bug among the violations of a round.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Violation {
+    pub key_offset: u64,
+    pub code: String,
+}
+
+/// The end of a round.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct PlayedRound {
+    /// Whether the nodes have started.
+    pub has_begun: bool,
+    /// Whether an update has succeeded.
+    pub has_served: bool,
+    /// Whether the round has had a crash, or a reset of a connection.
+    pub has_broken_connection: bool,
+    /// Whether overdue timers have fired before an input.
+    pub has_fired_timers_first: bool,
+    pub interruption: Option<Interruption>,
+    pub found: Option<Found>,
+    /// The round's part of the history, which is not in the file yet.
+    pub lines: Vec<Line>,
+}
+
+/// A round with a finding.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Found {
+    pub round: WholeTrace,
+    pub rules: Rules,
+    pub violation: Option<Violation>,
+    /// The Unix time at which the round began.
+    pub wall_time_s: u32,
+}
+
+impl PlayedRound {
+    pub fn finding(&self) -> Option<Finding> {
+        self.found.as_ref()?.trace().finding()
+    }
+}
+
+impl Found {
+    pub fn trace(&self) -> &Trace {
+        &self.round.0
+    }
+
+    /// The setup of the variants of this round.
+    pub fn setup_until(&self, deadline: Duration) -> RoundSetup {
+        RoundSetup {
+            purpose: Purpose::Shrink(self.violation.clone()),
+            rules: Rules {
+                tolerates_exits: self.trace().is_violation,
+                excuses_early_exits: false,
+                ..self.rules
+            },
+            key: self.trace().key,
+            seed: self.trace().seed.unwrap_or_default(),
+            deadline: Some(deadline),
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! Repeats the round of a finding with fewer steps, and then with each late message in order. These rounds are not part of
+//! the history.
+
+use super::SteppedRounds;
+use super::budget::{Budget, REPETITION_TIME};
+use super::interruption::Interruption;
+use super::round::{Found, PlayedRound, RoundSetup};
+use super::stepper::ClusterStepper;
+use super::workers::{Job, Workers};
+use super::{repetition, stored};
+use checker::ShrinkBudget;
+use std::cell::RefCell;
+use steps::{Clusters, Reliability, Search, Stopped, Trace, Trial, TrialResult};
+
+/// A replay has to stay quick, so it tests its late messages only if it has at most this many.
+const REPLAY_EXPERIMENTS_MAX: usize = 4;
+/// The replays that a shrunk round gets, because the order of threads can hide its finding by chance.
+const REPETITIONS_MAX: usize = 6;
+/// Such a replay may need a few more waits.
+const EXTRA_STEPS_MAX: usize = 2;
+/// How many earlier results are skipped in each search for steps that fail more often.
+const FALLBACK_DISTANCES: [usize; 3] = [2, 3, usize::MAX];
+
+impl SteppedRounds<'_> {
+    /// Returns the round that the report shows. A replay is shrunk only with `--shrink-budget`.
+    pub(super) fn explain(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        workers: &mut Workers,
+        found: &Found,
+        search: Option<&Search>,
+    ) -> Trace {
+        let (config, trace) = (&self.plan.config, found.trace().clone());
+        let messages = trace
+            .messages
+            .partition_point(|message| message.sent < trace.lead_up());
+        let budget = Budget::of_finding(self.stepping, config, messages);
+        let test_anomalies = |stepper: &mut ClusterStepper<'_>, found: &Found, trace, end| {
+            stepper
+                .play(found.setup_until(end), |it| steps::test_anomalies(trace, it))
+                .0
+        };
+        if matches!(config.shrink, ShrinkBudget::Nothing) {
+            return trace;
+        } else if search.is_none() && config.shrink_time().is_none() {
+            let is_quick = (1..=REPLAY_EXPERIMENTS_MAX).contains(&steps::anomalies(&trace).len());
+            return if is_quick {
+                test_anomalies(stepper, found, trace, stepper.now() + budget.experiments())
+            } else {
+                trace
+            };
+        }
+        self.progress.phase("shrink", Some(budget.shrink));
+        self.progress.shrunk(trace.lead_up(), trace.lead_up());
+        let found = &repetition::choose_conditions(stepper, found);
+        let mut results = self.shrink(stepper, workers, found, search, budget);
+        let mut shrunk = results.pop().expect("the first result is the round itself");
+        let mut reliability = repetition::measure(stepper, found, &shrunk, budget);
+        // A cut can have succeeded by luck.
+        for distance in FALLBACK_DISTANCES {
+            results.truncate(results.len().saturating_sub(distance).max(1));
+            if !is_rare(reliability) {
+                break;
+            } else if let Some(larger) = results.pop()
+                && let rate @ Some(_) = repetition::measure(stepper, found, &larger, budget)
+                && !is_rare(rate)
+            {
+                (shrunk, reliability) = (larger, rate);
+            }
+            (shrunk.is_partly_shrunk, shrunk.replays_differed) = (true, true);
+        }
+        let trace = self.confirm_shrunk(
+            stepper,
+            found,
+            Trace {
+                reliability,
+                ..shrunk
+            },
+        );
+        test_anomalies(stepper, found, trace, stepper.now() + budget.experiments())
+    }
+
+    /// Returns the round of the finding, and each smaller round. The last is the result.
+    fn shrink(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        workers: &mut Workers,
+        found: &Found,
+        search: Option<&Search>,
+        budget: Budget,
+    ) -> Vec<Trace> {
+        let (start, mut trace) = (stepper.now(), found.trace().clone());
+        let results = RefCell::new(vec![trace.clone()]);
+        let report = |smaller: &Trace| {
+            self.progress.shrunk(found.trace().lead_up(), smaller.lead_up());
+            results.borrow_mut().push(smaller.clone());
+        };
+        if trace.lead_up() > 0 {
+            workers.prepare(stepper);
+            let mut clusters = AllClusters {
+                stepper,
+                workers,
+                setup: found.setup_until(start + budget.simplification()),
+            };
+            if let Some(search) = search {
+                trace = search.simplify(trace, &mut clusters, report);
+            }
+            clusters.setup = found.setup_until(start + budget.removal());
+            report(&steps::shrink_and_report(&trace, &mut clusters, report));
+        }
+        results.into_inner()
+    }
+
+    /// Plays a shrunk round on the first cluster alone, so that the stored logs and files belong to the trace.
+    fn confirm_shrunk(&self, stepper: &mut ClusterStepper<'_>, found: &Found, mut shrunk: Trace) -> Trace {
+        if shrunk.steps == found.trace().steps {
+            return shrunk;
+        }
+        let setup = found.setup_until(stepper.now() + REPETITION_TIME);
+        for _ in 0..REPETITIONS_MAX {
+            if let (Some(again), PlayedRound { found: Some(_), .. }) =
+                stepper.play(setup.clone(), |it| steps::repeat(&shrunk, it))
+                && again.lead_up() <= (shrunk.lead_up() + EXTRA_STEPS_MAX).min(found.trace().lead_up())
+            {
+                stored::save_files(self.cluster, self.directory, stored::SHRUNK);
+                return Trace {
+                    is_partly_shrunk: shrunk.is_partly_shrunk,
+                    replays_differed: shrunk.replays_differed,
+                    reliability: shrunk.reliability,
+                    ..again
+                };
+            }
+        }
+        // Shrinking only suspects a stall. Any other finding has happened in the shrunk round.
+        if shrunk.progress_check.is_some() {
+            Trace {
+                is_partly_shrunk: true,
+                replays_differed: true,
+                ..found.trace().clone()
+            }
+        } else {
+            // The log files of the first cluster do not have these lines.
+            shrunk
+                .steps
+                .iter_mut()
+                .flat_map(|step| &mut step.log)
+                .for_each(|line| line.time_us = None);
+            shrunk
+        }
+    }
+}
+
+/// Whether a test of the steps would need very many replays.
+fn is_rare(reliability: Option<Reliability>) -> bool {
+    reliability.is_some_and(|it| 3 * it.failed < it.replays)
+}
+
+/// The workers, or the first cluster if there are none.
+struct AllClusters<'a, 'b> {
+    stepper: &'b mut ClusterStepper<'a>,
+    workers: &'b mut Workers,
+    setup: RoundSetup,
+}
+
+impl<T: Trial + Into<Job>> Clusters<T> for AllClusters<'_, '_> {
+    fn count(&self) -> usize {
+        self.workers.count().max(1)
+    }
+
+    fn play(&mut self, trials: Vec<T>) -> Vec<TrialResult<T>> {
+        if self.workers.count() == 0 {
+            let play = |trial: &T| {
+                self.stepper
+                    .play(self.setup.clone(), |it| trial.play(it).ok().flatten())
+            };
+            return trials
+                .iter()
+                .map(play)
+                .map(|(success, round)| result_of(success, &round))
+                .collect();
+        }
+        let mut results = Vec::from_iter(trials.iter().map(|_| Ok(None)));
+        for (worker, trial) in trials.into_iter().enumerate() {
+            self.workers
+                .send(worker, self.stepper, self.setup.clone(), trial.into());
+        }
+        while let Some((worker, reply)) = self.workers.receive(self.stepper) {
+            match reply {
+                Some((
+                    _,
+                    PlayedRound {
+                        interruption: Some(Interruption::FailedStart(reason) | Interruption::Failed(reason)),
+                        ..
+                    },
+                )) => {
+                    self.workers
+                        .give_up(&format!("a further cluster has failed: {reason}"));
+                }
+                Some((success, round)) => results[worker] = result_of(success, &round),
+                None => {}
+            }
+        }
+        results
+    }
+}
+
+/// A variant in which a node gets stuck has only failed.
+fn result_of<T>(success: Option<T>, round: &PlayedRound) -> Result<Option<T>, Stopped> {
+    use Interruption::{DoubtfulView, IncompleteView, Stuck};
+    match round.interruption {
+        None => Ok(success),
+        Some(Stuck(_) | IncompleteView | DoubtfulView(_)) => Ok(None),
+        Some(_) => Err(Stopped),
+    }
+}

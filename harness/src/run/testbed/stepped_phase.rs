@@ -1,0 +1,168 @@
+//! The part of a run that has a private view of the files: the first start of the nodes, and the stepped rounds.
+
+use super::Testbed;
+use crate::plan::{Plan, TimedPart};
+use crate::process::error_text;
+use crate::run::setup::clients;
+use crate::run::stepped::{self, EXTENSIONS_MAX, SteppedRounds, Workers};
+use crate::ui::log;
+use anyhow::{Context, Result, anyhow};
+use cluster::ViewError;
+use results::RunDir;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// A start that fails within this time is tried again on the real files, even if nothing points to the view.
+const QUICK_FAILURE: Duration = Duration::from_secs(3);
+
+impl Testbed {
+    /// Starts the nodes and the clients in a private view, or on the real files if only those work.
+    pub(super) async fn start_before_steps(&mut self, plan: &Plan) -> Result<()> {
+        let start = Instant::now();
+        let Err(error) = self.start_in_view(plan).await else {
+            return Ok(());
+        };
+        let is_limit = self.cluster.check_view().is_err();
+        let is_suspect =
+            self.cluster.view().is_none_or(|view| view.has_changes()) || start.elapsed() < QUICK_FAILURE;
+        if !plan.has_main_phase() || !(is_limit || is_suspect) {
+            return Err(if is_limit {
+                error.context("cannot step the nodes")
+            } else {
+                error
+            });
+        }
+        self.reconnect_clients()?;
+        self.cluster.end_private_view().await?;
+        self.start_and_monitor(plan).await?;
+        self.open_clients(plan).await?;
+        let reason = error_text(&error);
+        let prefix = if is_limit {
+            ""
+        } else {
+            "they start only without the tracer and the private view of the files: "
+        };
+        stepped::fall_back(
+            &self.recorder,
+            &format!("{prefix}{}", reason.lines().next().unwrap_or_default()),
+        );
+        Ok(())
+    }
+
+    /// Starts again whenever the view has to be extended.
+    async fn start_in_view(&mut self, plan: &Plan) -> Result<()> {
+        if self.cluster.view().is_none() {
+            self.cluster.begin_private_view(None)?;
+        }
+        let view = self.cluster.view().expect("the view has begun");
+        for _ in 0..EXTENSIONS_MAX {
+            if self.cluster.check_view().is_err() {
+                self.cluster.reset().await?;
+                self.reconnect_clients()?;
+            }
+            let start = async {
+                self.cluster.start_all().await?;
+                self.open_clients(plan).await
+            };
+            tokio::select! {
+                biased;
+                error = view.failure() => match error {
+                    ViewError::Incomplete(_) => tracing::debug!("{error}"),
+                    ViewError::Impossible(_) => return Err(error.into()),
+                },
+                started = start => return started,
+            }
+        }
+        Err(anyhow!("they keep leaving the private view of the files"))
+    }
+
+    /// Ends the connections and the programs of the clients.
+    fn reconnect_clients(&mut self) -> Result<()> {
+        let clients = self
+            .clients
+            .drain(..)
+            .map(|client| client.reconnected(&self.cluster, &self.client_spec));
+        self.clients = clients.collect::<Result<_>>()?;
+        Ok(())
+    }
+
+    /// Runs the stepped rounds, if the plan has any. Returns the length and the faults of the main phase, or `None` if the run
+    /// ends without it.
+    pub async fn run_stepped_rounds(
+        &mut self,
+        plan: &Plan,
+        directory: &RunDir,
+        workers: Workers,
+    ) -> Result<Option<TimedPart>> {
+        let (Some(stepping), Some(_)) = (&plan.stepping, self.cluster.view()) else {
+            return plan.timed_part(Duration::ZERO, None).map(Some);
+        };
+        let start = Instant::now();
+        let rounds = SteppedRounds {
+            plan,
+            stepping,
+            cluster: &self.cluster,
+            spec: &self.client_spec,
+            directory,
+            progress: &self.progress,
+            stop: self.controls.stop.subscribe(),
+        };
+        let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients, workers))?;
+        let is_over = result.ends_run || !plan.has_main_phase() || *self.controls.stop.borrow();
+        if is_over {
+            self.cluster.freeze_private_view();
+            if plan.config.leave_db_running {
+                self.cluster.start_all().await?;
+            }
+            return Ok(None);
+        }
+        self.progress.phase("restart", None);
+        // A time limit that the user has set is kept.
+        let is_refunded = result.is_fruitless && !plan.config.is_set("time_limit");
+        let stepped_time = if is_refunded {
+            Duration::ZERO
+        } else {
+            start.elapsed()
+        };
+        let restart = Instant::now();
+        self.reconnect_clients()?;
+        self.cluster.end_private_view().await?;
+        self.start_and_monitor(plan).await.context(
+            "the nodes started at first, but not after the reset that follows the stepped rounds; if a hook or a node \
+             can be set up only once, pass --steps off, or write `steps = false` in the descriptor",
+        )?;
+        let paced = match result.log {
+            Some(measured) => self.adopt_pace(plan, &measured, restart).await?,
+            None => None,
+        };
+        plan.timed_part(stepped_time, paced).map(Some)
+    }
+
+    /// Lets a slow program elect its first leader, and returns the plan at its pace. The nodes have started at `start`.
+    async fn adopt_pace(
+        &mut self,
+        plan: &Plan,
+        measured: &steps::LogReport,
+        start: Instant,
+    ) -> Result<Option<Plan>> {
+        let Some(patient) = plan.at_pace(measured, None) else {
+            return Ok(None);
+        };
+        self.client_spec.timeout = patient.config.client_timeout;
+        self.reconnect_clients()?;
+        let clients = std::mem::take(&mut self.clients);
+        self.clients =
+            clients::wait_for_recovery(clients, &patient, 0, &BTreeSet::new(), &self.recorder).await;
+        let paced = plan.at_pace(measured, Some(start.elapsed()));
+        if let Some(note) = paced.as_ref().and_then(|paced| plan.pace_note(paced)) {
+            log::println(&format!("note: {note}"));
+        }
+        if let Some(failover) = paced.as_ref().and_then(|paced| paced.system.failover) {
+            self.recorder.note_extension(
+                evidence::coverage::Failover::NOTE,
+                &(failover.0.as_nanos() as u64),
+            );
+        }
+        Ok(paced)
+    }
+}

@@ -1,0 +1,10 @@
+//! Where nodes run: in images, on other hosts, as services, and without a sandbox.
+
+mod attached;
+mod hosts;
+mod images;
+mod kubernetes;
+mod limits;
+mod proxy;
+mod reaper;
+mod registries;

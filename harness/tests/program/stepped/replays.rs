@@ -1,0 +1,117 @@
+//! Step files repeat exactly, never pass by luck, and form regression suites.
+
+use crate::place::{GO_CACHE, Place, err};
+use crate::stepped::logs::{FIX, changed, example};
+use serde_json::{Value, json};
+use test_support::{GO, NAMESPACES, PYTHON};
+
+fn step_file(place: &Place) -> Value {
+    serde_json::from_str(&place.read("steps.json")).unwrap()
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
+fn overdue_timers_get_a_step_with_all_their_output_and_a_needed_time_is_stored() {
+    test_support::require(&[NAMESPACES, GO]);
+    let place = Place::new();
+    let source = place.write("node.go", include_str!("replays/node.go"));
+    let build = format!(
+        "GOCACHE={GO_CACHE} go build -o {} {source}",
+        source.trim_end_matches(".go")
+    );
+    let built = place.shell(&build).output().unwrap();
+    assert!(built.status.success(), "{}", err(&built));
+    let system = place.write("system.toml", include_str!("replays/system.toml"));
+    let test = format!(
+        "test {system} --schedule {}",
+        place.write("steps.json", include_str!("replays/steps.json"))
+    );
+
+    let text = place.expect_words(1, &format!("{test} --no-shrink"));
+    assert!(
+        text.contains("2 n2 fires an overdue timer") && text.contains("4 n3 fires an overdue timer"),
+        "{text}"
+    );
+    assert!(
+        !text.contains("granted=true") && !text.contains("0 timeout"),
+        "{text}"
+    );
+    assert!(
+        place
+            .expect_words(1, &format!("{test} --no-shrink -v"))
+            .contains("0 timeout")
+    );
+    let log = place.read("steps.log");
+    let line = log
+        .lines()
+        .find_map(|line| line.strip_prefix("step 2 n2 "))
+        .unwrap();
+    assert!(
+        place
+            .read("nodes/n2/stdout.log")
+            .lines()
+            .any(|it| it.trim() == line),
+        "{line}"
+    );
+
+    for ballot in ["constant", "time"] {
+        place.expect(
+            1,
+            &format!("{test} --set ballot={ballot} --shrink-budget 2s --jobs 1"),
+        );
+        assert_eq!(
+            step_file(&place)["conditions"]["wall_time_s"].is_u64(),
+            ballot == "time"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_suite_has_a_line_for_each_file_and_no_file_passes_by_luck() {
+    test_support::require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    place.write("raft.py", &example("raft.py"));
+    let test = format!("test {}", place.write("raft.toml", &example("raft.toml")));
+    let old = place.write("old.json", &example("longest-log.json"));
+    let text = place.expect_words(
+        1,
+        &format!("{test} --schedule {old} --shrink-budget 0.1s --jobs 1"),
+    );
+    assert!(text.contains("The step file failed in"), "{text}");
+    let mut file = step_file(&place);
+    assert_eq!(file["reliability"]["failed"], file["reliability"]["replays"]);
+
+    let suite = place.store().with_file_name("suite");
+    std::fs::create_dir(&suite).unwrap();
+    let test = format!(
+        "{test} --schedule {0} --junit {0}/junit.xml --jobs 2",
+        suite.display()
+    );
+    assert!(err(&place.run(&Vec::from_iter(test.split(' ')))).contains("has no .json file"));
+    place.write("suite/reliable.json", &file.to_string());
+    let five = json!({"nodes": ["n1", "n2", "n3", "n4", "n5"], "steps": [{"do": "wait", "node": "n5"}]});
+    place.write("suite/five.json", &five.to_string());
+    let text = place.expect_words(1, &test);
+    assert!(text.contains("2 files: 1 passed, 1 failed, 0 unknown"), "{text}");
+    let junit = std::fs::read_to_string(suite.join("junit.xml")).unwrap();
+    assert!(
+        junit.contains("five.json") && junit.contains("<failure") && !junit.contains("#2\""),
+        "{junit}"
+    );
+
+    place.write(
+        "raft.py",
+        &changed(
+            example("raft.py"),
+            &[("up_to_date = last_index >= self.last_index", FIX)],
+        ),
+    );
+    file["reliability"] = json!({"failed": 1, "replays": 20});
+    place.write("suite/five.json", &file.to_string());
+    let text = place.expect_words(2, &test);
+    assert!(
+        text.contains("passed by luck") && text.contains("1 passed, 0 failed, 1 unknown"),
+        "{text}"
+    );
+}

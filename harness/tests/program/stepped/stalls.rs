@@ -1,0 +1,160 @@
+//! Stalls and crashes in stepped rounds, planted in the tutorials' Paxos and Raft, and what their step files prove.
+
+use crate::place::Place;
+use crate::stepped::logs::{changed, example, fixed_program, saved_steps, tutorial};
+use test_support::{NAMESPACES, PYTHON, require};
+
+const SEARCH: &str = "--steps only --time-limit 2m --fail-fast --shrink-budget 3s --seed 1";
+const NEEDS_ALL: (&str, &str) = ("len(PORTS) // 2 + 1", "len(PORTS)");
+const EXITS: (&str, &str) = (r#"return "ACCEPTED""#, "os._exit(7)");
+
+/// Copies the Paxos with replacements in its program, and further keys. Returns the command that tests it.
+fn paxos(place: &Place, changes: &[(&str, &str)], keys: &str) -> String {
+    place.write("paxos.py", &changed(example("paxos.py"), changes));
+    let descriptor = format!("{keys}\n{}", example("paxos.toml"));
+    format!("test {}", place.write("paxos.toml", &descriptor))
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stall_replays_until_it_is_fixed_or_declared() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let is_stall = || place.results()["steps"]["progress_check"]["is_stall"] == true;
+    let text = place.expect(2, &format!("{} {SEARCH}", paxos(&place, &[NEEDS_ALL], "")));
+    assert!(is_stall(), "{text}");
+    assert!(place.schema("results").is_valid(&place.results()));
+    let steps = place.write("steps.json", &place.read("steps.json"));
+    let text = place.expect(2, "replay latest");
+    assert!(is_stall(), "{text}");
+    place.expect(0, &format!("{} --schedule {steps}", paxos(&place, &[], "")));
+    let declared = paxos(&place, &[NEEDS_ALL], "tolerated_failures = 0");
+    place.expect(0, &format!("{declared} --steps only --time-limit 8 --seed 1"));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let text = place.expect(2, &format!("{} {SEARCH}", paxos(&place, &[EXITS], "")));
+    assert!(place.results()["steps"]["exit"].is_object(), "{text}");
+    let steps = place.write("steps.json", &place.read("steps.json"));
+    let replay = |code, changes| {
+        place.expect(
+            code,
+            &format!("{} --schedule {steps}", paxos(&place, changes, "")),
+        )
+    };
+    assert!(replay(2, &[EXITS]).contains("exit status 7"));
+    replay(0, &[]);
+    replay(2, &[("PREPARE", "SOLICIT")]);
+    assert_eq!(place.results()["reason"]["code"], "steps-fit");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stall_is_a_finding_for_junit_shrink_and_campaigns_unless_evidence_is_relaxed() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let (test, junit) = (paxos(&place, &[NEEDS_ALL], ""), place.write("junit.xml", ""));
+    place.expect(2, &format!("{test} {SEARCH} --junit {junit}"));
+    let xml = std::fs::read_to_string(junit).unwrap();
+    assert!(xml.contains("<failure") && xml.contains("was silent"), "{xml}");
+    place.expect(0, "shrink latest --budget 5s");
+    let campaign = test.replacen("test", "campaign", 1);
+    let text = place.expect(
+        2,
+        &format!(
+            "{campaign} --runs 1 --unknown pass-weak --format json -- --steps only --fail-fast --no-shrink"
+        ),
+    );
+    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(document["findings"][0]["code"], "stall", "{text}");
+    place.expect(
+        0,
+        &format!("{test} --steps only --time-limit 3 --evidence relaxed"),
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let parses = "message = json.loads(datagram)\n";
+    let ignores = format!("{parses}        if message['sender'] == 3:\n            return\n");
+    let faults = [
+        ((parses, ignores.as_str()), "No write succeeded on"),
+        (
+            ("= json.load(file)", "= json.load(file); sys.exit('old state')"),
+            "could not restart in step",
+        ),
+    ];
+    for (change, headline) in faults {
+        let test = tutorial(
+            &place,
+            &changed(fixed_program(), &[change]),
+            &example("raft.toml"),
+        );
+        let text = place.expect_words(2, &format!("{test} {SEARCH}"));
+        assert!(text.contains(headline) && text.contains("step by step"), "{text}");
+        let steps = saved_steps(&place);
+        tutorial(&place, &fixed_program(), &example("raft.toml"));
+        place.expect(0, &format!("{test} {steps}"));
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_node_that_timed_faults_leave_down_is_named_with_or_without_a_stall() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    // No step sends SIGTERM.
+    let damage = "    node = Node()\n    import signal\n    \
+                  signal.signal(15, lambda *_: (open('state.json', 'w'), os._exit(0)))\n";
+    let changes = [("COUNT // 2 + 1", "COUNT"), ("    node = Node()\n", damage)];
+    let test = tutorial(&place, &changed(fixed_program(), &changes), &example("raft.toml"));
+    let options = "--nemesis partition,terminate --recovery-time 1s --no-shrink --rate 20 --seed 1";
+    let text = place.expect_words(2, &format!("{test} {options} --steps on --time-limit 24"));
+    assert!(text.contains("The stall, step by step"), "{text}");
+    assert!(text.contains("Under timed faults, terminate"), "{text}");
+    place.expect(2, &format!("{test} {options} --steps off --time-limit 12"));
+    let headline = place.results()["reason"]["sentence"].to_string();
+    assert!(
+        headline.contains("ended during the start") && headline.contains("JSONDecodeError"),
+        "{headline}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_hook_that_sleeps_causes_neither_a_leap_of_the_clocks_nor_endless_elections() {
+    require(&[NAMESPACES, PYTHON]);
+    let hook = "\n[[node.hook]]\non = 'ready'\ncommand = ['sleep', '4']\n";
+    // The nodes of the Paxos are silent during the hook, and the leader of the Raft sends heartbeats.
+    let checks_clock = [
+        (
+            "def main() -> None:\n",
+            "STARTED = time.monotonic()\ndef main() -> None:\n",
+        ),
+        (
+            "server.accept()\n",
+            "server.accept()\n        assert time.monotonic() - STARTED < 86400\n",
+        ),
+    ];
+    let checks_term = [(
+        "\"candidate in term\", self.term)",
+        "\"candidate\"); assert self.term < 15",
+    )];
+    for (name, program) in [
+        ("paxos", changed(example("paxos.py"), &checks_clock)),
+        ("raft", changed(fixed_program(), &checks_term)),
+    ] {
+        let place = Place::new();
+        place.write(&format!("{name}.py"), &program);
+        let descriptor = place.write("system.toml", &(example(&format!("{name}.toml")) + hook));
+        let steps = place.write("wait.json", r#"{"steps": [{"do": "wait", "node": "n1"}]}"#);
+        place.expect(0, &format!("test {descriptor} --schedule {steps}"));
+    }
+}

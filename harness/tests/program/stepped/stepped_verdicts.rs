@@ -1,0 +1,133 @@
+//! What a verdict says about its finding, about correct designs that look like one, and about what was not tested.
+
+use crate::place::Place;
+use crate::stepped::logs::{changed, example, fixed_program, tutorial};
+use test_support::{NAMESPACES, PYTHON, require};
+
+const ELECTION: &str = r#"{"do": "wait", "node": "n1"}, {"do": "deliver", "from": "n1", "to": "n2"}, {"do": "deliver", "from": "n2", "to": "n1"}"#;
+const CHECK: &str = r#"{"do": "serve", "nodes": ["n1", "n2"], "limit_ms": 3000}"#;
+const KILL: &str = r#"{"do": "crash", "node": "n2", "kind": "kill"}"#;
+const REFUSAL: &str = "if self.role != \"leader\":\n            respond";
+
+/// The command that tests the tutorial's Raft with these changes.
+fn raft(place: &Place, changes: &[(&str, &str)]) -> String {
+    require(&[NAMESPACES, PYTHON]);
+    tutorial(place, &changed(fixed_program(), changes), &example("raft.toml"))
+}
+
+/// The options that play these steps.
+fn play(place: &Place, steps: &[&str]) -> String {
+    let file = format!(r#"{{"starts_cold": true, "steps": [{}]}}"#, steps.join(", "));
+    format!(" --no-shrink --schedule {}", place.write("steps.json", &file))
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_valid_run_says_what_it_has_not_tested_in_the_summary_the_report_and_the_results() {
+    let place = Place::new();
+    let text = place.expect_words(
+        0,
+        &(raft(&place, &[])
+            + " --steps on --time-limit 8 --rate 20 --nemesis partition --evidence off --seed 1"),
+    );
+    let (results, report) = (place.results(), place.read("report.html"));
+    for line in [
+        "Not tested: restarts (no node may be killed; add `kill` to --nemesis)",
+        "use --node-count 5",
+    ] {
+        assert!(text.contains(line), "{text}");
+    }
+    assert!(report.contains("<td>comeback</td><td>not tested: it needs five nodes"));
+    assert_eq!(
+        results["protocol_rules"][10]["gap"]["reason"],
+        "it needs five nodes"
+    );
+    assert!(place.schema("results").is_valid(&results));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stuck_leader_that_a_jump_of_the_clocks_would_depose_is_a_stall_but_a_long_lease_is_not() {
+    let place = Place::new();
+    let checks_quorum = (
+        "if node.role == \"leader\":",
+        "if node.role == \"leader\" and time.monotonic() < node.deadline + 10:",
+    );
+    let notes_time = (
+        "self.role = \"leader\"",
+        "self.role, self.since = \"leader\", time.monotonic()",
+    );
+    let steps = play(&place, &[ELECTION, CHECK]);
+    let refuses_while = |condition: &str| {
+        let refusal = REFUSAL.replace(':', &format!(" or {condition}:"));
+        raft(&place, &[checks_quorum, notes_time, (REFUSAL, &refusal)]) + &steps
+    };
+    let text = place.expect(2, &(refuses_while("self.term == 1") + " --unknown pass-weak"));
+    assert!(
+        text.contains(" STALL  No write succeeded") && !text.contains("UNKNOWN  "),
+        "{text}"
+    );
+    assert_eq!(place.results()["verdict"], "unknown");
+    assert!(
+        place.expect(0, "list runs").contains("STALL") && place.read("report.html").contains("<title>STALL")
+    );
+    place.expect(0, &refuses_while("time.monotonic() < self.since + 25"));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_stall_after_a_restart_has_advice_for_replicas_that_recover_from_their_peers() {
+    let place = Place::new();
+    let test = raft(
+        &place,
+        &[("= json.load(file)", "= json.load(file); self.on_message = len")],
+    );
+    let text = place.expect_words(2, &(test + &play(&place, &[ELECTION, KILL, CHECK])));
+    assert!(text.contains("recover from its peers"), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn an_exit_is_a_crash_whatever_its_words_and_only_a_complaint_is_quoted() {
+    let place = Place::new();
+    let steps = play(&place, &[ELECTION, KILL]);
+    let locked = raft(
+        &place,
+        &[(
+            "= json.load(file)",
+            "= sys.exit('the directory is already in use')",
+        )],
+    ) + &steps;
+    let text = place.expect_words(2, &format!("{locked} --unknown pass-weak --test-count 2"));
+    assert!(
+        text.contains("CRASH n2 could not restart in step 4 (exit status 1): the directory is"),
+        "{text}"
+    );
+    place.expect(0, &format!("{locked} --unknown pass"));
+    let text = place.expect_words(
+        2,
+        &(raft(&place, &[("self.role = \"leader\"", "sys.exit(3)")]) + &steps),
+    );
+    assert!(
+        text.contains("CRASH n1 crashed in step 3 (exit status 3). ") && text.contains("exits on purpose"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn nodes_whose_health_check_waits_for_a_timer_are_stepped() {
+    let place = Place::new();
+    // The response takes longer than the pause between two probes.
+    let health = "if command == 'HEALTH':\n            sum(range(400000))\n            \
+                  return respond(client, 'READY' if self.term else 'STARTING')\n        "
+        .to_owned()
+        + REFUSAL;
+    let test = raft(&place, &[(REFUSAL, &health)]);
+    place.write(
+        "raft.toml",
+        &(example("raft.toml")
+            + "[node.ready]\nport = \"500{index}\"\nsend = \"HEALTH\\n\"\ncontains = \"READY\"\n"),
+    );
+    place.expect(0, &(test + &play(&place, &[CHECK])));
+}

@@ -1,0 +1,93 @@
+//! What the story of a stepped round shows, and what the terminal says around it.
+
+use crate::place::{GO_CACHE, Place, ROOT, err, out};
+use test_support::{GO, NAMESPACES};
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_shrunk_story_has_no_needless_crash_and_one_mark() {
+    test_support::require(&[NAMESPACES]);
+    let place = Place::new();
+    let steps = format!("{ROOT}/harness/tests/program/stepped/stories/needless-crash.json");
+    let test = format!("test --bug accept-below-promise --schedule {steps} --shrink-budget 3m --seed 11");
+    let output = place.run(&Vec::from_iter(test.split(' ')));
+    let (text, progress) = (out(&output), err(&output));
+    assert!(progress.contains("failure found, with 2"), "{progress}");
+    assert!(
+        text.contains("(18 steps,") && !text.contains("is killed"),
+        "{text}"
+    );
+    let marks: Vec<&str> = text.lines().filter(|line| line.contains("late:")).collect();
+    assert!(
+        matches!(marks[..], [mark] if mark.contains("late: after prepare ballot=(1,n5)")),
+        "{text}"
+    );
+    assert!(
+        text.contains(" again    harness test --bug accept-below-promise --schedule"),
+        "{text}"
+    );
+    assert!(!text.contains("--node-count"), "{text}");
+    assert!(
+        text.lines().rev().nth(1).unwrap().starts_with(" INVALID  Decree"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_step_file_of_the_wrong_form_is_not_taken_for_a_schedule_of_faults() {
+    let place = Place::new();
+    let steps = r#"[{"do": "read", "node": "n1"}]"#;
+    for (file, problem) in [
+        (steps.to_owned(), "a bare list"),
+        (format!(r#"{{"step": {steps}}}"#), "unknown field `step`"),
+        (
+            format!(r#"{{"version": "1", "steps": {steps}}}"#),
+            "has to be a number",
+        ),
+    ] {
+        let text = err(&place.run(&["test", "--schedule", &place.write("steps.json", &file)]));
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(
+            text.contains(problem) && text.contains("a file of steps looks like"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
+fn gob_is_decoded_on_connections_from_before_the_round_and_to_the_sender_itself() {
+    test_support::require(&[NAMESPACES, GO]);
+    let place = Place::new();
+    let node = place.store().with_file_name("node");
+    let (node, source) = (
+        node.display(),
+        format!("{ROOT}/harness/tests/program/stepped/stories/rpc.go"),
+    );
+    let build = place
+        .shell(&format!("GOCACHE={GO_CACHE} go build -o {node} {source}"))
+        .output()
+        .unwrap();
+    assert!(build.status.success(), "{}", err(&build));
+    let descriptor = format!(
+        r#"
+        name = "rpc"
+        description = "net/rpc"
+        nodes = 3
+        node = {{ command = ["{node}", "{{index}}"], localhost = true, ports = ["600{{index}}"] }}
+        workload.decree = {{ propose.stdin = "{{value}}\n", read.log = 'decided (\d+)' }}
+        "#
+    );
+    let system = place.write("system.toml", &descriptor);
+    let text = place.expect(
+        1,
+        &format!("test {system} --steps only --time-limit 3m --no-shrink"),
+    );
+    for words in [
+        "sends Acceptor.Accept Ballot=4242 Value=",
+        "replies Acceptor.Accept reply Refused=false",
+        "to itself: Acceptor.Accept Ballot=4242",
+    ] {
+        assert!(text.contains(words), "{words}: {text}");
+    }
+}

@@ -1,0 +1,12 @@
+//! The `player` carries out `moves`, with the help of the other modules. The player knows no plan and draws nothing, so
+//! a round can be played again with fewer moves.
+
+mod blocking;
+mod delivery;
+mod election;
+mod moves;
+mod player;
+mod polling;
+
+pub(super) use moves::{Election, Move, PlayedMove, Talk, Until};
+pub(super) use player::{Player, Standing};

@@ -1,0 +1,144 @@
+//! The moves of a round, as plain data. A move names nodes and a goal, and takes as many steps as the system needs.
+//!
+//! A message is *fresh* if it belongs to the current reign or campaign of a node. All other held messages are *old*.
+
+use serde::{Deserialize, Serialize};
+
+use crate::search::log::recognise::{Method, Sign};
+use crate::trace::{Crash, Operation, Request};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Move {
+    Elect(Election),
+    /// The election timer of a node fires. Its messages stay held, for [`Method::Held`].
+    Campaign(usize),
+    /// The heartbeat timer of a leader fires.
+    Heartbeat(usize),
+    /// The timers of a node run for at most this many milliseconds.
+    Wait(usize, u64),
+    Call(usize, Operation),
+    /// The first of these nodes gets `count` writes, to the keys from `key` on.
+    Fill {
+        nodes: Vec<usize>,
+        key: u64,
+        count: usize,
+        per_key: usize,
+    },
+    Operate(usize, Request),
+    Talk(Talk),
+    /// A peer gets the fresh messages of a leader, and its responses stay held.
+    Withhold {
+        leader: usize,
+        peer: usize,
+    },
+    /// One fresh message of a link arrives, and perhaps its responses. An `age` of 0 selects the newest message.
+    Exchange {
+        from: usize,
+        to: usize,
+        age: usize,
+        responds: bool,
+    },
+    /// All held messages become old.
+    AbandonAll,
+    /// The held messages of a leader become old.
+    Abandon(usize),
+    /// A node gets its latest held responses, whether they are old or fresh.
+    LateResponses(usize),
+    /// A node gets the latest of its other held messages.
+    LateRequests(usize),
+    /// The TCP connections between these nodes are reset if they hold several messages.
+    Disconnect(Vec<usize>),
+    Crash(usize, Crash),
+    /// From now on, datagrams arrive twice, or only once.
+    Duplicates(bool),
+    /// A node gets one of its held messages, which `choice` selects.
+    Stray {
+        node: usize,
+        choice: u16,
+    },
+    /// The latest leader gets a read. With `informs`, all nodes first hear from that leader.
+    Probe {
+        read: Operation,
+        informs: bool,
+    },
+    /// All held messages arrive.
+    Flush,
+    /// A progress check of these nodes, with its first span in milliseconds and its first write.
+    Serve(Vec<usize>, u64, Operation),
+}
+
+/// A move, with the index of its first step.
+pub(crate) type PlayedMove = (usize, Move);
+
+/// A group of nodes tries to elect its first member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Election {
+    pub(crate) group: Vec<usize>,
+    /// One method for each attempt.
+    pub(crate) methods: Vec<Method>,
+    pub(crate) sign: Sign,
+    /// The members that accept writes from clients.
+    pub(crate) servers: Vec<usize>,
+    /// Whether the candidate gets old responses while it collects its votes.
+    pub(crate) has_old_votes: bool,
+    /// A node outside the group that is asked for its vote. Its response stays held.
+    pub(crate) bystander: Option<usize>,
+}
+
+/// A leader exchanges fresh messages with one peer after another.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Talk {
+    pub(crate) leader: usize,
+    pub(crate) peers: Vec<usize>,
+    pub(crate) until: Until,
+    /// Whether a peer gets the newest request first.
+    pub(crate) is_reversed: bool,
+    /// Whether the first peer loses power at its first request.
+    pub(crate) cuts_power: bool,
+    /// Whether the timers of the peers fire too, and all messages among these nodes arrive.
+    pub(crate) is_open: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Until {
+    /// No fresh message is left.
+    Silence,
+    /// This many steps have passed, or no fresh message is left.
+    Steps(usize),
+    /// The leader has got one response.
+    FirstResponse,
+    /// The next request is of a type that no node has got before, as a snapshot is.
+    NewRequest,
+    /// A peer has addressed a third node, as a candidate does.
+    Campaign,
+    /// Any call has succeeded, or no fresh message is left.
+    FirstSuccess,
+    /// The calls of this reign have ended. The leader's timers fire if that needs them.
+    Responses,
+}
+
+impl Election {
+    pub(crate) fn new(group: Vec<usize>, methods: Vec<Method>, sign: Sign) -> Election {
+        Election {
+            servers: group.clone(),
+            group,
+            methods,
+            sign,
+            has_old_votes: false,
+            bystander: None,
+        }
+    }
+}
+
+impl Talk {
+    pub(crate) fn new(leader: usize, peers: &[usize], until: Until) -> Talk {
+        Talk {
+            leader,
+            peers: peers.to_vec(),
+            until,
+            is_reversed: false,
+            cuts_power: false,
+            is_open: false,
+        }
+    }
+}

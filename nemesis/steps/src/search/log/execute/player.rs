@@ -1,0 +1,225 @@
+//! Carries out moves, and records them.
+
+use super::moves::{Move, PlayedMove, Talk, Until};
+use crate::fill::fill;
+use crate::progress::{self, Rigour, Service};
+use crate::search::log::recognise::{Pace, Victory};
+use crate::search::{End, Played};
+use crate::stepper::Stepper;
+use crate::trace::{Action, Operation, Trace};
+
+/// The most steps that a player performs.
+const STEPS_MAX: usize = 900;
+
+pub(crate) struct Player<'a> {
+    stepper: &'a mut dyn Stepper,
+    /// For each node, the first step whose messages are fresh.
+    pub(crate) began: Vec<usize>,
+    pub(crate) standings: Vec<Standing>,
+    pub(crate) duplicates: bool,
+    pub(crate) pace: Pace,
+    /// The number of steps after which the round is over.
+    pub(crate) steps_max: usize,
+    pub(crate) rigour: Rigour,
+    moves: Vec<PlayedMove>,
+    /// The latest leader, and the nodes with which it has won.
+    latest_leader: Option<(usize, Vec<usize>)>,
+}
+
+/// What a node probably believes about the leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    WithoutLeader,
+    /// The node has heard a leader since it last timed out. It may refuse to vote.
+    Following,
+    Leading,
+}
+
+impl<'a> Player<'a> {
+    pub(crate) fn new(stepper: &'a mut dyn Stepper, pace: Pace) -> Player<'a> {
+        let trace = stepper.trace();
+        Player {
+            began: vec![0; trace.nodes.len()],
+            standings: vec![Standing::WithoutLeader; trace.nodes.len()],
+            duplicates: false,
+            pace,
+            steps_max: trace.steps.len() + STEPS_MAX,
+            rigour: Rigour::Confirmed,
+            moves: Vec::new(),
+            latest_leader: None,
+            stepper,
+        }
+    }
+
+    pub(crate) fn trace(&self) -> &Trace {
+        self.stepper.trace()
+    }
+
+    /// The index of the next step.
+    pub(crate) fn now(&self) -> usize {
+        self.trace().steps.len()
+    }
+
+    pub(crate) fn into_moves(self) -> Vec<PlayedMove> {
+        self.moves
+    }
+
+    /// Carries out a move. Returns the result of an election.
+    pub(crate) fn play(&mut self, next: Move) -> Played<Option<Victory>> {
+        self.moves.push((self.now(), next.clone()));
+        match next {
+            Move::Elect(election) => {
+                let victory = self.elect(&election)?;
+                if let Some(victory) = victory {
+                    self.latest_leader = Some((victory.leader, election.group));
+                }
+                return Ok(victory);
+            }
+            Move::Probe { read, informs } => self.probe(&read, informs)?,
+            Move::Campaign(node) => self.time_out(node)?,
+            Move::Heartbeat(node) => {
+                self.unblock(&[node])?;
+                self.wait(node, self.pace.heartbeat_limit_ms())?;
+            }
+            Move::Wait(node, limit_ms) => self.wait(node, limit_ms)?,
+            Move::Call(node, operation) => self.call(node, &operation)?,
+            Move::Fill {
+                nodes,
+                key,
+                count,
+                per_key,
+            } => {
+                self.check()?;
+                fill(self.stepper, &nodes, key, count, per_key)?;
+                for &peer in &nodes[1..] {
+                    self.standings[peer] = Standing::Following;
+                }
+            }
+            Move::Operate(node, request) => {
+                self.check()?;
+                self.stepper.operate(node, &request)?;
+                self.let_poll(node)?;
+            }
+            Move::Talk(talk) => self.talk(&talk)?,
+            Move::Withhold { leader, peer } => self.withhold(leader, peer)?,
+            Move::Exchange {
+                from,
+                to,
+                age,
+                responds,
+            } => self.exchange(from, to, age, responds)?,
+            Move::AbandonAll => self.began = vec![self.now(); self.began.len()],
+            Move::Abandon(leader) => self.began[leader] = self.now(),
+            Move::LateResponses(node) => self.deliver_late(node, true, usize::MAX)?,
+            Move::LateRequests(node) => self.deliver_late(node, false, usize::MAX)?,
+            Move::Disconnect(nodes) => self.disconnect(&nodes)?,
+            Move::Crash(node, kind) => {
+                self.standings[node] = Standing::WithoutLeader;
+                self.step(Action::Crash { node, kind })?;
+            }
+            Move::Duplicates(duplicates) => self.duplicates = duplicates,
+            Move::Stray { node, choice } => self.deliver_stray(node, choice)?,
+            Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
+            Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),
+        }
+        Ok(None)
+    }
+
+    fn probe(&mut self, read: &Operation, informs: bool) -> Played {
+        let Some((leader, mut voters)) = self.latest_leader.clone() else {
+            return Ok(());
+        };
+        voters.retain(|&node| node != leader);
+        if informs {
+            let peers = Vec::from_iter((0..self.began.len()).filter(|&node| node != leader));
+            self.talk(&Talk::new(leader, &peers, Until::Silence))?;
+            self.wait(leader, self.pace.heartbeat_limit_ms())?;
+            self.talk(&Talk::new(leader, &peers, Until::Silence))?;
+        }
+        if self.stepper.options().readers.contains(&leader) {
+            self.call(leader, read)?;
+        }
+        self.talk(&Talk::new(leader, &voters, Until::Responses))
+    }
+
+    /// Carries out a [`Move::Serve`].
+    pub(crate) fn serve(&mut self, nodes: Vec<usize>, span_ms: u64, write: Operation) -> Played<Service> {
+        self.moves
+            .push((self.now(), Move::Serve(nodes.clone(), span_ms, write.clone())));
+        self.check_progress(&nodes, span_ms, write)
+    }
+
+    fn check_progress(&mut self, nodes: &[usize], span_ms: u64, write: Operation) -> Played<Service> {
+        self.check()?;
+        let service = progress::check(self.stepper, nodes, span_ms, Some(write), self.rigour)?;
+        if let Service::Prompt(server) = service {
+            self.began[server] = self.now();
+            self.latest_leader = Some((server, nodes.to_vec()));
+        }
+        Ok(service)
+    }
+
+    pub(crate) fn stepper(&self) -> &dyn Stepper {
+        self.stepper
+    }
+
+    pub(crate) fn step(&mut self, action: Action) -> Played {
+        self.check()?;
+        self.stepper.perform(action)?;
+        self.check()?;
+        match action {
+            Action::Deliver { message } => self.let_react(message),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn call(&mut self, node: usize, operation: &Operation) -> Played {
+        self.check()?;
+        self.stepper.call(node, operation)?;
+        self.check()?;
+        self.let_accept_call(node)
+    }
+
+    pub(crate) fn last_elapsed_ms(&self) -> u64 {
+        self.trace().steps.last().map_or(0, |step| step.elapsed_ms)
+    }
+
+    /// Whether a message was sent or a call ended in the last step.
+    pub(crate) fn has_output(&self) -> bool {
+        let (trace, step) = (self.trace(), self.now() - 1);
+        let actor = trace.actor(step);
+        let mut sent = trace
+            .messages
+            .iter()
+            .rev()
+            .take_while(|message| message.sent == step);
+        // Messages from the start of the nodes count as sent in the first step.
+        sent.any(|message| Some(message.from) == actor)
+            || trace.calls.iter().any(|call| call.ended == Some(step))
+            || trace.operator_calls.iter().any(|call| call.ended == Some(step))
+    }
+
+    pub(crate) fn wait(&mut self, node: usize, limit_ms: u64) -> Played {
+        self.step(Action::Wait { node, limit_ms })
+    }
+
+    fn check(&self) -> Played {
+        if self.trace().has_finding() || self.now() >= self.steps_max {
+            Err(End::Over)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Whether the last call has ended in its first step, without success.
+    pub(crate) fn is_refused(&self) -> bool {
+        let trace = self.trace();
+        let last = trace.calls.last();
+        last.is_some_and(|call| {
+            !call.is_ok()
+                && call
+                    .ended
+                    .is_some_and(|end| trace.input_step(end) == call.started)
+        })
+    }
+}

@@ -1,0 +1,45 @@
+//! The ways in which an election can begin and end.
+
+use serde::{Deserialize, Serialize};
+
+use crate::trace::Operation;
+
+/// How an attempt to elect a candidate begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Method {
+    /// The candidate has timed out before.
+    Held,
+    /// The candidate times out.
+    Timeout,
+    /// The candidate times out twice, to get ahead of voters that have timed out too.
+    TwoTimeouts,
+    /// The voters first wait for this many milliseconds, or else until they time out, so that they give up their leader.
+    VotersFirst(Option<u64>),
+    /// All members time out in turn, and all their messages arrive. Any member may win.
+    Open,
+}
+
+/// How the search can tell that a candidate has won.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Sign {
+    /// Responses have made the candidate broadcast this often: once, or twice with pre-vote. The new leader has then
+    /// replicated nothing.
+    Broadcasts(usize),
+    /// After the votes, the candidate sends again sooner than it could time out. Its timer first fires `timeouts`
+    /// times, because some programs count their votes only then.
+    Heartbeat { timeouts: usize },
+    /// The candidate completes this write.
+    Completes(Operation),
+}
+
+/// The result of an election.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Victory {
+    pub(crate) leader: usize,
+    /// The index of the attempt that succeeded.
+    pub(crate) attempt: usize,
+    /// How often responses had made the leader broadcast when it accepted a write. 0 if its victory caused no broadcast.
+    pub(crate) broadcasts: usize,
+    /// Whether an earlier attempt has won only its pre-vote. The last attempt may then have skipped the pre-vote.
+    pub(crate) follows_split_vote: bool,
+}

@@ -1,0 +1,200 @@
+//! What the search has learned about the elections of a system.
+
+use std::collections::HashMap;
+use std::mem::discriminant;
+
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use serde::{Deserialize, Serialize};
+
+use super::elections::{Method, Sign, Victory};
+use super::pace::Pace;
+use crate::search::merge::{Merge, merge_fields};
+use crate::trace::{Action, Trace};
+
+/// The number of observations from which the search draws a conclusion.
+const SAMPLES_MIN: usize = 3;
+/// The most rounds that look for a sign of victory.
+const SIGN_TRIALS_MAX: usize = 3;
+/// The further attempts of each election, in a system whose elections also fail by chance.
+const EXTRA_ATTEMPTS: usize = 5;
+const BROADCASTS_WITH_PRE_VOTE: usize = 2;
+
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
+pub(crate) struct Profile {
+    pub(crate) nodes: usize,
+    /// Whether every node completes writes without a timer, as in a quorum register or with one Paxos for each key.
+    pub(crate) is_leaderless: bool,
+    /// The number of walks so far.
+    pub(crate) walks: usize,
+    /// The elections of surveys in which the voters had a leader.
+    victories: Vec<Victory>,
+    /// For a system whose victories cause no broadcast: the sign that has worked, and the number of trials.
+    heartbeat: Option<Sign>,
+    sign_trials: usize,
+    /// For each plan and choice, how much less often the choice was drawn than its probability says.
+    pub(crate) owed: HashMap<String, HashMap<String, f64>>,
+    /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
+    pub(crate) has_had_long_fill: bool,
+    pub(crate) has_early_snapshots: bool,
+    /// Whether an election has failed that nothing should have prevented.
+    pub(crate) has_unreliable_elections: bool,
+    /// How many calls at a follower were not refused, and how many were.
+    calls_at_followers: [usize; 2],
+    /// How many changes of leader failed after the reset of a connection, and how many succeeded.
+    changes_after_resets: [usize; 2],
+}
+
+impl Profile {
+    /// The attempts of a survey, from the cheapest method to the most general.
+    pub(crate) fn all_methods(loyalty_ms: u64) -> Vec<Method> {
+        let simple = [Method::Timeout, Method::Timeout, Method::TwoTimeouts];
+        let loyal = [Method::VotersFirst(Some(loyalty_ms)); 2];
+        [
+            &simple[..],
+            &loyal,
+            &[Method::VotersFirst(None); 2],
+            &[Method::Open; 6],
+        ]
+        .concat()
+    }
+
+    /// Whether enough elections have been watched to aim the next.
+    pub(crate) fn is_known(&self) -> bool {
+        let agree =
+            matches!(self.victories[..], [a, b] if (a.attempt, a.broadcasts) == (b.attempt, b.broadcasts));
+        agree || self.victories.len() >= SAMPLES_MIN
+    }
+
+    fn median(&self, number: fn(&Victory) -> usize) -> Option<usize> {
+        let mut numbers = Vec::from_iter(self.victories.iter().map(number));
+        numbers.sort_unstable();
+        numbers
+            .get(numbers.len() / 2)
+            .copied()
+            .filter(|_| self.is_known())
+    }
+
+    /// The method that usually wins, and the number of attempts with it.
+    fn usual_method(&self) -> Option<(Method, usize)> {
+        let attempt = self.median(|victory| victory.attempt)?;
+        let methods = Profile::all_methods(0);
+        let method = methods[attempt];
+        let attempts = methods[..=attempt]
+            .iter()
+            .filter(|&other| discriminant(other) == discriminant(&method));
+        Some((method, attempts.count()))
+    }
+
+    /// How often a candidate broadcasts until it leads. `None` if only a write shows a victory.
+    pub(crate) fn broadcasts(&self) -> Option<usize> {
+        self.median(|victory| victory.broadcasts)
+            .filter(|&count| count > 0 && !self.is_open())
+            .or(self.heartbeat.as_ref().map(|_| 1))
+    }
+
+    /// The sign that a candidate has broadcast this often.
+    pub(crate) fn sign(&self, broadcasts: usize) -> Sign {
+        self.heartbeat
+            .clone()
+            .filter(|_| broadcasts > 0)
+            .unwrap_or(Sign::Broadcasts(broadcasts))
+    }
+
+    /// The next sign to try, if so far only a write shows a victory.
+    pub(crate) fn untried_sign(&self) -> Option<Sign> {
+        let is_due = self.is_known() && !self.is_leaderless && !self.is_open() && self.broadcasts().is_none();
+        (is_due && self.sign_trials < SIGN_TRIALS_MAX).then_some(Sign::Heartbeat {
+            timeouts: self.sign_trials % 2,
+        })
+    }
+
+    pub(crate) fn record_sign_trial(&mut self, working: Option<Sign>) {
+        (self.heartbeat, self.sign_trials) = (working, self.sign_trials + 1);
+    }
+
+    /// Whether an election needs the timers and messages of all members.
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self.usual_method(), Some((Method::Open, _)))
+    }
+
+    /// Whether a voter refuses to vote until its own timers have told it that its leader is gone.
+    pub(crate) fn has_loyal_voters(&self) -> bool {
+        matches!(
+            self.usual_method(),
+            Some((Method::VotersFirst(_) | Method::Open, _))
+        )
+    }
+
+    pub(crate) fn followers_refuse(&self) -> bool {
+        let [accepted, refused] = self.calls_at_followers;
+        refused >= SAMPLES_MIN + 4 * accepted
+    }
+
+    /// The share of the rounds that reset connections. Some programs reconnect only after their timers.
+    pub(crate) fn reset_share(&self) -> f64 {
+        let [failures, successes] = self.changes_after_resets;
+        if failures >= SAMPLES_MIN + successes / 2 {
+            0.1
+        } else {
+            0.75
+        }
+    }
+
+    /// The methods of the attempts of an election. A candidate with an old term needs one attempt to learn that.
+    pub(crate) fn methods(&self, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Method> {
+        let mut methods = match self.usual_method().unwrap_or((Method::Timeout, 1)) {
+            (Method::Open, attempts) => vec![Method::Open; attempts + 2],
+            (Method::VotersFirst(_), 2..) => vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3],
+            (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
+                vec![Method::VotersFirst(Some(pace.loyalty_ms())), Method::Timeout]
+            }
+            (Method::Timeout, 1) => vec![Method::Timeout, Method::TwoTimeouts],
+            _ => vec![Method::Timeout, Method::Timeout, Method::TwoTimeouts],
+        };
+        if self.has_unreliable_elections {
+            methods.extend([Method::Timeout; EXTRA_ATTEMPTS]);
+        }
+        methods
+    }
+
+    /// Learns from an election of a survey. Only the first election of a round is easier than others.
+    pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool) {
+        if victory.follows_split_vote {
+            victory.broadcasts = victory.broadcasts.max(BROADCASTS_WITH_PRE_VOTE);
+        }
+        self.victories.extend(had_leader.then_some(victory));
+    }
+
+    /// Notes whether a follower has refused a call, and returns that.
+    pub(crate) fn record_call_at_follower(&mut self, is_refused: bool) -> bool {
+        self.calls_at_followers[usize::from(is_refused)] += 1;
+        is_refused
+    }
+
+    /// Learns from the attempt to change the leader that began in the step `start`.
+    pub(crate) fn record_change(&mut self, trace: &Trace, start: usize, has_succeeded: bool) {
+        if trace.steps[start..]
+            .iter()
+            .any(|step| matches!(step.action, Action::Drop { .. }))
+        {
+            self.changes_after_resets[usize::from(has_succeeded)] += 1;
+        }
+    }
+}
+
+/// Surveys and trials of signs are played alone, so their results need no merging.
+impl Merge for Profile {
+    fn merge(&mut self, before: &Profile, after: &Profile) {
+        merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections);
+        merge_fields!(self, before, after: calls_at_followers, changes_after_resets, walks);
+        for (plan, choices) in &after.owed {
+            let own = self.owed.entry(plan.clone()).or_default();
+            for (choice, owed) in choices {
+                let known = before.owed.get(plan).and_then(|known| known.get(choice));
+                *own.entry(choice.clone()).or_default() += owed - known.unwrap_or(&0.0);
+            }
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The end of a round: one bare majority after another has to complete a write, and is asked for earlier writes.
+//!
+//! The leader's majorities come first, because an election can cure a follower that never catches up. The last
+//! majority lacks the leader, so that a follower with a wrong state takes over.
+
+use super::{Round, others};
+use crate::progress::Service;
+use crate::search::log::execute::{Move, Until};
+use crate::search::{End, Played};
+use crate::stepper::Quorums;
+
+/// The first span of a check lasts for this many election timeouts.
+const TIMEOUTS_PER_SPAN: u64 = 8;
+/// The most keys that are read through a new leader.
+const READS_MAX: usize = 3;
+/// The time in which the nodes of a new cluster may join each other, in heartbeats.
+const FORMING_HEARTBEATS: usize = 2;
+
+impl Round<'_> {
+    /// Each majority has to complete this many writes, one after another.
+    pub(crate) fn check_majorities(&mut self, writes: usize) -> Played {
+        let Some(quorums) = self.options.quorums.as_ref() else {
+            return Ok(());
+        };
+        let span_ms = self.span_ms(quorums);
+        let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
+        nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
+        if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {
+            if !quorums.must_serve(&nodes, self.player.stepper()) {
+                return Ok(());
+            }
+            // The cluster may need all nodes to form.
+            self.make(Move::Flush)?;
+            let leader = self.serve_within(&nodes, span_ms)?;
+            for _ in 0..FORMING_HEARTBEATS {
+                self.update_all(leader, &others(&nodes, leader))?;
+            }
+        }
+        let (first, rest) = nodes.split_at(1);
+        let reversed = Vec::from_iter(rest.iter().rev().copied());
+        let mut orders = vec![nodes.clone(), [first, &reversed].concat(), [rest, first].concat()];
+        // The leader's majorities repair the differences that an election may stumble over.
+        if self.chance(0.35) {
+            orders.rotate_right(1);
+        }
+        let mut checked: Vec<Vec<usize>> = Vec::new();
+        for order in orders {
+            let is_new = |members: &Vec<usize>| {
+                !checked
+                    .iter()
+                    .any(|other| members.iter().all(|node| other.contains(node)))
+            };
+            if let Some(members) = quorums.majority(&order, self.player.stepper()).filter(is_new) {
+                let start = self.player.now();
+                let server = self.serve_within(&members, span_ms)?;
+                for _ in 1..writes {
+                    self.serve_within(&[vec![server], others(&members, server)].concat(), span_ms)?;
+                }
+                if self.ledger.leader() != Some(server) {
+                    self.ledger.reigns.push((start, server));
+                    self.read_through(server, &members)?;
+                }
+                checked.push(members);
+            }
+        }
+        self.check_with_removed_nodes()
+    }
+
+    /// Checks all nodes together if some may have been removed. A removed node that still runs must not block the members.
+    pub(crate) fn check_with_removed_nodes(&mut self) -> Played {
+        let trace = self.player.trace();
+        let nodes = Vec::from_iter(0..trace.nodes.len());
+        if let Some(quorums) = &self.options.quorums
+            && nodes.iter().any(|&node| trace.may_be_no_member(node))
+            && quorums.must_serve(&nodes, self.player.stepper())
+        {
+            self.serve_within(&nodes, self.span_ms(quorums))?;
+        }
+        Ok(())
+    }
+
+    fn span_ms(&self, quorums: &Quorums) -> u64 {
+        quorums
+            .span_ms(TIMEOUTS_PER_SPAN * self.player.pace.election_ms().max(self.player.pace.response_ms()))
+    }
+
+    /// Checks the majority that prefers the first of `nodes`, in a cluster that has formed.
+    pub(crate) fn check_majority(&mut self, nodes: &[usize]) -> Played {
+        if let Some(quorums) = &self.options.quorums
+            && let Some(members) = quorums.majority(nodes, self.player.stepper())
+        {
+            self.serve_within(&members, self.span_ms(quorums))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the node that has completed a write. Any other result ends the round.
+    fn serve_within(&mut self, nodes: &[usize], span_ms: u64) -> Played<usize> {
+        let start = self.player.now();
+        let service = self.player.serve(
+            nodes.to_vec(),
+            span_ms,
+            self.ledger.new_write(self.player.trace()),
+        );
+        if matches!(service, Err(End::Stopped)) && self.player.now() > start {
+            self.majorities.record(Service::Undecided, 0);
+        }
+        let service = service?;
+        self.majorities.record(service, self.player.now() - start);
+        match service {
+            Service::Prompt(node) => Ok(node),
+            _ => Err(End::Over),
+        }
+    }
+
+    fn read_through(&mut self, server: usize, members: &[usize]) -> Played {
+        let mut keys = self.ledger.promised_since(self.player.trace(), 0);
+        // The first key has just been written here.
+        keys.drain(..keys.len().min(1));
+        let stride = keys.len().div_ceil(READS_MAX).max(1);
+        for &key in keys.iter().rev().step_by(stride) {
+            self.read(server, key)?;
+        }
+        self.make(Move::Talk(self.new_talk(
+            server,
+            &others(members, server),
+            Until::Responses,
+        )))
+    }
+}

@@ -1,0 +1,123 @@
+//! Plays a round with its theme: a survey, a trial of a sign, a plan, or only progress checks.
+
+use super::agenda::Theme;
+use super::execute::{Election, Move, Until};
+use super::plans::Plan;
+use super::recognise::{Method, Profile, Sign};
+use super::round::{Faults, Round, others};
+use crate::search::{End, Played};
+use crate::trace::Call;
+
+/// The number of elections in a round that only watches them.
+const SURVEY_ELECTIONS: usize = 4;
+
+pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
+    let played = match theme {
+        Theme::Plan(plan) => play_plan(round, plan),
+        Theme::Survey {
+            checks_progress: true,
+        } => survey(round),
+        Theme::Survey {
+            checks_progress: false,
+        } => return survey(round),
+        Theme::Service { writes } => return round.check_majorities(writes),
+        Theme::SignTrial(sign) => return try_sign(round, sign),
+    };
+    match played {
+        // Nodes that are stuck may use up the steps of the round.
+        Err(End::Over) if !round.player.trace().has_finding() => round.player.steps_max *= 2,
+        played => played?,
+    }
+    round.faults.operator = false;
+    if round.needs_checks || round.majorities.are_due() {
+        round.check_majorities(1)
+    } else {
+        Ok(())
+    }
+}
+
+fn play_plan(round: &mut Round<'_>, plan: &Plan) -> Played {
+    round.plan = plan.name;
+    round.faults = Faults {
+        late_messages: round.chance(0.5),
+        crashes: round.options.may_crash() && round.chance(0.5),
+        duplicates: round.options.may_duplicate && round.chance(0.25),
+        resets: round.options.may_reset && round.chance(round.profile.reset_share()),
+        long_logs: round.chance(0.3),
+        operator: !(round.options.requests.is_empty() && round.options.removable.is_empty())
+            && round.chance(0.3),
+        retries: round.options.may_retry && round.chance(0.5),
+    };
+    let played = (plan.play)(round);
+    round.plan_end = round.player.now();
+    played?;
+    if round.needs_checks {
+        return Ok(());
+    }
+    let reigns = usize::from(round.chance(0.15));
+    round.play_reigns(reigns)
+}
+
+/// Hands the lead from node to node while all nodes are up to date, to learn how the system elects.
+fn survey(round: &mut Round<'_>) -> Played {
+    for _ in 0..SURVEY_ELECTIONS {
+        let mut nodes = round.shuffled_nodes();
+        nodes.sort_by_key(|&node| Some(node) == round.ledger.leader());
+        let group = &nodes[..round.majority()];
+        let had_leader = round.ledger.leader().is_some();
+        let (methods, start) = (
+            Profile::all_methods(round.player.pace.loyalty_ms()),
+            round.player.now(),
+        );
+        let Some(victory) = round
+            .player
+            .play(Move::Elect(round.election(group, methods, None)))?
+        else {
+            break;
+        };
+        round.profile.record(victory, had_leader);
+
+        round.ledger.reigns.push((start, victory.leader));
+        let peers = others(&nodes, victory.leader);
+        round.audit(victory.leader, &others(group, victory.leader), 3)?;
+        if round.profile.is_known() {
+            round.profile.is_leaderless = serves_everywhere(round, victory.leader)?;
+            break;
+        }
+        round.update_all(victory.leader, &peers)?;
+    }
+    Ok(())
+}
+
+/// Whether one node after another completes a write without any timer, and without the node that has just done so.
+fn serves_everywhere(round: &mut Round<'_>, mut last: usize) -> Played<bool> {
+    let nodes = Vec::from_iter(0..round.profile.nodes);
+    // These systems have shown their elections.
+    if round.profile.broadcasts().is_some() || round.profile.has_loyal_voters() {
+        return Ok(false);
+    }
+    for node in [others(&round.options.proposers, last), vec![last]].concat() {
+        round.make(Move::Abandon(node))?;
+        round.make(Move::Call(node, round.ledger.new_write(round.player.trace())))?;
+        round.talk(node, &others(&others(&nodes, node), last), Until::FirstSuccess)?;
+        if !round.player.trace().calls.last().is_some_and(Call::is_ok) {
+            return Ok(false);
+        }
+        last = node;
+    }
+    Ok(round.options.proposers.len() > 1)
+}
+
+/// Finds out whether a sign shows the victory in the first election, which nothing disturbs.
+fn try_sign(round: &mut Round<'_>, sign: Sign) -> Played {
+    let mut group = round.shuffled_nodes();
+    group.truncate(round.majority());
+    let leader = round.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?;
+    if let Some(leader) = leader {
+        round.write(leader)?;
+        round.talk(leader, &group[1..], Until::Responses)?;
+    }
+    let has_served = round.player.trace().calls.iter().any(Call::is_ok);
+    round.profile.record_sign_trial(has_served.then_some(sign));
+    Ok(())
+}

@@ -1,0 +1,45 @@
+//! Combines what rounds on several clusters have learned. Each such round works on a copy of the search.
+
+/// Knowledge that can adopt the changes of a copy.
+pub(super) trait Merge {
+    /// Applies the change from `before` to `after`. Other copies may have changed `self` since `before`.
+    fn merge(&mut self, before: &Self, after: &Self);
+}
+
+/// A counter.
+impl Merge for usize {
+    fn merge(&mut self, before: &usize, after: &usize) {
+        *self += after.saturating_sub(*before);
+    }
+}
+
+impl Merge for bool {
+    fn merge(&mut self, before: &bool, after: &bool) {
+        if after != before {
+            *self = *after;
+        }
+    }
+}
+
+impl<T: Merge, const COUNT: usize> Merge for [T; COUNT] {
+    fn merge(&mut self, before: &Self, after: &Self) {
+        for (index, own) in self.iter_mut().enumerate() {
+            own.merge(&before[index], &after[index]);
+        }
+    }
+}
+
+/// A list that grows at its end.
+impl<T: Clone> Merge for Vec<T> {
+    fn merge(&mut self, before: &Self, after: &Self) {
+        self.extend(after.iter().skip(before.len()).cloned());
+    }
+}
+
+/// Merges the named fields of a struct.
+macro_rules! merge_fields {
+    ($own:ident, $before:ident, $after:ident: $($field:ident),+) => {
+        $($own.$field.merge(&$before.$field, &$after.$field);)+
+    };
+}
+pub(super) use merge_fields;

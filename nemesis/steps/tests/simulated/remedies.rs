@@ -1,0 +1,94 @@
+//! Steering by trial: the plans are reached in ordinary designs whose moves need help.
+
+use steps::{Options, Search, SearchReport};
+
+use crate::cluster::Cluster;
+use crate::parallel::sent;
+use crate::style::{Bug, Habit, Style};
+use crate::{find, style};
+
+fn assert_all_reached(report: &SearchReport) {
+    assert!(
+        report.plans_missed.is_empty() && report.plans_not_played.is_empty(),
+        "{report:?}"
+    );
+}
+
+fn assert_steered(style: Style) {
+    for seed in 1..=2 {
+        let mut cluster = Cluster::new(style, None, seed);
+        let mut search = Search::new(cluster.search_options(false), seed);
+        // These rounds suffice only if the later plans inherit a remedy.
+        (0..19).for_each(|_| search.run_round(&mut cluster).unwrap());
+        assert_all_reached(&search.report());
+        for bug in [Bug::AcceptKeepsPromise, Bug::PromiseBelowPromise] {
+            assert!(find(style, bug, seed, 19).is_some(), "{bug:?}, seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn nodes_with_one_queue_for_each_peer_are_steered() {
+    assert_steered(style("peers-queues"));
+}
+
+#[test]
+fn acceptors_that_send_their_votes_to_all_nodes_are_steered() {
+    assert_steered(style("peers-votes"));
+}
+
+#[test]
+fn proposers_that_count_and_retry_on_a_timer_are_steered() {
+    assert_steered(style("peers-timer"));
+}
+
+#[test]
+fn proposers_that_only_print_and_never_retry_are_steered() {
+    assert_steered(style("peers-printed"));
+}
+
+#[test]
+fn separate_proposers_acceptors_and_learners_are_steered() {
+    assert_steered(style("roles-learners"));
+}
+
+#[test]
+fn a_stepper_may_fire_timers_in_a_step_before_each_input() {
+    assert_steered(Style {
+        habits: &[Habit::TimersFirst],
+        ..style("roles-udp")
+    });
+}
+
+#[test]
+fn a_remedy_that_spoils_the_situation_does_not_reach_the_plan() {
+    // Without a reset, a request for votes leaves its queue only after the request for promises has arrived.
+    let mut cluster = Cluster::new(style("peers-queues"), None, 1);
+    let mut search = Search::new(
+        Options {
+            may_reset: false,
+            ..cluster.search_options(false)
+        },
+        1,
+    );
+    (0..10).for_each(|_| search.run_round(&mut cluster).unwrap());
+    assert!(
+        search
+            .report()
+            .plans_missed
+            .contains(&"unpromised-vote".to_owned())
+    );
+}
+
+#[test]
+fn parallel_clusters_share_their_trials() {
+    let mut cluster = Cluster::new(style("peers-queues"), None, 1);
+    let mut search = Search::new(cluster.search_options(false), 1);
+    (0..3).for_each(|_| search.run_round(&mut cluster).unwrap());
+    for _ in 0..7 {
+        for fork in [(); 3].map(|()| search.fork().unwrap()) {
+            search.join(&fork, &sent(&sent(&fork).play(&mut cluster)));
+        }
+    }
+    assert_all_reached(&search.report());
+}
