@@ -89,7 +89,7 @@ fn late_and_lost_messages_do_not_break_a_majority() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python, luck"]
 fn reads_of_local_state_are_a_violation() {
     require(&[PYTHON]);
     let options = "--nemesis partition --time-limit 30 --fail-fast --workload lin-kv --seed 4";
@@ -125,7 +125,7 @@ fn ids_repeat_if_a_killed_node_restarts_its_counter() {
 const SOON: &str = "--recovery-time 3";
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python, luck"]
 fn messages_that_are_not_repeated_are_lost_in_a_partition() {
     require(&[PYTHON]);
     two_at_a_time(["broadcast", "g-set"], |workload| {
@@ -147,7 +147,7 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python, luck"]
 fn additions_that_a_killed_node_loses_are_missing_in_the_end() {
     require(&[PYTHON]);
     two_at_a_time(["g-counter", "pn-counter"], |workload| {

@@ -57,7 +57,7 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
 }
 
 #[test]
-#[ignore = "needs namespaces, Python"]
+#[ignore = "needs namespaces, Python, luck"]
 fn bugs_are_reported_with_the_broken_invariant() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();

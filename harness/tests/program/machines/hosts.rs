@@ -73,7 +73,7 @@ fn a_remote_cluster_is_tested_like_a_local_one_and_cleaned_up() {
 }
 
 #[test]
-#[ignore = "needs root, sshd, ip, nft"]
+#[ignore = "needs root, sshd, ip, nft, luck"]
 fn a_planted_bug_is_found_on_other_machines() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);

@@ -59,7 +59,7 @@ fn etcd_is_linearizable_under_membership_changes() {
 }
 
 #[test]
-#[ignore = "needs namespaces, etcd"]
+#[ignore = "needs namespaces, etcd, luck"]
 fn reads_that_etcd_calls_serializable_are_found_stale() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();

@@ -4,13 +4,13 @@
 use crate::place::{Place, ROOT, assert_valid_history};
 use test_support::{H2, JAVA, NAMESPACES, require};
 
-/// Kills for H2, which writes to disk half a second after a commit.
-const KILLS: &str = r#"{"faults": [
-  {"start_ms": 1500, "end_ms": 1600, "fault": {"kind": "kill", "nodes": ["n1"]}},
-  {"start_ms": 5000, "end_ms": 5100, "fault": {"kind": "kill", "nodes": ["n1"]}}]}"#;
+/// H2 writes to disk up to half a second after a commit, so each kill follows an acknowledgement. At a fixed time, a busy
+/// machine may not have restarted H2 yet.
+const KILLS: &str = r#"{"every_ms": 4000, "faults": [
+  {"start_ms": 1500, "end_ms": 1600, "when": "acknowledged", "fault": {"kind": "kill", "nodes": ["n1"]}}]}"#;
 
 #[test]
-#[ignore = "needs namespaces, H2, Java"]
+#[ignore = "needs namespaces, H2, Java, luck"]
 fn a_short_descriptor_shows_that_h2_loses_writes_when_it_is_killed() {
     require(&[NAMESPACES, H2, JAVA]);
     let place = Place::new();
@@ -25,6 +25,6 @@ fn a_short_descriptor_shows_that_h2_loses_writes_when_it_is_killed() {
     let (_, results) = run_test("--nemesis none --time-limit 2");
     assert_valid_history(&results, &["read", "write"]);
     let schedule = place.write("kills.json", KILLS);
-    let (code, results) = run_test(&format!("--schedule {schedule} --time-limit 7"));
+    let (code, results) = run_test(&format!("--schedule {schedule} --fail-fast --time-limit 90"));
     assert_eq!(code, Some(1), "{results}");
 }

@@ -9,7 +9,7 @@ const CUT: &str = r#"{"faults": [{"start_ms": 1000, "end_ms": 31000, "fault": {"
   "sides": [["primary"], ["others"]], "cut": [["primary", "others"], ["others", "primary"]]}}]}"#;
 
 #[test]
-#[ignore = "needs namespaces, etcd, PostgreSQL, Patroni"]
+#[ignore = "needs namespaces, etcd, PostgreSQL, Patroni, luck"]
 fn a_leader_that_is_cut_off_loses_acknowledged_writes_and_leaves_nothing_behind() {
     require(&[NAMESPACES, ETCD, POSTGRES, PATRONI]);
     let place = Place::new();

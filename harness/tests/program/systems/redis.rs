@@ -68,7 +68,7 @@ fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Redis"]
+#[ignore = "needs namespaces, Redis, luck"]
 fn replica_reads_are_stale() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();

@@ -23,7 +23,7 @@ fn tarantool_is_valid_without_faults() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Tarantool"]
+#[ignore = "needs namespaces, Tarantool, luck"]
 fn tarantool_without_a_quorum_returns_rolled_back_writes() {
     require(&[NAMESPACES, TARANTOOL]);
     let (code, results) =

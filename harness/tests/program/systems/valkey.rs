@@ -34,7 +34,7 @@ fn valkey_is_valid_without_faults() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Valkey, Python"]
+#[ignore = "needs namespaces, Valkey, Python, luck"]
 fn a_forced_failover_leaves_valkey_with_two_primaries() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--set switchover=forced --nemesis none --time-limit 120 --fail-fast";
@@ -70,7 +70,7 @@ fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Valkey, Python"]
+#[ignore = "needs namespaces, Valkey, Python, luck"]
 fn the_source_of_a_slot_migration_returns_stale_values() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();

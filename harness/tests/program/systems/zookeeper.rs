@@ -42,7 +42,7 @@ fn zookeeper_is_linearizable_with_sync_before_reads() {
 }
 
 #[test]
-#[ignore = "needs namespaces, ZooKeeper, Python"]
+#[ignore = "needs namespaces, ZooKeeper, Python, luck"]
 fn local_reads_of_zookeeper_are_stale() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let place = Place::new();
