@@ -7,7 +7,7 @@
 //! - `plans` are fixed situations that depend on one rule of Paxos, and a `contest` draws new such situations.
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
 //! - `trials` play a missed plan again with other remedies, and remember the remedies that work.
-//! - `unstructured` rounds need no recognition, and `leases` disturbs the renewal of a lease.
+//! - `unstructured` rounds and `partitions` need no recognition, and `leases` disturbs the renewal of a lease.
 //! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
 
 mod agenda;
@@ -15,6 +15,7 @@ mod conclusion;
 mod contest;
 mod execute;
 mod leases;
+mod partitions;
 mod plans;
 mod recognise;
 mod round;

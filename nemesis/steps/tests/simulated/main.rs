@@ -13,6 +13,7 @@ mod shrinking;
 mod stalls;
 mod style;
 mod table;
+mod unrecognised;
 mod wire;
 
 use cluster::Cluster;

@@ -34,6 +34,8 @@ const FIRST_LEASE_ROUNDS: usize = 4;
 const ROUNDS_PER_LEASE: usize = 3;
 /// Without a protocol that can be trusted, a survey follows this many other rounds. The number doubles each time.
 const SURVEY_GAP: usize = 2;
+/// Each experiment so far delays that survey until this many unstructured rounds have been played.
+const ROUNDS_PER_EXPERIMENT: usize = 4;
 /// The number of plans that are played before the guess is judged.
 const FIRST_PLANS: usize = 6;
 /// After the first pass, missed plans get at most one in this many rounds.
@@ -64,6 +66,7 @@ enum Kind {
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct Agenda {
     surveys: u32,
+    experiments: usize,
     rounds_since_survey: usize,
     pub(crate) trials: Trials,
     /// The plans that run on other clusters now.
@@ -86,7 +89,7 @@ impl Agenda {
         if !profile.has_quorums() || self.is_misguided() {
             let is_due =
                 self.rounds_since_survey >= (SURVEY_GAP << self.surveys.min(10)) + 3 * self.played().count();
-            return if is_due {
+            return if is_due && self.unstructured >= ROUNDS_PER_EXPERIMENT * self.experiments {
                 Theme::Survey
             } else {
                 Theme::Unstructured
@@ -148,7 +151,8 @@ impl Agenda {
                 self.rounds_since_survey = 0;
                 self.trials = Trials::default();
             }
-            Theme::Experiment | Theme::Plan(_) => {}
+            Theme::Experiment => self.experiments += 1,
+            Theme::Plan(_) => {}
             Theme::Contest | Theme::Series => self.contests += usize::from(is_reached),
             Theme::Leases(turn) => {
                 self.lease_rounds = turn + 1;

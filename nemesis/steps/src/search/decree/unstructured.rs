@@ -31,6 +31,9 @@ struct Odds {
 
 impl Round<'_> {
     pub(crate) fn play_unstructured(&mut self) -> Played {
+        if !self.profile.has_quorums() && self.options.may_reset && self.rng.random() {
+            return self.play_partitions();
+        }
         // The guess about auxiliary messages may be wrong.
         self.passes_auxiliary = self.rng.random();
         let mut either = |a: f64, b: f64| if self.rng.random() { a } else { b };
@@ -131,7 +134,7 @@ impl Round<'_> {
     }
 
     /// The caller, a bare quorum of the acceptors, and the nodes that are not known as acceptors or proposers.
-    fn draw_group(&mut self, caller: usize) -> Vec<usize> {
+    pub(super) fn draw_group(&mut self, caller: usize) -> Vec<usize> {
         let (nodes, proposers) = (self.trace().nodes.len(), &self.options.proposers);
         let has_quorums = self.profile.has_quorums();
         // If only some nodes serve clients, the others probably vote.
