@@ -29,7 +29,10 @@ mod decrees {
 use std::process::ExitCode;
 
 use decrees::style::{Bug, Style};
-use logs::styles::{CALLS_IN_TURN, DEADLINES, EARLY_LEADER, SILENT_RIVALS, SINGLE_PRE_VOTE, Setup};
+use logs::styles::{
+    CALLS_IN_TURN, DEADLINES, EARLY_LEADER, OPERATED, RANKED, SERVES_LATE, SILENT_RIVALS, SINGLE_PRE_VOTE,
+    Setup,
+};
 use steps::{Script, Search, Stepper, Trace};
 
 /// About as many rounds as a default run has.
@@ -59,6 +62,9 @@ impl Subject {
                         EARLY_LEADER,
                         DEADLINES,
                         SINGLE_PRE_VOTE,
+                        RANKED,
+                        SERVES_LATE,
+                        OPERATED,
                     ])
                     .flat_map(Setup::with_bugs)
                     .map(Subject::Log)

@@ -1,11 +1,16 @@
 //! A [`Stepper`] for simulated replicas. It panics if a step is not allowed.
 
+mod operator;
+
 use std::collections::VecDeque;
 use std::fmt::Debug;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use steps::{Action, Call, Crash, Fate, Message, Operation, Options, Outcome, Step, Stepper, Stopped, Trace};
+use steps::{
+    Action, Call, Crash, Exit, Fate, Message, Operation, Options, Outcome, Request, Step, Stepper, Stopped,
+    Trace,
+};
 
 use super::registers::{Command, is_linearizable};
 use super::styles::{Habit, Setup, Timers, Transport};
@@ -15,6 +20,9 @@ pub struct Machine<P> {
     pub id: usize,
     pub setup: Setup,
     pub now_ms: u64,
+    /// A bit for each node that the replica counts as a member.
+    pub members: i64,
+    pub has_exited: bool,
     rng: ChaCha8Rng,
     packets: VecDeque<(usize, P)>,
     /// Each response, with the time from which a timer sends it. 0 sends it at once.
@@ -27,11 +35,17 @@ impl<P> Machine<P> {
     }
 
     pub fn peers(&self) -> Vec<usize> {
-        (0..self.setup.nodes).filter(|&node| node != self.id).collect()
+        (0..self.setup.nodes)
+            .filter(|&node| node != self.id && self.is_member(node))
+            .collect()
+    }
+
+    pub fn is_member(&self, node: usize) -> bool {
+        self.members & 1 << node != 0
     }
 
     pub fn is_majority(&self, nodes: usize) -> bool {
-        nodes > self.setup.nodes / 2
+        nodes > (0..self.setup.nodes).filter(|&node| self.is_member(node)).count() / 2
     }
 
     /// A number from `least` to twice that.
@@ -62,6 +76,19 @@ pub trait Replica: Sized {
     fn request(&mut self, call: usize, command: Command, machine: &mut Machine<Self::Packet>);
     fn next_timer_ms(&self) -> u64;
     fn fire_timers(&mut self, machine: &mut Machine<Self::Packet>);
+
+    fn operate(&mut self, call: usize, _request: &str, _member: usize, machine: &mut Machine<Self::Packet>) {
+        machine.respond(call, Outcome::Fail);
+    }
+
+    /// Whether the committed membership has a node.
+    fn lists(&self, _member: usize) -> bool {
+        true
+    }
+
+    fn disk_of_new_member() -> Self::Disk {
+        Self::Disk::default()
+    }
 }
 
 enum Input<P> {
@@ -85,6 +112,8 @@ pub struct Cluster<R: Replica> {
     packets: Vec<R::Packet>,
     /// For each sender and receiver, the number of their stream.
     streams: Vec<Vec<u64>>,
+    /// A removed node that is down until it joins again.
+    retired: Option<usize>,
     now_ms: u64,
 }
 
@@ -101,6 +130,7 @@ impl<R: Replica> Cluster<R> {
             trace: Trace::default(),
             packets: Vec::new(),
             streams: Vec::new(),
+            retired: None,
             now_ms: 0,
         }
     }
@@ -121,6 +151,8 @@ impl<R: Replica> Cluster<R> {
             setup: self.setup,
             now_ms: self.now_ms / self.setup.slowness(),
             rng: ChaCha8Rng::seed_from_u64(self.seed << 4 | id as u64),
+            members: !0,
+            has_exited: false,
             packets: VecDeque::new(),
             responses: Vec::new(),
         };
@@ -132,10 +164,21 @@ impl<R: Replica> Cluster<R> {
         machine.now_ms = self.now_ms / self.setup.slowness();
         event(replica, machine);
         for (call, outcome, _) in machine.responses.extract_if(.., |it| it.2 <= self.now_ms) {
-            let call = &mut self.trace.calls[call];
-            if call.ended.is_none() {
+            if let Some(call) = call.checked_sub(operator::FIRST_CALL) {
+                let call = &mut self.trace.operator_calls[call];
+                // Only a change that was not attempted counts as failed.
+                let is_unknown = outcome == Outcome::Fail && call.started < step;
+                (call.ended, call.outcome) = (Some(step), if is_unknown { Outcome::Info } else { outcome });
+            } else if let call @ Call { ended: None, .. } = &mut self.trace.calls[call] {
                 (call.ended, call.outcome) = (Some(step), outcome);
             }
+        }
+        if machine.has_exited {
+            self.trace.exit = Some(Exit {
+                node,
+                status: "exit status 2".to_owned(),
+                signature: String::new(),
+            });
         }
         self.send_packets(node);
     }
@@ -144,6 +187,9 @@ impl<R: Replica> Cluster<R> {
         while !self.is_blocked(node)
             && let Some((to, packet)) = self.replicas[node].1.packets.pop_front()
         {
+            if self.retired.is_some_and(|retired| [node, to].contains(&retired)) {
+                continue;
+            }
             let connection = match self.setup.transport {
                 Transport::Datagrams => None,
                 Transport::Streams => Some(self.streams[node][to]),
@@ -327,6 +373,7 @@ impl<R: Replica> Stepper for Cluster<R> {
             .collect();
         self.packets.clear();
         self.inputs.clear();
+        self.retired = None;
         self.trace = Trace {
             nodes: (1..=nodes).map(|id| format!("n{id}")).collect(),
             starts_cold: true,
@@ -405,6 +452,13 @@ impl<R: Replica> Stepper for Cluster<R> {
         let command = Command::of(&self.trace.calls[index]);
         self.input(node, Input::Request(index, command));
         self.record(Action::Call { node }, self.now_ms);
+        Ok(())
+    }
+
+    fn operate(&mut self, node: usize, request: &Request) -> Result<(), Stopped> {
+        self.spend(2)?;
+        self.send_request(node, request);
+        self.record(Action::Operate { node }, self.now_ms);
         Ok(())
     }
 

@@ -1,4 +1,7 @@
-//! A simulated Raft. It has the same bugs as `harness/tests/subjects/raft`, whose README describes them.
+//! A simulated Raft. It has the bugs of `harness/tests/subjects/raft`, whose README describes them, and the deep bugs
+//! that `styles` lists.
+
+mod operator;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,6 +10,7 @@ use steps::Outcome;
 use super::cluster::Replica;
 use super::registers::{Command, Registers};
 use super::styles::Habit;
+use operator::{MEMBERS, Transfer};
 
 const TICK_MS: u64 = 20;
 const ELECTION_TICKS: u64 = 10;
@@ -46,6 +50,7 @@ enum Body {
         echo: Echo,
     },
     Stale,
+    TakeOver,
 }
 
 /// The number of a read, and the end of a lease.
@@ -95,6 +100,7 @@ pub struct Disk {
     term: u64,
     vote: Option<usize>,
     log: Log,
+    has_joined: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -139,6 +145,10 @@ pub struct Raft {
     reads: Vec<(usize, Command, usize, usize)>,
     /// The calls that wait for the next heartbeat.
     queue: Vec<(usize, Command)>,
+    transfer: Transfer,
+    /// For bugs: the log that the current snapshot has replaced, if a leader sent it, and the number of such snapshots.
+    old_log: Option<Log>,
+    installs: usize,
 }
 
 impl Raft {
@@ -239,6 +249,7 @@ impl Raft {
         for peer in m.peers() {
             m.send(peer, Packet(term, Body::Ask { is_trial, last }));
         }
+        self.count_vote(m.id, m);
     }
 
     fn vote(&mut self, from: usize, term: u64, is_trial: bool, last: (u64, usize), m: &mut Machine) {
@@ -262,7 +273,8 @@ impl Raft {
             self.state.vote.is_none_or(|vote| vote == from)
                 || m.has("vote-twice") && self.role == Role::Follower
         };
-        let ok = is_free && is_up_to_date;
+        let is_outranked = m.setup.habit == Habit::Ranked && last.1 == 0 && from < m.id;
+        let ok = is_free && is_up_to_date && !is_outranked;
         if ok && !is_trial {
             self.state.vote = Some(from);
             self.save_state(m);
@@ -279,6 +291,7 @@ impl Raft {
 
     fn count_vote(&mut self, from: usize, m: &mut Machine) {
         self.votes.insert(from);
+        self.votes.retain(|&node| m.is_member(node));
         if !m.is_majority(self.votes.len()) || m.setup.habit == Habit::CountsAtTimeout && from != m.id {
             return;
         } else if self.role == Role::PreCandidate {
@@ -315,6 +328,7 @@ impl Raft {
     fn propose(&mut self, command: Command, m: &mut Machine) {
         let (index, entry) = (self.state.log.end() + 1, (self.state.term, command));
         self.state.log.put(index, entry);
+        self.update_members(m);
         self.broadcast(ENTRIES_MAX, m);
         self.advance_commit(m);
         if !m.has("leader-log-not-stored") {
@@ -329,13 +343,19 @@ impl Raft {
     }
 
     fn replicate(&self, peer: usize, limit: usize, m: &mut Machine) {
-        let (log, index) = (&self.state.log, self.peers[peer].next - 1);
+        let index = self.peers[peer].next - 1;
+        let (log, data) = match (m.setup.bug, &self.old_log) {
+            ("stale-prefix", Some(old)) if (old.start.1..old.end()).contains(&index) => (old, &old.data),
+            ("relayed-snapshot", Some(old)) => (&self.state.log, &old.data),
+            _ => (&self.state.log, &self.state.log.data),
+        };
         let echo = (self.read_number, m.now_ms + LEASE_MS);
         let body = match index.checked_sub(log.start.1) {
             None => Body::Install {
                 log: Log {
                     entries: Vec::new(),
-                    ..log.clone()
+                    start: log.start,
+                    data: data.clone(),
                 },
                 echo,
             },
@@ -387,11 +407,11 @@ impl Raft {
     }
 
     fn count_nodes(&self, m: &Machine, test: impl Fn(&Peer) -> bool) -> usize {
-        1 + m
-            .peers()
-            .into_iter()
-            .filter(|&peer| test(&self.peers[peer]))
-            .count()
+        usize::from(m.is_member(m.id))
+            + m.peers()
+                .into_iter()
+                .filter(|&peer| test(&self.peers[peer]))
+                .count()
     }
 
     fn advance_commit(&mut self, m: &Machine) {
@@ -441,15 +461,23 @@ impl Raft {
         (after + entries.len(), None)
     }
 
-    fn install(&mut self, snapshot: Log, m: &mut Machine) {
+    fn install(&mut self, mut snapshot: Log, m: &mut Machine) {
         if snapshot.start.1 <= self.commit {
             return;
         }
+        if m.has("install-keeps-pending-members")
+            && let Some(members) = self.pending_members()
+        {
+            snapshot.data.execute(Command::Write(MEMBERS, members));
+        }
+        let old_log = self.old_log.insert(self.state.log.clone());
+        old_log.entries.truncate(snapshot.start.1 - old_log.start.1);
+        self.installs += 1;
         if m.has("snapshot-clears-log") {
             self.state.log.entries.clear();
         }
         (self.commit, self.applied) = (snapshot.start.1, snapshot.start.1);
-        if !m.has("snapshot-not-applied") {
+        if !(m.has("snapshot-not-applied") || m.has("second-snapshot") && self.installs > 1) {
             self.data = snapshot.data.clone();
         }
         self.state.log.compact(snapshot.start, snapshot.data);
@@ -459,6 +487,21 @@ impl Raft {
         if !m.has("snapshot-not-stored") {
             self.save_all(m);
         }
+    }
+
+    fn take_snapshot(&mut self, m: &Machine) {
+        if self.applied == self.state.log.start.1 {
+            return;
+        }
+        let mut data = self.data.clone();
+        if m.has("pending-members-in-snapshot") {
+            data.execute(Command::Write(MEMBERS, m.members));
+        }
+        self.state
+            .log
+            .compact((self.state.log.term(self.applied), self.applied), data);
+        self.old_log = None;
+        self.save_all(m);
     }
 
     /// Applies entries, serves reads, and sets the timer.
@@ -472,9 +515,14 @@ impl Raft {
                 m.respond(call, if is_own { outcome } else { Outcome::Fail });
             }
             if self.applied - self.state.log.start.1 >= SNAPSHOT_GAP && !m.setup.logs_reads {
-                self.state.log.compact((term, self.applied), self.data.clone());
-                self.save_all(m);
+                self.take_snapshot(m);
             }
+        }
+        self.update_members(m);
+        self.continue_transfer(m);
+        if self.role == Role::Leader && !self.may_lead(m) {
+            self.broadcast(ENTRIES_MAX, m);
+            self.follow(self.state.term, false, m);
         }
         for read @ (call, command, index, number) in std::mem::take(&mut self.reads) {
             if self.applied >= index && m.is_majority(self.count_nodes(m, |peer| peer.echo.0 >= number)) {
@@ -618,16 +666,19 @@ impl Replica for Raft {
             } if term == self.state.term && self.role == Role::Leader => {
                 self.appended(from, index, retry_after, echo, m);
             }
-            Body::Vote { .. } | Body::Appended { .. } | Body::Stale => {}
+            Body::TakeOver if term == self.state.term => self.take_over(m),
+            Body::Vote { .. } | Body::Appended { .. } | Body::Stale | Body::TakeOver => {}
         }
         self.finish_event(m);
     }
 
     fn request(&mut self, call: usize, command: Command, m: &mut Machine) {
         let (is_read, is_leader) = (matches!(command, Command::Read(_)), self.role == Role::Leader);
+        let is_starting =
+            m.setup.habit == Habit::ServesLate && self.commit < self.term_start && !m.has("figure-8");
         if is_read && (m.has("follower-reads") && self.has_leader || m.has("local-reads") && is_leader) {
             m.respond(call, self.data.execute(command));
-        } else if !is_leader {
+        } else if !is_leader || !is_read && (is_starting || self.is_transferring(m)) {
             m.respond(call, Outcome::Fail);
         } else if is_read && !m.setup.logs_reads {
             let has_lease =
@@ -648,6 +699,22 @@ impl Replica for Raft {
             self.accept_call(call, command, m);
         }
         self.finish_event(m);
+    }
+
+    fn operate(&mut self, call: usize, request: &str, member: usize, m: &mut Machine) {
+        self.serve_operator(call, request, member, m);
+        self.finish_event(m);
+    }
+
+    fn lists(&self, member: usize) -> bool {
+        self.committed_members() & 1 << member != 0
+    }
+
+    fn disk_of_new_member() -> Disk {
+        Disk {
+            has_joined: true,
+            ..Disk::default()
+        }
     }
 
     fn next_timer_ms(&self) -> u64 {
@@ -671,7 +738,7 @@ impl Replica for Raft {
             }
         } else if self.ticks_left() == 0 && self.role == Role::Candidate && m.is_majority(self.votes.len()) {
             self.count_vote(m.id, m);
-        } else if self.ticks_left() == 0 && !self.has_embargo(m) {
+        } else if self.ticks_left() == 0 && !self.has_embargo(m) && self.may_lead(m) {
             let is_retry = self.role == Role::Candidate && m.setup.habit == Habit::SinglePreVote;
             self.campaign(m.setup.has_pre_vote && !is_retry, m);
         }

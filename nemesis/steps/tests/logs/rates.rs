@@ -1,7 +1,7 @@
 //! How often the search finds each planted bug. `examples/rates.rs` prints the whole table.
 
 use crate::run::run;
-use crate::styles::{DEADLINES, SINGLE_PRE_VOTE, STYLES, Setup};
+use crate::styles::{DEADLINES, OPERATED, SERVES_LATE, SINGLE_PRE_VOTE, STYLES, Setup};
 
 /// Each bug has to be found with five of at most seven seeds.
 const FINDS: usize = 5;
@@ -27,6 +27,10 @@ const RARE: [&str; 16] = [
     "vote-not-stored",
 ];
 const RARE_SEEDS: u64 = 20;
+
+/// The least rate of a deep bug.
+const DEEP_FINDS: usize = 2;
+const DEEP_SEEDS: u64 = 30;
 
 /// Styles in which the search misses a bug.
 const MISSES: [(&str, &str); 4] = [
@@ -60,8 +64,8 @@ fn each_bug_is_found_with_most_seeds() {
 }
 
 #[test]
-fn most_bugs_are_found_although_the_voters_of_a_pre_vote_time_out_too() {
-    for (style, percent) in [(DEADLINES, 85), (SINGLE_PRE_VOTE, 75)] {
+fn most_bugs_are_found_although_elections_are_hard_to_steer() {
+    for (style, percent) in [(DEADLINES, 85), (SINGLE_PRE_VOTE, 75), (SERVES_LATE, 78)] {
         let correct = run(style, 1, false);
         assert!(
             correct.cost.is_none() && correct.stall.is_none(),
@@ -77,5 +81,21 @@ fn most_bugs_are_found_although_the_voters_of_a_pre_vote_time_out_too() {
             style.name,
             runs.len()
         );
+    }
+}
+
+#[test]
+fn walks_find_each_deep_bug_with_some_seeds() {
+    for setup in OPERATED.with_bugs() {
+        let mut finds = (1..=DEEP_SEEDS).filter(|&seed| run(setup, seed, false).cost.is_some());
+        assert!(finds.nth(DEEP_FINDS - 1).is_some(), "{}", setup.bug);
+    }
+}
+
+#[test]
+fn an_operator_causes_no_finding_in_a_correct_raft() {
+    for (nodes, seed) in [(3, 1), (3, 2), (3, 3), (4, 4), (5, 5)] {
+        let run = run(Setup { nodes, ..OPERATED }, seed, false);
+        assert_eq!(run.trace.finding(), None, "seed {seed}");
     }
 }

@@ -29,9 +29,13 @@ impl Command {
 }
 
 impl Registers {
+    pub fn get(&self, key: u64) -> Option<i64> {
+        self.0.get(&key).copied()
+    }
+
     pub fn execute(&mut self, command: Command) -> Outcome {
         match command {
-            Command::Read(key) => return Outcome::Ok(self.0.get(&key).copied().into()),
+            Command::Read(key) => return Outcome::Ok(self.get(key).into()),
             Command::Cas(key, old, _) if self.0.get(&key) != Some(&old) => return Outcome::Fail,
             Command::Write(key, value) | Command::Cas(key, _, value) => drop(self.0.insert(key, value)),
             Command::Nothing => {}
@@ -41,7 +45,20 @@ impl Registers {
 }
 
 pub fn is_linearizable(calls: &[Call], key: u64) -> bool {
-    let matters = |call: &&Call| call.is_ok() || call.outcome != Outcome::Fail && call.argument.is_some();
+    let is_seen = |value: i64| {
+        calls.iter().any(|call| {
+            call.outcome == Outcome::Ok(value.into())
+                || matches!(Command::of(call), Command::Cas(_, old, _) if old == value)
+        })
+    };
+    // An open update that no call has seen can take effect last. Trying its other positions would take exponential time.
+    let matters = |call: &&Call| match Command::of(call) {
+        _ if call.is_ok() => true,
+        Command::Write(_, value) | Command::Cas(_, _, value) => {
+            call.outcome != Outcome::Fail && is_seen(value)
+        }
+        _ => false,
+    };
     let calls = Vec::from_iter(calls.iter().filter(|call| call.key == key).filter(matters));
     has_order(&calls, &Registers::default())
 }

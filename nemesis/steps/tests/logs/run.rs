@@ -3,10 +3,12 @@
 use super::cluster::{Cluster, Replica};
 use super::styles::Setup;
 use super::{multi_paxos, raft};
-use steps::{Options, Quorums, Script, Search, SearchReport, Stepper, Store, Trace};
+use steps::{Options, Quorums, RequestKind, Script, Search, SearchReport, Stepper, Store, Trace};
 
 /// The work of the stepped part of a default minute, and of shrinking. See [`Cluster::budget`].
 pub const SEARCH_BUDGET: i64 = 14_000;
+/// Deep bugs get the work of about 250 rounds.
+const DEEP_BUDGET: i64 = 150_000;
 const SHRINK_BUDGET: i64 = 7000;
 
 /// The result of a search.
@@ -14,7 +16,7 @@ pub struct Run {
     pub report: SearchReport,
     /// The round that ended in a stall.
     pub stall: Option<Trace>,
-    /// The work until a violation. `None` without one.
+    /// The work until a violation, or until any finding of a deep bug. `None` without one.
     pub cost: Option<i64>,
     /// The last round, or the shrunk round.
     pub trace: Trace,
@@ -24,7 +26,21 @@ pub struct Run {
 
 pub fn options(setup: Setup) -> Options {
     let nodes = Vec::from_iter(0..setup.nodes);
+    let request = |name: &str, names_member| RequestKind {
+        name: name.to_owned(),
+        names_member,
+    };
+    let (requests, removable) = if setup.has_operator {
+        (
+            vec![request("snapshot", false), request("transfer", true)],
+            nodes.clone(),
+        )
+    } else {
+        Default::default()
+    };
     Options {
+        requests,
+        removable,
         store: Some(Store::Registers { has_cas: true }),
         proposers: nodes.clone(),
         readers: nodes.clone(),
@@ -53,10 +69,16 @@ pub fn run(setup: Setup, seed: u64, shrinks: bool) -> Run {
 }
 
 pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
-    let mut cluster = Cluster::<R>::new(setup, seed, SEARCH_BUDGET);
+    let budget = if setup.has_operator {
+        DEEP_BUDGET
+    } else {
+        SEARCH_BUDGET
+    };
+    let is_found = |trace: &Trace| trace.is_violation || setup.has_operator && trace.has_finding();
+    let mut cluster = Cluster::<R>::new(setup, seed, budget);
     let mut search = Search::new(options(setup), seed);
     let mut stall = None;
-    while search.run_round(&mut cluster).is_ok() && !cluster.trace().is_violation {
+    while search.run_round(&mut cluster).is_ok() && !is_found(cluster.trace()) {
         if cluster.trace().has_finding() {
             // As in a real run, a stall must not hide a wrong answer.
             stall = Some(cluster.trace().clone());
@@ -66,10 +88,7 @@ pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
     let mut run = Run {
         report: search.report(),
         stall,
-        cost: cluster
-            .trace()
-            .is_violation
-            .then_some(SEARCH_BUDGET - cluster.budget),
+        cost: is_found(cluster.trace()).then_some(budget - cluster.budget),
         trace: cluster.trace().clone(),
         replays: false,
     };

@@ -5,7 +5,7 @@ use steps::{Call, Outcome, Script, Search, Shortfall, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::{SEARCH_BUDGET, options, run};
-use crate::styles::{CALLS_IN_TURN, EARLY_LEADER, HABITS, SILENT_RIVALS, STYLES, Setup};
+use crate::styles::{CALLS_IN_TURN, EARLY_LEADER, HABITS, RANKED, SILENT_RIVALS, STYLES, Setup};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {
@@ -226,7 +226,7 @@ fn a_leader_that_is_blocked_on_a_peer_is_not_taken_for_one_that_queues_calls() {
 
 #[test]
 fn most_rounds_have_a_successful_call_even_if_the_first_election_often_fails() {
-    for (style, limit) in [(SILENT_RIVALS, 90), (EARLY_LEADER, 40)] {
+    for (style, limit) in [(SILENT_RIVALS, 90), (EARLY_LEADER, 40), (RANKED, 70)] {
         let mut cluster = Cluster::<Raft>::new(style, 1, 10 * SEARCH_BUDGET);
         let mut search = Search::new(options(style), 1);
         search.end_progress_checks();

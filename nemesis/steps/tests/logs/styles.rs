@@ -42,6 +42,10 @@ pub enum Habit {
     EarlyLeader,
     /// A candidate repeats its election without another pre-vote, and a follower is loyal until its own timeout.
     SinglePreVote,
+    /// A leader refuses updates until it has committed an entry.
+    ServesLate,
+    /// A candidate with an empty log gets only the votes of nodes with a lower number.
+    Ranked,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -55,6 +59,8 @@ pub struct Setup {
     pub has_pre_vote: bool,
     /// Whether a Raft is as in the paper's summary: reads in the log, no empty entry and no snapshots.
     pub logs_reads: bool,
+    /// Whether a Raft has transfers, snapshots on request, and changes of its membership.
+    pub has_operator: bool,
     pub habit: Habit,
     pub bug: &'static str,
 }
@@ -68,6 +74,7 @@ const TICKS: Setup = Setup {
     counts_ticks: true,
     has_pre_vote: true,
     logs_reads: false,
+    has_operator: false,
     habit: Habit::None,
     bug: "none",
 };
@@ -112,6 +119,7 @@ pub const SILENT_RIVALS: Setup = Setup {
     timers: Timers::BeforeInput,
     ..with_habit("silent-rivals", Habit::SilentRivals)
 };
+pub const RANKED: Setup = with_habit("ranked", Habit::Ranked);
 pub const EARLY_LEADER: Setup = with_habit("early-leader", Habit::EarlyLeader);
 /// Pre-votes with deadlines instead of ticks: the voters often time out too, so many elections need a second attempt.
 pub const DEADLINES: Setup = Setup {
@@ -124,6 +132,16 @@ pub const SINGLE_PRE_VOTE: Setup = Setup {
     name: "single-pre-vote",
     habit: Habit::SinglePreVote,
     ..DEADLINES
+};
+pub const SERVES_LATE: Setup = Setup {
+    name: "serves-late",
+    habit: Habit::ServesLate,
+    ..TICKS
+};
+pub const OPERATED: Setup = Setup {
+    name: "operated",
+    has_operator: true,
+    ..TICKS
 };
 
 const fn with_habit(name: &'static str, habit: Habit) -> Setup {
@@ -147,8 +165,24 @@ const MULTI_PAXOS_BUGS: &str = "stale-promise count-duplicates accept-below-prom
     catch-up-appends local-read lease-before-recovery late-lease-start forget-lease slot-only-response stale-response \
     apply-twice refuse-after-forward reuse-request-ids promise-not-stored vote-not-stored promise-not-synced \
     send-before-sync no-sync";
-const NEED_FIVE_NODES: &str =
-    "stale-match stale-append-response count-duplicates accept-keeps-promise stale-accepted";
+/// These bugs need long combinations of events, at which no scripted plan aims.
+const DEEP_BUGS: [&str; 7] = [
+    // A transfer has no deadline once the successor has been asked to campaign.
+    "failed-transfer",
+    // A process applies only the first snapshot that it gets.
+    "second-snapshot",
+    // A node passes on a received snapshot with the data of its earlier snapshot.
+    "relayed-snapshot",
+    // A new member exits if it is asked to take over before it has the entry that adds it.
+    "early-heir",
+    // A node keeps the overwritten entries below a received snapshot, and sends them as a leader.
+    "stale-prefix",
+    // A snapshot has an uncommitted membership.
+    "pending-members-in-snapshot",
+    // A node keeps an uncommitted membership when it gets a snapshot.
+    "install-keeps-pending-members",
+];
+const NEED_FIVE_NODES: &str = "stale-match stale-append-response count-duplicates accept-keeps-promise stale-accepted stale-prefix relayed-snapshot";
 
 impl Setup {
     pub fn slowness(&self) -> u64 {
@@ -171,6 +205,7 @@ impl Setup {
     /// This style with each of its bugs.
     pub fn with_bugs(self) -> impl Iterator<Item = Setup> {
         let lists: &[&str] = match (self.is_raft, self.logs_reads) {
+            _ if self.has_operator => &DEEP_BUGS,
             (true, true) => &[RAFT_BUGS],
             (true, false) => &[RAFT_BUGS, BUGS_BEYOND_TEXTBOOK],
             (false, _) => &[MULTI_PAXOS_BUGS],

@@ -122,6 +122,11 @@ impl<'a> Round<'a> {
             // The first majority shows whether the cluster forms without the other nodes.
             nodes.sort_by_key(|&node| !self.majorities.is_dispensable(node));
         }
+        if self.player.now() == 0
+            && let Some(candidate) = self.profile.first_candidate(self.rng)
+        {
+            nodes.sort_by_key(|&node| node != candidate);
+        }
         nodes
     }
 
@@ -202,10 +207,15 @@ impl<'a> Round<'a> {
                 .filter(|_| is_late && self.chance(0.2)),
             ..self.election(group, methods, self.profile.broadcasts())
         };
-        match self.hold(election)? {
-            None if self.ledger.reigns.is_empty() => self.repeat_first_election(group),
-            leader => Ok(leader),
+        if !self.ledger.reigns.is_empty() {
+            return self.hold(election);
         }
+        let leader = match self.hold(election)? {
+            None => self.repeat_first_election(group)?,
+            leader => leader,
+        };
+        self.profile.record_first_election(group[0], leader.is_some());
+        Ok(leader)
     }
 
     /// No log lags in the first election of a round. If that election fails, then either the candidate has led since the
@@ -214,20 +224,23 @@ impl<'a> Round<'a> {
         if let Some(leader) = self.hold(self.election(group, vec![Method::Held], None))? {
             return Ok(Some(leader));
         }
-        self.profile.has_unreliable_elections = true;
+        let was_unreliable = std::mem::replace(&mut self.profile.has_unreliable_elections, true);
         let methods = self.profile.methods(&self.player.pace, self.rng);
-        self.hold(self.election(group, methods, self.profile.broadcasts()))
+        let leader = self.hold(self.election(group, methods, self.profile.broadcasts()))?;
+        // Further attempts do not help a candidate that cannot win.
+        self.profile.has_unreliable_elections = was_unreliable || leader.is_some();
+        Ok(leader)
     }
 
     /// Holds an election, and returns the winner.
     pub(crate) fn hold(&mut self, election: Election) -> Played<Option<usize>> {
-        let start = self.player.now();
-        let leader = self
-            .player
-            .play(Move::Elect(election))?
-            .map(|victory| victory.leader);
-        self.ledger.reigns.extend(leader.map(|leader| (start, leader)));
-        Ok(leader)
+        let (start, methods) = (self.player.now(), election.methods.clone());
+        let Some(victory) = self.player.play(Move::Elect(election))? else {
+            return Ok(None);
+        };
+        self.profile.record_attempts(&methods[..=victory.attempt]);
+        self.ledger.reigns.push((start, victory.leader));
+        Ok(Some(victory.leader))
     }
 
     pub(crate) fn is_leading(&self, node: usize) -> bool {

@@ -112,12 +112,34 @@ fn serves_everywhere(round: &mut Round<'_>, mut last: usize) -> Played<bool> {
 fn try_sign(round: &mut Round<'_>, sign: Sign) -> Played {
     let mut group = round.shuffled_nodes();
     group.truncate(round.majority());
-    let leader = round.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?;
-    if let Some(leader) = leader {
-        round.write(leader)?;
-        round.talk(leader, &group[1..], Until::Responses)?;
+    if let Sign::Broadcasts(_) = sign {
+        round.player.pace.serves_late = serves_after_responses(round, group, &sign)?;
+    } else if let Some(leader) =
+        round.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?
+    {
+        round.commit_with(leader, &group[1..])?;
     }
     let has_served = round.player.trace().calls.iter().any(Call::is_ok);
     round.profile.record_sign_trial(has_served.then_some(sign));
     Ok(())
+}
+
+/// Whether a candidate has the heartbeat of a leader after its last broadcast, and serves once its voters have responded.
+fn serves_after_responses(round: &mut Round<'_>, mut group: Vec<usize>, sign: &Sign) -> Played<bool> {
+    // Not every new node can win.
+    for _ in 0..group.len() {
+        if let Some(leader) = round.hold(Election::new(
+            group.clone(),
+            vec![Method::TwoTimeouts],
+            sign.clone(),
+        ))? {
+            if round.player.has_pulse(leader, 0)? {
+                round.talk(leader, &others(&group, leader), Until::Silence)?;
+                round.commit_with(leader, &others(&group, leader))?;
+            }
+            break;
+        }
+        group.rotate_left(1);
+    }
+    Ok(round.player.trace().calls.iter().any(Call::is_ok))
 }

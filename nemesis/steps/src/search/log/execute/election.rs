@@ -35,11 +35,18 @@ impl Player<'_> {
                 self.time_out(election.group[0])?;
                 won = self.collect_votes(election)?;
             }
-            if let Some((leader, broadcasts)) = won {
+            if let Some((leader, announced)) = won {
+                let is_late =
+                    announced == 0 && method != Method::Open && matches!(election.sign, Sign::Completes(_));
+                let broadcasts = if is_late {
+                    self.broadcasts_before_call(leader)
+                } else {
+                    announced
+                };
                 for &voter in election
                     .group
                     .iter()
-                    .filter(|_| method != Method::Open && broadcasts > 0)
+                    .filter(|_| method != Method::Open && announced > 0)
                 {
                     self.standings[voter] = Standing::WithoutLeader;
                 }
@@ -48,6 +55,7 @@ impl Player<'_> {
                     leader,
                     attempt,
                     broadcasts,
+                    is_late,
                     follows_split_vote: split_votes > 0,
                 }));
             }
@@ -74,9 +82,13 @@ impl Player<'_> {
     pub(crate) fn time_out(&mut self, node: usize) -> Played {
         self.unblock(&[node])?;
         self.began[node] = self.now();
+        let is_first = self.now() == 0;
         for _ in 0..TIMEOUT_WAITS_MAX {
             self.wait(node, self.pace.timeout_limit_ms())?;
-            if self.has_output() {
+            if self.now() == 1 && self.last_elapsed_ms() <= 1 {
+                // These messages are from the start of the node, when some peers did not listen yet.
+                self.began[node] = self.now();
+            } else if self.has_output() {
                 break;
             }
         }
@@ -84,7 +96,7 @@ impl Player<'_> {
         let elapsed_ms = self.trace().steps[self.began[node]].elapsed_ms;
         if self.has_output() && standing == Standing::Following {
             self.pace.record_timeout(elapsed_ms);
-        } else if self.has_output() && self.began[node] == 0 {
+        } else if self.has_output() && is_first {
             self.pace.record_first_timeout(elapsed_ms);
         }
         Ok(())
@@ -233,7 +245,7 @@ impl Player<'_> {
     }
 
     /// Lets a node time out this often, and returns whether it then sends as soon as a leader would.
-    fn has_pulse(&mut self, node: usize, timeouts: usize) -> Played<bool> {
+    pub(crate) fn has_pulse(&mut self, node: usize, timeouts: usize) -> Played<bool> {
         for _ in 0..timeouts {
             self.time_out(node)?;
         }
@@ -258,6 +270,11 @@ impl Player<'_> {
     /// How often a message has made a node address a third node, since its campaign began.
     fn broadcasts(&self, node: usize) -> usize {
         self.broadcasts_since(node, self.began[node])
+    }
+
+    fn broadcasts_before_call(&self, node: usize) -> usize {
+        let call = self.trace().calls.last().map_or(self.now(), |call| call.started);
+        self.broadcasts(node) - self.broadcasts_since(node, call)
     }
 
     fn broadcasts_since(&self, node: usize, start: usize) -> usize {

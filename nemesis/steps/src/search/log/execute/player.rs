@@ -24,6 +24,9 @@ pub(crate) struct Player<'a> {
     moves: Vec<PlayedMove>,
     /// The latest leader, and the nodes with which it has won.
     latest_leader: Option<(usize, Vec<usize>)>,
+    /// For each leader that may still need [`Player::establish`], the nodes with which it has won.
+    unconfirmed: Vec<Option<Vec<usize>>>,
+    victories: usize,
 }
 
 /// What a node probably believes about the leader.
@@ -47,6 +50,8 @@ impl<'a> Player<'a> {
             rigour: Rigour::Confirmed,
             moves: Vec::new(),
             latest_leader: None,
+            unconfirmed: vec![None; trace.nodes.len()],
+            victories: 0,
             stepper,
         }
     }
@@ -71,6 +76,8 @@ impl<'a> Player<'a> {
             Move::Elect(election) => {
                 let victory = self.elect(&election)?;
                 if let Some(victory) = victory {
+                    self.unconfirmed[victory.leader] = self.pace.serves_late.then(|| election.group.clone());
+                    self.victories += 1;
                     self.latest_leader = Some((victory.leader, election.group));
                 }
                 return Ok(victory);
@@ -82,13 +89,19 @@ impl<'a> Player<'a> {
                 self.wait(node, self.pace.heartbeat_limit_ms())?;
             }
             Move::Wait(node, limit_ms) => self.wait(node, limit_ms)?,
-            Move::Call(node, operation) => self.call(node, &operation)?,
+            Move::Call(node, operation) => {
+                self.call(node, &operation)?;
+                if self.is_refused() && self.establish(node)? {
+                    self.call(node, &operation)?;
+                }
+            }
             Move::Fill {
                 nodes,
                 key,
                 count,
                 per_key,
             } => {
+                self.establish(nodes[0])?;
                 self.check()?;
                 fill(self.stepper, &nodes, key, count, per_key)?;
                 for &peer in &nodes[1..] {
@@ -123,6 +136,25 @@ impl<'a> Player<'a> {
             Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),
         }
         Ok(None)
+    }
+
+    /// Lets the voters respond to a new leader that does not serve before that. Returns whether the node is such a leader.
+    fn establish(&mut self, node: usize) -> Played<bool> {
+        let Some(mut peers) = self.unconfirmed[node].take() else {
+            return Ok(false);
+        };
+        // Plans expect that any node can succeed the first leader, so no node may miss its first entry.
+        if self.victories == 1 {
+            peers.extend(0..self.began.len());
+        }
+        peers.retain(|&peer| peer != node);
+        if peers
+            .iter()
+            .any(|&peer| self.next_fresh(node, &[peer], false).is_none())
+        {
+            self.wait(node, self.pace.heartbeat_limit_ms())?;
+        }
+        self.talk(&Talk::new(node, &peers, Until::Silence)).map(|()| true)
     }
 
     fn probe(&mut self, read: &Operation, informs: bool) -> Played {

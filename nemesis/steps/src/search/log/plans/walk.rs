@@ -3,6 +3,7 @@
 //!
 //! The leader keeps its bare majority until a move changes that, so the lag of the other nodes grows.
 
+mod choice;
 mod moves;
 
 use rand::RngExt;
@@ -11,8 +12,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use super::{PLANS, WALK};
 use crate::search::Played;
 use crate::search::log::execute::Until;
+use crate::search::log::recognise::Method;
 use crate::search::log::round::{Round, others};
-use moves::MOVES;
+use choice::Choice;
 
 /// The first walk has the fewest moves. Each walk may have two more.
 const MOVES_MIN: usize = 8;
@@ -26,6 +28,8 @@ const LARGE_FILL_PERIOD: usize = 5;
 const SEQUEL: f64 = 0.2;
 /// The keys that each node is asked for at the end.
 const FINAL_READS: usize = 4;
+/// How often all nodes time out, until a walk without a leader ends.
+const OPEN_ATTEMPTS: usize = 3;
 
 struct Walk<'a, 'b> {
     round: &'b mut Round<'a>,
@@ -33,9 +37,13 @@ struct Walk<'a, 'b> {
     order: Vec<usize>,
     /// The node that was last disturbed or repaired.
     touched: usize,
+    /// Whether the current move goes on with that node.
+    is_follow_up: bool,
     /// A node that takes no part until it restarts.
     down: Option<usize>,
     owes_large_fill: bool,
+    /// Whether isolated leaders are asked to remove a member. Such a member stays in doubt, which limits progress checks.
+    removes_in_isolation: bool,
 }
 
 pub(super) fn play(round: &mut Round<'_>) -> Played {
@@ -48,8 +56,10 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
     let order = round.shuffled_nodes();
     let mut walk = Walk {
         touched: order[order.len() - 1],
+        is_follow_up: false,
         down: None,
         owes_large_fill: round.profile.walks % LARGE_FILL_PERIOD == 2,
+        removes_in_isolation: !round.options.removable.is_empty() && round.chance(0.4),
         order,
         round,
     };
@@ -63,24 +73,18 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
     if !has_early_campaign {
         walk.connect_all()?;
     }
-    // Each walk favours some moves, and lacks others.
-    let moves = MOVES.map(|(play, weight)| {
-        (
-            play,
-            weight
-                * [0.1, 1.0, 1.0, 3.0]
-                    .choose(walk.round.rng)
-                    .expect("there are factors"),
-        )
-    });
+    let mut choice = Choice::new(walk.round.options, walk.round.rng);
     for _ in 0..if has_sequel { count / 2 } else { count } {
         if walk.round.player.now() > STEPS_MAX || walk.round.player.trace().messages.len() > MESSAGES_MAX {
             break;
         }
-        let (play, _) = moves
-            .choose_weighted(walk.round.rng, |(_, weight)| *weight)
-            .expect("the weights are positive");
-        play(&mut walk)?;
+        let (kind, is_follow_up) = choice.next(walk.round.rng);
+        walk.is_follow_up = is_follow_up;
+        let start = walk.round.player.now();
+        walk.make(kind)?;
+        if walk.has_lost_leader(start) && !walk.find_leader()? {
+            break;
+        }
     }
     if has_sequel {
         walk.play_plan()
@@ -110,8 +114,11 @@ impl Walk<'_, '_> {
         self.round.rng.random_bool(probability)
     }
 
-    /// Equally often the touched node, a former leader, and any node.
+    /// The touched node in a follow-up. Otherwise equally often that node, a former leader, and any node.
     fn node(&mut self) -> usize {
+        if self.is_follow_up && Some(self.touched) != self.down {
+            return self.touched;
+        }
         let former = self
             .round
             .ledger
@@ -126,11 +133,14 @@ impl Walk<'_, '_> {
         preferred.filter(|&node| Some(node) != self.down).unwrap_or(any)
     }
 
-    /// Like [`Walk::node`], with a node outside the majority in place of the leader.
+    /// Like [`Walk::node`], with the node that has heard nothing for longest in place of the leader.
     fn follower(&mut self) -> usize {
         let node = self.node();
         if node == self.leader() {
-            self.running().pop().unwrap_or(node)
+            let peers = others(&self.running(), node).into_iter().rev();
+            peers
+                .min_by_key(|&peer| self.round.last_news(peer))
+                .unwrap_or(node)
         } else {
             node
         }
@@ -160,12 +170,45 @@ impl Walk<'_, '_> {
         nodes
     }
 
-    /// Elects the first of `nodes`, or else another member of its majority. After a failure, the old leader goes on.
+    /// Elects the first of `nodes`, or else another member of its majority. After a failure, a write shows whether the old
+    /// leader goes on.
     fn elect(&mut self, nodes: Vec<usize>) -> Played {
-        if let Some((leader, peers)) = self.round.elect_any(nodes)? {
-            self.order = [vec![leader], peers].concat();
+        match self.round.elect_any(nodes)? {
+            Some((leader, peers)) => self.order = [vec![leader], peers].concat(),
+            None => drop(self.round.commit_with(self.leader(), &self.group()[1..])?),
         }
         Ok(())
+    }
+
+    /// Whether the supposed leader has refused its last call, in or after a step.
+    fn has_lost_leader(&self, since: usize) -> bool {
+        let calls = &self.round.player.trace().calls;
+        let last = calls
+            .iter()
+            .rfind(|call| call.node == self.leader() && call.started >= since);
+        last.is_some_and(|call| call.ended.is_some() && !call.is_ok())
+    }
+
+    /// Lets all nodes elect any leader, which works with every membership. Returns whether that leader serves.
+    fn find_leader(&mut self) -> Played<bool> {
+        // An election would cure a leader that is stuck.
+        if self.flip(0.3) {
+            let start = self.round.player.now();
+            self.check_progress()?;
+            if self.round.player.now() > start {
+                return Ok(true);
+            }
+        }
+        self.down = None;
+        self.round.lose_backlog(self.leader(), &self.order[1..])?;
+        let election = self
+            .round
+            .election(&self.order, vec![Method::Open; OPEN_ATTEMPTS], None);
+        let leader = self.round.hold(election)?;
+        let trace = self.round.player.trace();
+        self.order
+            .sort_by_key(|&node| (Some(node) != leader, trace.may_be_no_member(node)));
+        Ok(leader.is_some())
     }
 
     /// Lets all running nodes get a write.
@@ -205,6 +248,10 @@ impl Walk<'_, '_> {
                 self.elect(nodes)?;
             }
             self.audit(FINAL_READS)?;
+            // No read shows a wrong membership.
+            if self.removes_in_isolation {
+                self.isolate_leader()?;
+            }
         }
         self.round.audited = self.round.player.now();
         Ok(())

@@ -38,8 +38,11 @@ pub(crate) struct Victory {
     pub(crate) leader: usize,
     /// The index of the attempt that succeeded.
     pub(crate) attempt: usize,
-    /// How often responses had made the leader broadcast when it accepted a write. 0 if its victory caused no broadcast.
+    /// How often responses had made the leader broadcast when it accepted a write.
     pub(crate) broadcasts: usize,
+    /// Whether the leader still refused a write after its last broadcast. Either that broadcast only asked for votes, or a
+    /// leader serves only after its followers have responded.
+    pub(crate) is_late: bool,
     /// Whether an earlier attempt has won only its pre-vote. The last attempt may then have skipped the pre-vote.
     pub(crate) follows_split_vote: bool,
 }

@@ -23,6 +23,8 @@ pub(crate) struct Pace {
     pub(crate) blocking: Blocking,
     /// Whether the surveys are over.
     pub(crate) is_known: bool,
+    /// Whether a new leader refuses calls until a majority has responded to it.
+    pub(crate) serves_late: bool,
     /// The first timeout of a new node. It may include a sleep at the start.
     first_timeout_ms: Option<u64>,
     /// How long nodes took to time out after they had heard a leader, in ascending order.

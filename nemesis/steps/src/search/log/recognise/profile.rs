@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::mem::discriminant;
 
 use rand::RngExt;
+use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
@@ -15,10 +16,9 @@ use crate::trace::{Action, Trace};
 
 /// The number of observations from which the search draws a conclusion.
 const SAMPLES_MIN: usize = 3;
-/// The most rounds that look for a sign of victory.
-const SIGN_TRIALS_MAX: usize = 3;
 /// The further attempts of each election, in a system whose elections also fail by chance.
 const EXTRA_ATTEMPTS: usize = 5;
+const FIRST_ELECTIONS_MAX: usize = 50;
 const BROADCASTS_WITH_PRE_VOTE: usize = 2;
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
@@ -30,8 +30,8 @@ pub(crate) struct Profile {
     pub(crate) walks: usize,
     /// The elections of surveys in which the voters had a leader.
     victories: Vec<Victory>,
-    /// For a system whose victories cause no broadcast: the sign that has worked, and the number of trials.
-    heartbeat: Option<Sign>,
+    /// If the surveys have shown no sign of victory: the sign that has worked, and the number of trials.
+    tried_sign: Option<Sign>,
     sign_trials: usize,
     /// For each plan and choice, how much less often the choice was drawn than its probability says.
     pub(crate) owed: HashMap<String, HashMap<String, f64>>,
@@ -44,6 +44,10 @@ pub(crate) struct Profile {
     calls_at_followers: [usize; 2],
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
     changes_after_resets: [usize; 2],
+    /// How many elections were won after one timeout, and how many only after two timeouts in a row.
+    wins_by_timeouts: [usize; 2],
+    /// For the first rounds: the first candidate, and whether its election has succeeded.
+    first_elections: Vec<(usize, bool)>,
 }
 
 impl Profile {
@@ -62,8 +66,8 @@ impl Profile {
 
     /// Whether enough elections have been watched to aim the next.
     pub(crate) fn is_known(&self) -> bool {
-        let agree =
-            matches!(self.victories[..], [a, b] if (a.attempt, a.broadcasts) == (b.attempt, b.broadcasts));
+        let facts = |it: Victory| (it.attempt, it.broadcasts, it.is_late);
+        let agree = matches!(self.victories[..], [a, b] if facts(a) == facts(b));
         agree || self.victories.len() >= SAMPLES_MIN
     }
 
@@ -89,29 +93,42 @@ impl Profile {
 
     /// How often a candidate broadcasts until it leads. `None` if only a write shows a victory.
     pub(crate) fn broadcasts(&self) -> Option<usize> {
-        self.median(|victory| victory.broadcasts)
-            .filter(|&count| count > 0 && !self.is_open())
-            .or(self.heartbeat.as_ref().map(|_| 1))
+        match self.tried_sign {
+            Some(Sign::Broadcasts(count)) => Some(count),
+            Some(_) => Some(1),
+            None => self
+                .median(|victory| if victory.is_late { 0 } else { victory.broadcasts })
+                .filter(|&count| count > 0 && !self.is_open()),
+        }
     }
 
     /// The sign that a candidate has broadcast this often.
     pub(crate) fn sign(&self, broadcasts: usize) -> Sign {
-        self.heartbeat
-            .clone()
-            .filter(|_| broadcasts > 0)
-            .unwrap_or(Sign::Broadcasts(broadcasts))
+        match &self.tried_sign {
+            Some(sign @ Sign::Heartbeat { .. }) if broadcasts > 0 => sign.clone(),
+            _ => Sign::Broadcasts(broadcasts),
+        }
     }
 
     /// The next sign to try, if so far only a write shows a victory.
     pub(crate) fn untried_sign(&self) -> Option<Sign> {
         let is_due = self.is_known() && !self.is_leaderless && !self.is_open() && self.broadcasts().is_none();
-        (is_due && self.sign_trials < SIGN_TRIALS_MAX).then_some(Sign::Heartbeat {
-            timeouts: self.sign_trials % 2,
-        })
+        if !is_due {
+            return None;
+        }
+        let broadcasts = self
+            .median(|victory| victory.broadcasts)
+            .filter(|&count| count > 0);
+        let heartbeats = [0, 1, 0].map(|timeouts| Sign::Heartbeat { timeouts });
+        broadcasts
+            .map(Sign::Broadcasts)
+            .into_iter()
+            .chain(heartbeats)
+            .nth(self.sign_trials)
     }
 
     pub(crate) fn record_sign_trial(&mut self, working: Option<Sign>) {
-        (self.heartbeat, self.sign_trials) = (working, self.sign_trials + 1);
+        (self.tried_sign, self.sign_trials) = (working, self.sign_trials + 1);
     }
 
     /// Whether an election needs the timers and messages of all members.
@@ -150,6 +167,7 @@ impl Profile {
             (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
                 vec![Method::VotersFirst(Some(pace.loyalty_ms())), Method::Timeout]
             }
+            _ if self.needs_head_start() && rng.random_bool(0.8) => vec![Method::TwoTimeouts; 2],
             (Method::Timeout, 1) => vec![Method::Timeout, Method::TwoTimeouts],
             _ => vec![Method::Timeout, Method::Timeout, Method::TwoTimeouts],
         };
@@ -159,9 +177,46 @@ impl Profile {
         methods
     }
 
+    /// A node that is likely to win the first election of a round, if some nodes have lost it. New nodes may differ in their
+    /// priority, or in the first entry of their logs.
+    pub(crate) fn first_candidate(&self, rng: &mut ChaCha8Rng) -> Option<usize> {
+        if self.first_elections.iter().all(|&(_, has_won)| has_won) {
+            return None;
+        }
+        let count = |result| self.first_elections.iter().filter(|&&it| it == result).count() as f64;
+        let weight = |&node: &usize| {
+            let wins = count((node, true)) + 1.0;
+            (wins / (wins + count((node, false)))).powi(6)
+        };
+        Vec::from_iter(0..self.nodes)
+            .choose_weighted(rng, weight)
+            .ok()
+            .copied()
+    }
+
+    pub(crate) fn record_first_election(&mut self, candidate: usize, has_won: bool) {
+        if self.first_elections.len() < FIRST_ELECTIONS_MAX {
+            self.first_elections.push((candidate, has_won));
+        }
+    }
+
+    /// Whether a candidate often loses to peers that time out too, unless it is a term ahead of them.
+    fn needs_head_start(&self) -> bool {
+        let [once, twice] = self.wins_by_timeouts;
+        twice >= SAMPLES_MIN && 3 * twice >= once
+    }
+
+    /// Learns from the methods that an election has tried, the successful method last.
+    pub(crate) fn record_attempts(&mut self, methods: &[Method]) {
+        if methods[0] == Method::Timeout {
+            self.wins_by_timeouts[usize::from(methods.ends_with(&[Method::TwoTimeouts]))] += 1;
+        }
+    }
+
     /// Learns from an election of a survey. Only the first election of a round is easier than others.
     pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool) {
         if victory.follows_split_vote {
+            victory.is_late &= victory.broadcasts >= BROADCASTS_WITH_PRE_VOTE;
             victory.broadcasts = victory.broadcasts.max(BROADCASTS_WITH_PRE_VOTE);
         }
         self.victories.extend(had_leader.then_some(victory));
@@ -188,7 +243,7 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections);
-        merge_fields!(self, before, after: calls_at_followers, changes_after_resets, walks);
+        merge_fields!(self, before, after: calls_at_followers, changes_after_resets, wins_by_timeouts, first_elections, walks);
         for (plan, choices) in &after.owed {
             let own = self.owed.entry(plan.clone()).or_default();
             for (choice, owed) in choices {

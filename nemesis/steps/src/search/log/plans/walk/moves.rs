@@ -3,35 +3,15 @@
 use std::ops::RangeInclusive;
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::Walk;
+use super::choice::Kind;
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
 use crate::search::log::recognise::Method;
 use crate::search::log::round::{Side, others};
-use crate::trace::{KEYS_PER_ROUND, MemberStep};
-
-type Play = fn(&mut Walk<'_, '_>) -> Played;
-
-/// Each move with its usual weight.
-pub(super) const MOVES: [(Play, f64); 15] = [
-    (|walk| walk.change_leader(), 4.0),
-    (|walk| walk.campaign(), 1.0),
-    (|walk| walk.write(), 2.0),
-    (|walk| walk.commit(), 2.0),
-    (|walk| walk.fill(), 3.0),
-    (|walk| walk.inform(), 4.0),
-    (|walk| walk.withhold(), 1.0),
-    (|walk| walk.deliver_late(), 1.0),
-    (|walk| walk.restart(), 1.0),
-    (|walk| walk.take_down(), 0.4),
-    (|walk| walk.read(), 1.0),
-    (|walk| walk.maintain(), 1.5),
-    (|walk| walk.transfer(), 1.5),
-    (|walk| walk.change_members(), 2.0),
-    (|walk| walk.check_progress(), 0.6),
-];
+use crate::trace::{KEYS_PER_ROUND, MemberStep, Outcome};
 
 /// A fill has between one and two times its size, which doubles with this chance.
 const FILL_SIZES: RangeInclusive<usize> = 4..=64;
@@ -43,6 +23,27 @@ const LARGE_FILL_GROWTH: usize = 8;
 const FILL_KEYS: u64 = KEYS_PER_ROUND - 12;
 
 impl Walk<'_, '_> {
+    pub(super) fn make(&mut self, kind: Kind) -> Played {
+        match kind {
+            Kind::ChangeLeader => self.change_leader(),
+            Kind::IsolateLeader => self.isolate_leader(),
+            Kind::Campaign => self.campaign(),
+            Kind::Write => self.write(),
+            Kind::Commit => self.commit(),
+            Kind::Fill => self.fill(),
+            Kind::Inform => self.inform(),
+            Kind::Withhold => self.withhold(),
+            Kind::DeliverLate => self.deliver_late(),
+            Kind::Restart => self.restart(),
+            Kind::TakeDown => self.take_down(),
+            Kind::Read => self.read(),
+            Kind::Maintain => self.maintain(),
+            Kind::Transfer => self.transfer(),
+            Kind::ChangeMembers => self.change_members(),
+            Kind::CheckProgress => self.check_progress(),
+        }
+    }
+
     /// The leader, or sometimes a node that may only believe that it leads. Also returns its peers.
     fn server(&mut self) -> (usize, Vec<usize>) {
         let server = if self.flip(1.0 / 6.0) {
@@ -58,6 +59,72 @@ impl Walk<'_, '_> {
         let nodes = self.order_for(candidate);
         self.elect(nodes)?;
         if self.flip(0.3) { self.audit(2) } else { Ok(()) }
+    }
+
+    /// The leader gets requests that reach only a minority, and the other nodes replace it. It must complete none of them.
+    pub(super) fn isolate_leader(&mut self) -> Played {
+        let leader = self.leader();
+        // A leader may refuse requests until it has committed an entry.
+        if self.flip(0.8) {
+            self.round.talk(leader, &self.group()[1..], Until::Silence)?;
+        }
+        let start = self.round.player.now();
+        let spare = self.running().len().saturating_sub(self.round.majority()).max(1);
+        let minority = self.order[..self.round.rng.random_range(1..=spare)].to_vec();
+        if self.removes_in_isolation {
+            self.request_removal(&minority)?;
+        }
+        // Many open writes to the last key would be hard to check.
+        let has_keys = self.round.player.trace().unused_key() < FILL_KEYS;
+        self.round
+            .write_some(leader, if has_keys { &[1, 2, 4, 8, 12] } else { &[1] })?;
+        self.round.talk(leader, &minority[1..], Until::Silence)?;
+        if self.flip(0.5) {
+            self.round.maintain(leader)?;
+        }
+        if self.flip(0.3) {
+            self.round.crash(leader)?;
+        }
+        if self.flip(0.7) {
+            self.round.lose_backlog(leader, &self.order[1..])?;
+        }
+        let has_acknowledged = !self
+            .round
+            .ledger
+            .promised_since(self.round.player.trace(), start)
+            .is_empty();
+        let mut nodes = self.order.clone();
+        nodes.sort_by_key(|node| (Some(*node) == self.down, minority.contains(node), *node == leader));
+        nodes[..self.round.majority()].shuffle(self.round.rng);
+        self.touched = leader;
+        self.elect(nodes)?;
+        if has_acknowledged { self.audit(2) } else { Ok(()) }
+    }
+
+    /// Asks the leader to remove a node that it lists, outside its minority. A leader with a wrong membership may then take
+    /// that minority for a majority.
+    fn request_removal(&mut self, minority: &[usize]) -> Played {
+        let (leader, resignation) = (self.leader(), MemberStep::Remove.request(self.leader()));
+        // A leader that has removed itself could remove the last member.
+        if self
+            .round
+            .player
+            .trace()
+            .operator_calls
+            .iter()
+            .any(|call| call.node == leader && call.request == resignation)
+        {
+            return Ok(());
+        }
+        for member in self.round.shuffled_nodes() {
+            if !minority.contains(&member)
+                && let Some(call) = self.round.change(leader, MemberStep::Remove, member)?
+                && self.round.player.trace().operator_calls[call].outcome != Outcome::Fail
+            {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// An election that stops before its last responses. The candidate may time out again, and restart.
@@ -134,7 +201,7 @@ impl Walk<'_, '_> {
     fn inform(&mut self) -> Played {
         let leader = self.leader();
         let mut peers = others(&self.running(), leader);
-        if self.flip(0.7) {
+        if self.is_follow_up || self.flip(0.7) {
             self.touched = self.follower();
             peers.retain(|&node| node == self.touched);
             if self.flip(0.4) {
@@ -147,7 +214,13 @@ impl Walk<'_, '_> {
         if has_backlog || self.flip(0.5) {
             self.round.lose_backlog(leader, &peers)?;
         }
-        match self.until(Until::Silence) {
+        let is_whole = self.is_follow_up && self.flip(0.6);
+        let until = if is_whole {
+            Until::Silence
+        } else {
+            self.until(Until::Silence)
+        };
+        match until {
             Until::Silence => self.round.repair(leader, &peers),
             until => {
                 self.round.make(Move::Heartbeat(leader))?;
@@ -214,7 +287,7 @@ impl Walk<'_, '_> {
 
     fn transfer(&mut self) -> Played {
         let (leader, heir) = (self.leader(), self.follower());
-        if heir == leader || !self.round.options.requests.iter().any(|it| it.names_member) {
+        if heir == leader {
             return Ok(());
         }
         self.round.request_transfer(leader, heir)?;
@@ -224,7 +297,7 @@ impl Walk<'_, '_> {
             voters: nodes[1..self.round.majority()].to_vec(),
             nodes,
         };
-        if self.flip(0.6) && self.round.hand_over(leader, &side)? {
+        if self.flip(0.8) && self.round.hand_over(leader, &side)? {
             self.order = side.nodes;
         }
         Ok(())
@@ -243,11 +316,26 @@ impl Walk<'_, '_> {
             Some(&member) if self.flip(0.9) => member,
             _ => any,
         };
-        if !self.round.options.removable.contains(&member) {
+        let may_be_last = others(&self.order, member)
+            .iter()
+            .all(|node| changing.contains(node));
+        if may_be_last || !self.round.options.removable.contains(&member) {
             return Ok(());
         }
         self.touched = member;
         self.order[1..].sort_by_key(|&node| (Some(node) == self.down, node == member));
+        // A refused removal may still take effect, so the member could never be added again.
+        if self.flip(0.9) {
+            let (peers, start) = (
+                others(&others(&self.running(), leader), member),
+                self.round.player.now(),
+            );
+            self.round.commit_with(leader, &peers)?;
+            if self.has_lost_leader(start) {
+                return Ok(());
+            }
+            self.round.update_all(leader, &peers)?;
+        }
         for stage in [
             MemberStep::Remove,
             MemberStep::Add,
@@ -262,7 +350,7 @@ impl Walk<'_, '_> {
             }
             self.round
                 .change(if stage.names_member() { leader } else { member }, stage, member)?;
-            if self.flip(0.3) {
+            if self.flip(0.4) {
                 break;
             }
             let mut peers = others(&self.running(), leader);
