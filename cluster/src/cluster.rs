@@ -19,6 +19,7 @@ mod idle;
 mod lifecycle;
 mod member;
 mod node;
+mod open_files;
 mod outcome;
 mod pause;
 mod primary;
@@ -107,6 +108,7 @@ struct Shared {
     start_groups: Vec<Vec<String>>,
     nodes: Vec<Node>,
     exit_sender: UnboundedSender<UnexpectedExit>,
+    failed_restarts: Mutex<Option<UnboundedSender<history::exit::ExitRecord>>>,
     /// Whether the `setup` hooks have succeeded.
     is_set_up: AtomicBool,
     /// Whether [`Cluster::finish_setup`] has succeeded.
@@ -151,6 +153,7 @@ impl Cluster {
             start_groups,
             nodes,
             exit_sender,
+            failed_restarts: Mutex::default(),
             is_set_up: AtomicBool::new(false),
             is_setup_finished: AtomicBool::new(false),
             private_files: Mutex::default(),
@@ -248,7 +251,13 @@ impl Cluster {
         let index = self.index_to_start(node)?;
         let shared = Arc::clone(&self.shared);
         let start = async move { shared.start(index, slow).await };
-        run_to_completion(start).await.map(|(started, _)| started)
+        let result = run_to_completion(start).await.map(|(started, _)| started);
+        let exit = result.as_ref().err().and_then(StartError::exit_record);
+        if let (Some(exit), Some(sender)) = (exit, &*lock(&self.shared.failed_restarts)) {
+            // Fails at the end of a run, when the receiver is gone.
+            let _ = sender.send(exit);
+        }
+        result
     }
 
     /// Kills all processes of a node with SIGKILL and waits until they are gone. The node may be
@@ -431,6 +440,13 @@ impl Cluster {
         lock(&self.exits).take().expect("exits() is called once")
     }
 
+    /// Returns a channel that reports each failed start of a single node from now on. The start returns an error too.
+    pub fn failed_restarts(&self) -> UnboundedReceiver<history::exit::ExitRecord> {
+        let (sender, receiver) = unbounded_channel();
+        *lock(&self.shared.failed_restarts) = Some(sender);
+        receiver
+    }
+
     /// Subscribes to the next matching line on a node's stdout or stderr, also across restarts.
     /// Only the first [`crate::log::LINE_BYTES_MAX`] bytes of a line are searched.
     ///
@@ -588,7 +604,5 @@ impl Drop for Cluster {
 
 /// Runs a future to completion, even if the caller stops waiting for it.
 async fn run_to_completion<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
-    tokio::spawn(work)
-        .await
-        .expect("the task neither panics nor is aborted")
+    crate::threads::joined(tokio::spawn(work)).await
 }

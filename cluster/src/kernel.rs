@@ -333,13 +333,6 @@ fn enter_mounts(command: &mut Command, mounts: Arc<OwnedFd>) {
     unsafe { command.current_dir("/").pre_exec(enter) };
 }
 
-/// Gives a file an extended attribute without a value.
-pub fn set_attribute(file: &File, name: &CStr) -> Result<(), Errno> {
-    // SAFETY: the descriptor is open, the name is a C string, and a value of size zero is not read.
-    Errno::result(unsafe { libc::fsetxattr(file.as_raw_fd(), name.as_ptr(), c"".as_ptr().cast(), 0, 0) })
-        .map(drop)
-}
-
 /// Lets the process of a command inherit one further descriptor. Call it after [`isolate`].
 pub fn pass_descriptor(command: &mut Command, descriptor: RawFd) {
     // SAFETY: between fork and exec the closure only makes a system call, which takes only integers.

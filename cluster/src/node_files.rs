@@ -34,6 +34,7 @@ struct Node {
     data_before_work: Vec<Stamp>,
     is_working: bool,
     stores_state: bool,
+    state_in_view: Option<PathBuf>,
     /// The paths that the node has read, or tried to read, in any round.
     read: HashSet<PathBuf>,
     /// The files outside `{data}` that the node has written in this round, and the way to them.
@@ -45,6 +46,7 @@ struct Node {
 struct Written {
     /// The file system, because each node has its own `/tmp`.
     device: u64,
+    is_in_view: bool,
     before_work: Option<Stamp>,
     has_changed: bool,
     is_rewritten: bool,
@@ -73,7 +75,7 @@ impl NodeFiles {
     }
 
     /// Notes a call of a node, before the kernel executes it.
-    pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>) {
+    pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>, is_in_view: bool) {
         let (node, path, effect) = (&mut lock(&self.nodes)[node], &target.path, target.effect);
         if is_runtime_file(path) || is_lock_name(path) {
             return;
@@ -94,6 +96,7 @@ impl NodeFiles {
         {
             let written = node.written.entry(path.clone()).or_insert_with(|| Written {
                 device: target.parent.dev(),
+                is_in_view,
                 before_work: target.file.as_ref().and_then(stamp),
                 ..Written::default()
             });
@@ -126,6 +129,11 @@ impl NodeFiles {
                     stamp_at(node.root.as_deref(), path).is_some_and(|now| Some(now) != written.before_work);
             }
             node.stores_state = node.has_state() || node.scan_data() != node.data_before_work;
+            let in_view = node
+                .state()
+                .find(|(_, it)| it.is_in_view)
+                .map(|(path, _)| path.clone());
+            node.state_in_view = node.state_in_view.take().or(in_view);
         }
         let mut seen = HashSet::new();
         let mut state = nodes.iter().flat_map(|node| {
@@ -153,6 +161,13 @@ impl NodeFiles {
     /// Adopts from another cluster of the same system that a node stores state.
     pub fn note_stored_state(&self, node: usize) {
         lock(&self.nodes)[node].stores_state = true;
+    }
+
+    /// A file with state in the private view. Under timed faults, that file is real.
+    pub fn state_in_view(&self) -> Option<PathBuf> {
+        lock(&self.nodes)
+            .iter()
+            .find_map(|node| node.state_in_view.clone())
     }
 
     /// The first file in which several nodes have kept their state.
@@ -185,11 +200,14 @@ impl NodeFiles {
 }
 
 impl Node {
+    fn state(&self) -> impl Iterator<Item = (&PathBuf, &Written)> {
+        self.written
+            .iter()
+            .filter(|(path, it)| it.has_changed && (it.is_rewritten || self.read.contains(*path)))
+    }
+
     fn has_state(&self) -> bool {
-        let is_state = |(path, it): (&PathBuf, &Written)| {
-            it.has_changed && (it.is_rewritten || self.read.contains(path))
-        };
-        self.stores_state || self.written.iter().any(is_state)
+        self.stores_state || self.state().next().is_some()
     }
 
     fn scan_data(&self) -> Vec<Stamp> {

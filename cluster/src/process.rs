@@ -136,6 +136,12 @@ impl Process {
         }) && self.has_terminal_output() != Some(true)
     }
 
+    /// The directories in `/proc` of the node's processes. Empty for a node on another machine.
+    pub fn members(&self) -> Vec<std::path::PathBuf> {
+        let members = self.control.tree().and_then(|tree| tree.members().ok());
+        members.unwrap_or_default().into_values().collect()
+    }
+
     pub fn thread_times(&self) -> ThreadTimes {
         self.control.tree().map(ThreadTimes::of).unwrap_or_default()
     }
@@ -209,6 +215,24 @@ impl Process {
 
 async fn wait_for_exit(receiver: &mut watch::Receiver<Option<Exit>>) -> Exit {
     let exit = receiver.wait_for(Option::is_some).await;
-    let exit = exit.expect("the supervisor sends the exit before it ends");
-    exit.clone().expect("`wait_for` returned it")
+    // A runtime that shuts down can drop the supervisor before a start that its caller has given up.
+    exit.ok().and_then(|exit| exit.clone()).unwrap_or_else(|| Exit {
+        status: Default::default(),
+        end: End::Unseen,
+        at: Default::default(),
+        out_of_memory: false,
+        stderr: Vec::new(),
+        output: Vec::new(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_process_whose_supervisor_was_dropped_has_ended() {
+        let (_, mut receiver) = watch::channel(None);
+        assert_eq!(wait_for_exit(&mut receiver).await.end, End::Unseen);
+    }
 }

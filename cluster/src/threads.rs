@@ -9,8 +9,16 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Runs blocking work on Tokio's blocking thread pool.
 pub async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let task = tokio::task::spawn_blocking(work);
-    task.await.expect("the task neither panics nor is aborted")
+    joined(tokio::task::spawn_blocking(work)).await
+}
+
+/// The result of a task that is never aborted. Only a runtime that shuts down cancels it, and then drops the caller too.
+pub async fn joined<T>(task: tokio::task::JoinHandle<T>) -> T {
+    match task.await.map_err(tokio::task::JoinError::try_into_panic) {
+        Ok(result) => result,
+        Err(Ok(panic)) => std::panic::resume_unwind(panic),
+        Err(Err(_)) => std::future::pending().await,
+    }
 }
 
 /// Runs a blocking call without stalling other tasks, if this thread belongs to a multi-threaded runtime.

@@ -1,43 +1,41 @@
 //! A private view of the user's files, in which a reset discards every change.
 //!
 //! The view is a mount namespace with an overlay on each *root*: at first the project, the working directory and the
-//! home directory. Changes go to a *layer* in memory. The harness only ever deletes layers, so no signal and no full
+//! home directory. Changes go to a *layer* in the run's directory. The harness only ever deletes layers, so no signal and no full
 //! disk can make it harm a real file.
 //!
 //! The tracers report each call that names a file. A call that would change a real file is held, and the next reset adds
 //! a root for that file. A call that an overlay would treat differently is held too, and ends the use of the view.
 //!
-//! Read next: `layout` for the roots, `layer` for the mounts, `limits` for the differences from real files, `builds`
-//! for the files that a reset keeps.
+//! Read next: `layout` for the roots, `layer` for the mounts, `storage` for the place of the layers, `limits` for the
+//! differences from real files, `inputs` for changes by other programs, `appends` for large logs.
 
-mod builds;
+mod appends;
+mod inputs;
 mod layer;
 mod layout;
 mod limits;
+mod storage;
 
-pub use layer::LAYERS;
 pub use layout::ViewLayout;
 
 use crate::file_kinds::{is_log_name, is_runtime_file};
 use crate::files::remove;
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
-use crate::tracer::file_calls::Effect;
-use builds::Builds;
+use crate::tracer::file_calls::Decision;
+use appends::Appends;
 use history::text::visible;
-use layer::{Layer, Memory};
-use nix::libc;
-use std::collections::{BTreeMap, BTreeSet};
+use inputs::Inputs;
+use layer::Layer;
+use std::collections::BTreeSet;
 use std::fs::Metadata;
-use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
+use storage::Storage;
 use tokio::sync::watch;
-
-/// The most real files whose changes by other programs are noticed.
-const WATCHED_MAX: usize = 10_000;
 
 /// Why the programs cannot go on in the private view.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -66,18 +64,26 @@ struct State {
     layout: ViewLayout,
     /// The current mounts, or the reason why there are none.
     layer: Result<Layer, String>,
-    memory: Result<Memory, String>,
+    storage: Result<Storage, String>,
     /// Whether the mounts no longer fit the layout or the real files.
     is_stale: bool,
-    builds: Builds,
     /// The files that programs have created elsewhere in the run's directory.
     strays: BTreeSet<PathBuf>,
-    /// The real files below the layer that programs have opened, each with its time of change.
-    watched: BTreeMap<PathBuf, Option<(i64, i64)>>,
-    /// The real logs that programs append to, where no root is possible.
-    real_logs: BTreeSet<PathBuf>,
+    inputs: Inputs,
+    appends: Appends,
+    /// The most memory that a layer has taken.
+    memory_bytes: u64,
     meeting_point: Option<PathBuf>,
     is_enforced: bool,
+}
+
+/// A regular file that programs have changed.
+pub(crate) struct ChangedFile {
+    pub path: PathBuf,
+    /// The path by which the harness reaches the file.
+    pub content: PathBuf,
+    /// The old length of a large file that programs have only appended to, or else zero.
+    pub old_length: u64,
 }
 
 /// The kind of file system that a path is on.
@@ -90,7 +96,8 @@ enum Place {
 }
 
 impl View {
-    /// Creates a view for the run in this directory. With `inherited`, the view begins like another cluster's view.
+    /// Creates a view for the run in this directory. With `inherited`, the view begins like another cluster's view,
+    /// or is an error.
     ///
     /// If the machine allows no overlay, the view has no roots, and still serves programs that write only to `emptied`.
     pub(crate) fn new(
@@ -98,28 +105,38 @@ impl View {
         emptied: Vec<PathBuf>,
         project: &Path,
         inherited: Option<ViewLayout>,
-    ) -> View {
-        let memory = Memory::open(run, inherited.is_none());
-        let builds = Builds::new(inherited.is_none());
+        memory_bytes: Option<u64>,
+    ) -> Result<View, ViewError> {
+        let expected = inherited.as_ref().map(|layout| layout.granted.clone());
         let mut state = State {
             layout: inherited.unwrap_or_else(|| ViewLayout::new(project, run)),
             layer: Err(String::new()),
-            memory: memory.map_err(|error| error.to_string()),
+            storage: Storage::create(run, memory_bytes).map_err(|error| error.to_string()),
             is_stale: false,
-            builds,
             strays: BTreeSet::new(),
-            watched: BTreeMap::new(),
-            real_logs: BTreeSet::new(),
+            inputs: Inputs::default(),
+            appends: Appends::default(),
+            memory_bytes: 0,
+
             meeting_point: None,
             is_enforced: true,
         };
         state.mount(run, &emptied);
-        View {
+        if expected.is_some_and(|expected| expected != state.layout.granted) {
+            let reason = state
+                .layer
+                .err()
+                .unwrap_or_else(|| "it has other overlays".to_owned());
+            return Err(ViewError::Impossible(format!(
+                "its private view of the files differs from the first cluster's view: {reason}"
+            )));
+        }
+        Ok(View {
             run: run.to_owned(),
             emptied,
             state: Mutex::new(state),
             error: watch::Sender::new(None),
-        }
+        })
     }
 
     /// The mount namespace. It is valid until a reset returns true.
@@ -132,11 +149,11 @@ impl View {
         lock(&self.state).layout.clone()
     }
 
-    /// Whether a call may proceed. A rename or a link has two targets.
-    pub(crate) fn admits(&self, caller: &Caller, targets: &[Target]) -> bool {
+    /// Decides about a call. A rename or a link has two targets.
+    pub(crate) fn decide(&self, caller: &Caller, targets: &[Target]) -> Decision {
         let state = &mut *lock(&self.state);
         if !state.is_enforced {
-            return true;
+            return Decision::Proceed;
         }
         let admitted = targets
             .iter()
@@ -145,7 +162,18 @@ impl View {
             ([old, new], Ok(layer)) => limits::check_move(caller, old, new, layer).map_err(beyond_limits),
             _ => Ok(()),
         });
-        admitted.map_err(|error| self.fail(error)).is_ok()
+        match admitted {
+            Ok(()) => Decision::Proceed,
+            // A runtime does without a file that it cannot write.
+            Err(ViewError::Impossible(_)) if targets.iter().all(|it| is_runtime_file(&it.path)) => {
+                Decision::Deny
+            }
+            Err(error) => {
+                state.is_stale = true;
+                self.fail(error);
+                Decision::Hold
+            }
+        }
     }
 
     fn admit(&self, state: &mut State, caller: &Caller, target: &Target) -> Result<(), ViewError> {
@@ -153,23 +181,17 @@ impl View {
         match (place_of(target, state.layer.as_ref().ok()), &state.layer) {
             (Place::Layer, Ok(layer)) => {
                 if limits::is_channel(target) && !layer.has(path) {
-                    state.is_stale = true;
                     state.layout.pass_through(path).map_err(beyond_limits)?;
                     return Err(ViewError::Incomplete(path.clone()));
                 }
-                let is_read = target.effect == Effect::Read || target.effect.opens_with(libc::O_RDWR);
-                if is_read
-                    && target.file.as_ref().is_some_and(Metadata::is_file)
-                    && state.watched.len() < WATCHED_MAX
-                {
-                    state
-                        .watched
-                        .entry(path.clone())
-                        .or_insert_with(|| change_time(path));
-                }
+                let is_older = !layer.has(path);
+                state.inputs.note(caller, target, is_older);
                 if target.is_changed() {
                     limits::check_change(target, layer).map_err(beyond_limits)?;
-                    state.builds.note_write(caller, path);
+                }
+                state.appends.note(target, is_older, &mut state.layout)?;
+                if let (Ok(storage), true) = (&state.storage, is_older && target.is_changed()) {
+                    limits::check_copy(target, storage).map_err(beyond_limits)?;
                 }
                 Ok(())
             }
@@ -193,8 +215,7 @@ impl View {
         if !limits::is_system_service(path) && limits::is_channel(target) {
             state.meeting_point.get_or_insert_with(|| path.clone());
         }
-        let reads_log = target.effect == Effect::Read && state.real_logs.contains(path);
-        if !(reads_log || target.is_changed() && limits::is_permitted(target)) {
+        if !(target.is_changed() && limits::is_permitted(target)) {
             return Ok(());
         }
         let covered = match &state.layer {
@@ -203,39 +224,20 @@ impl View {
                 .map_or_else(|| state.layout.cover(path, &self.run), Err),
             Err(reason) => Err(reason.clone()),
         };
-        let Err(reason) = covered else {
-            state.is_stale = true;
-            return Err(ViewError::Incomplete(path.clone()));
-        };
-        if target.effect.opens_with(libc::O_WRONLY | libc::O_APPEND) && is_log_name(path) {
-            state.real_logs.insert(path.clone());
-        } else if !is_runtime_file(path) {
-            return Err(ViewError::Impossible(format!(
+        Err(match covered {
+            Ok(()) => ViewError::Incomplete(path.clone()),
+            Err(reason) => ViewError::Impossible(format!(
                 "a program changes {}, which is outside {{data}} and can have no private view ({reason})",
                 shown(path)
-            )));
-        }
-        state.meeting_point.get_or_insert_with(|| path.clone());
-        Ok(())
+            )),
+        })
     }
 
     fn is_emptied(&self, path: &Path) -> bool {
         self.emptied.iter().any(|dir| path.starts_with(dir))
     }
 
-    /// Notes a process that listens for connections.
-    pub(crate) fn note_server(&self, caller: &Caller) {
-        lock(&self.state).builds.note_server(caller);
-    }
-
-    /// Call this before the nodes are killed for a reset.
-    pub(crate) fn note_running_processes(&self) {
-        if self.check().is_ok() {
-            lock(&self.state).builds.note_running_processes();
-        }
-    }
-
-    /// Discards all changes except builds. Returns whether the view has new [mounts](View::mounts).
+    /// Discards all changes. Returns whether the view has new [mounts](View::mounts).
     pub(crate) fn reset(&self) -> bool {
         let state = &mut *lock(&self.state);
         for stray in std::mem::take(&mut state.strays) {
@@ -247,11 +249,9 @@ impl View {
                 let _ = remove(&stray);
             }
         }
-        if let (Ok(layer), Ok(memory)) = (&state.layer, &state.memory) {
-            state.is_stale |= !layer.is_empty() || state.outside_change().is_some();
-            if let Err(error) = state.builds.keep(layer, memory, &mut state.layout) {
-                tracing::warn!("cannot keep the built files: {error}");
-            }
+        state.measure_memory();
+        if let Ok(layer) = &state.layer {
+            state.is_stale |= !layer.is_empty() || state.inputs.outside_change().is_some();
         }
         self.error
             .send_modify(|error| drop(error.take_if(|it| matches!(it, ViewError::Incomplete(_)))));
@@ -262,59 +262,61 @@ impl View {
         is_stale
     }
 
-    /// Makes each later reset discard builds too. Returns whether any were kept.
-    pub fn forget_builds(&self) -> bool {
-        let state = &mut *lock(&self.state);
-        let had_builds = !std::mem::take(&mut state.layout.builds).is_empty();
-        if had_builds {
-            (state.builds, state.is_stale) = (Builds::new(false), true);
-        }
-        had_builds
-    }
-
-    /// A program that a start has built although the view had it already.
-    pub fn rebuilt_program(&self) -> Option<PathBuf> {
-        lock(&self.state).builds.rebuilt.clone()
-    }
-
-    /// The first real file, socket or pipe that the programs of another cluster would use too.
+    /// The first socket or pipe that the programs of another cluster would use too.
     pub fn meeting_point(&self) -> Option<PathBuf> {
         lock(&self.state).meeting_point.clone()
     }
 
-    /// Why the programs may have behaved differently than on the real files, although no call was held.
-    pub fn doubt(&self) -> Option<String> {
+    /// Whether a write may have failed only in the view.
+    pub fn is_full(&self) -> bool {
         let state = lock(&self.state);
-        if state.memory.as_ref().is_ok_and(Memory::is_full) {
-            return Some("the private view of the files is full".to_owned());
-        }
-        let path = state.outside_change()?;
-        Some(format!(
-            "another program changed {} while the nodes had a private view of it",
-            shown(path)
-        ))
+        state.storage.as_ref().is_ok_and(Storage::is_full)
+            && state.layer.as_ref().is_ok_and(|it| !it.is_empty())
     }
 
-    /// Whether a program has changed a file in the layer.
-    pub fn has_changes(&self) -> bool {
-        lock(&self.state)
-            .layer
-            .as_ref()
-            .is_ok_and(|layer| !layer.is_empty())
+    /// A real file that the programs have read, and that another program has changed meanwhile.
+    pub fn outside_change(&self) -> Option<String> {
+        lock(&self.state).inputs.outside_change().map(shown)
     }
 
-    /// The regular files that programs have changed, each with its path, and the place of its content.
-    pub(crate) fn changed_files(&self) -> Vec<(PathBuf, PathBuf)> {
+    /// The largest file that programs have written since the last reset, except logs, with the number of its new bytes.
+    pub fn largest_output(&self) -> Option<(String, u64)> {
+        let new_bytes = |it: ChangedFile| {
+            Some((
+                shown(&it.path),
+                it.content.metadata().ok()?.len().saturating_sub(it.old_length),
+            ))
+        };
+        self.changed_files()
+            .into_iter()
+            .filter(|it| !is_log_name(&it.path))
+            .filter_map(new_bytes)
+            .max_by_key(|(_, bytes)| *bytes)
+    }
+
+    /// The most memory that the changes of a round have taken. Zero for layers on a disk.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        lock(&self.state).measure_memory()
+    }
+
+    /// The regular files that programs have changed.
+    pub(crate) fn changed_files(&self) -> Vec<ChangedFile> {
         let state = lock(&self.state);
         let changes = state.layer.iter().flat_map(Layer::changes);
-        let files = changes.filter(|it| it.metadata.is_file() && !is_runtime_file(&it.path));
+        let files = changes
+            .filter(|it| it.metadata.is_file())
+            .map(|it| (it.path, it.content));
         let strays = state
             .strays
             .iter()
             .filter(|path| path.symlink_metadata().is_ok_and(|it| it.is_file()));
         files
-            .map(|it| (it.path, it.content))
             .chain(strays.map(|path| (path.clone(), path.clone())))
+            .map(|(path, content)| ChangedFile {
+                old_length: state.appends.old_length(&path),
+                path,
+                content,
+            })
             .collect()
     }
 
@@ -349,9 +351,9 @@ impl View {
         error.clone().expect("there is an error")
     }
 
-    /// Removes the mount point of the layers from the run's directory. The current mounts keep working.
+    /// Deletes the layers. No program may run in the view afterwards.
     pub(crate) fn close(&self) {
-        lock(&self.state).memory = Err("the view is closed".to_owned());
+        lock(&self.state).storage = Err("the view is closed".to_owned());
     }
 }
 
@@ -365,20 +367,28 @@ impl State {
             .map(PathBuf::as_path)
             .filter(|dir| !dir.starts_with(run));
         let real = Vec::from_iter(temporary.chain([run]));
-        let mount =
-            |memory| Layer::mount(memory, &self.layout, &real).map_err(|error: io::Error| error.to_string());
-        self.layer = self.memory.as_ref().map_err(String::clone).and_then(mount);
+        self.layer = match &mut self.storage {
+            Ok(storage) => Layer::mount(storage, &self.layout, &real).map_err(|error| error.to_string()),
+            Err(reason) => Err(reason.clone()),
+        };
+        self.layout.granted = self
+            .layer
+            .as_ref()
+            .ok()
+            .map(|it| (it.features, it.mounted_roots()));
         self.is_stale = false;
-        self.watched.clear();
+        self.appends = Appends::new(&self.layout);
+        self.inputs.clear();
     }
 
-    /// Locks do not reach through an overlay, and the kernel does not define the effect of a change below it.
-    fn outside_change(&self) -> Option<&Path> {
-        let mut changed = self
-            .watched
-            .iter()
-            .filter(|(path, time)| change_time(path) != **time);
-        changed.next().map(|(path, _)| path.as_path())
+    fn measure_memory(&mut self) -> u64 {
+        if self.storage.as_ref().is_ok_and(Storage::is_in_memory) {
+            let changes = self.layer.iter().flat_map(Layer::changes);
+            self.memory_bytes = self
+                .memory_bytes
+                .max(changes.map(|it| it.metadata.blocks() * 512).sum());
+        }
+        self.memory_bytes
     }
 }
 
@@ -401,12 +411,6 @@ fn place_of(target: &Target, layer: Option<&Layer>) -> Place {
         }
         _ => Place::Node,
     }
-}
-
-fn change_time(path: &Path) -> Option<(i64, i64)> {
-    path.symlink_metadata()
-        .ok()
-        .map(|real| (real.ctime(), real.ctime_nsec()))
 }
 
 fn beyond_limits(action: String) -> ViewError {

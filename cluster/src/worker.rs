@@ -7,7 +7,6 @@
 use crate::kernel;
 use crate::process::{ignore_in_idle_test, reaper};
 use crate::sandbox::{self, NONE, bind};
-use crate::view::LAYERS;
 use nix::mount::{MsFlags, mount};
 use nix::sched::CloneFlags;
 use nix::sys::prctl;
@@ -89,11 +88,13 @@ impl Drop for Worker {
 
 fn set_up() -> io::Result<()> {
     reaper::forget();
+    // Each clone would otherwise draw the same numbers as its parent.
+    rand::rng().reseed().map_err(io::Error::other)?;
     prctl::set_pdeathsig(Signal::SIGKILL)?;
     prctl::set_name(c"harness-worker")?;
     // Ctrl-C in a terminal must reach only the first process.
     setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
-    // The first cluster's layers have to arrive here, and this cluster's disks at its nodes.
+    // This cluster's disks have to arrive at its nodes, but not at the first cluster.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
     if sandbox::is_inside() {
@@ -104,13 +105,11 @@ fn set_up() -> io::Result<()> {
     }
 }
 
-/// In a worker: creates the directory `own`, and mounts it over the run's directory. The layers stay visible.
+/// In a worker: creates the directory `own`, and mounts it over the run's directory.
 ///
 /// # Errors
 /// If the directory cannot be created or mounted.
 pub fn replace_run_directory(run: &Path, own: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(own.join(LAYERS))?;
-    let layers = std::fs::File::open(run.join(LAYERS))?;
-    bind(own, run)?;
-    bind(&crate::files::path_of(&layers), &run.join(LAYERS))
+    std::fs::create_dir_all(own)?;
+    bind(own, run)
 }

@@ -36,7 +36,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     exit::install_panic_hook();
-    if let Some(code) = model_program::supervise_if_requested() {
+    if let Some(code) = process::supervisor::supervise_if_requested() {
         return code;
     }
     let code = match cli::parse() {

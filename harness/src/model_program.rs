@@ -3,16 +3,14 @@
 //! Only the command line and a descriptor can name a program. A stored run names none: it keeps the responses
 //! of its model, and later checks of the run use those. A program starts at its first request.
 //!
-//! Read next: `protocol` for the lines, `program` for the remembered responses, `process` and `supervisor` for the
+//! Read next: `protocol` for the lines, `program` for the remembered responses, `process` and [`crate::process::supervisor`] for the
 //! child process.
 
 mod process;
 mod program;
 mod protocol;
-mod supervisor;
 
 pub use program::Gaps;
-pub use supervisor::supervise_if_requested;
 
 use crate::process::mutex::lock;
 use anyhow::{Context, Result, anyhow, ensure};

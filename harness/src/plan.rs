@@ -78,7 +78,7 @@ pub struct Plan {
     pub mode: Mode,
     /// The stepped rounds that precede the main phase.
     pub stepping: Option<Stepping>,
-    /// Why the system and the options rule out stepped rounds.
+    /// Why the system, the options or the machine rule out stepped rounds.
     pub unstepped: Option<stepping::Unstepped>,
     /// The isolation level that the workload's transactions must satisfy, if any.
     pub isolation: Option<isolation::Level>,
@@ -104,11 +104,12 @@ impl Plan {
         let plan = requested::plan(config, backend)?;
         // The status line about the network already lists its limits, so they need no note.
         let (mut notes, had_steps) = (plan.notes.clone(), plan.stepping.is_some());
-        let plan = plan.restricted_to(backend.info())?;
+        let mut plan = plan.restricted_to(backend.info())?;
         if had_steps && plan.stepping.is_none() {
-            notes.push(stepping::fallback(&format!(
-                "the {} network cannot hold messages",
-                backend.name()
+            let reason = format!("the {} network cannot hold messages", backend.name());
+            notes.push(stepping::fallback(&reason));
+            plan.unstepped = Some(stepping::Unstepped::Unsupported(format!(
+                "{reason}; see `harness doctor`"
             )));
         }
         let plan = Plan { notes, ..plan };

@@ -12,6 +12,7 @@ pub mod redaction;
 pub mod resources;
 pub mod stdout;
 pub mod stop;
+pub mod supervisor;
 pub mod terminal;
 
 use anyhow::{Context, Result};

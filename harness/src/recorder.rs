@@ -19,6 +19,7 @@ use crate::plan::Plan;
 use crate::process::mutex::lock;
 pub use excerpt::Excerpt;
 use extra_responses::ExtraResponses;
+use history::exit::ExitRecord;
 use history::timeline::FaultSpan;
 use history::{
     Cause, Event, EventType, Fault, FaultName, FaultStep, Header, History, Note, Phase, Promises, Setup,
@@ -76,7 +77,7 @@ struct State {
     excerpt: Excerpt,
     keeps_excerpt: bool,
     /// During stepped rounds: the exits that wait for [`Recorder::take_exits`].
-    held_exits: Option<Vec<(String, String)>>,
+    held_exits: Option<Vec<ExitRecord>>,
     phase: Phase,
     tally: Tally,
     /// The node that most recently became the primary.
@@ -147,17 +148,11 @@ impl Recorder {
         })
     }
 
-    /// A recorder for stepped rounds whose file in `dir` is never checked: in `doctor`, or on a further cluster.
-    pub fn of_side_run(plan: &Plan, dir: &Path, epoch: Instant) -> io::Result<Recorder> {
+    /// A recorder for stepped rounds outside the run's history: in `doctor`, on a further cluster, or in doubt.
+    pub fn of_side_run(plan: &Plan, file: &Path, epoch: Instant) -> io::Result<Recorder> {
         let header = plan.header(&plan.run_info(None, jiff::Timestamp::now()));
         let promises = (plan.history_promises(), plan.history_setup());
-        let recorder = Recorder::create(
-            &dir.join("history.jsonl"),
-            &header,
-            promises,
-            epoch,
-            mpsc::unbounded_channel().0,
-        )?;
+        let recorder = Recorder::create(file, &header, promises, epoch, mpsc::unbounded_channel().0)?;
         recorder.enter(Phase::SetUp);
         Ok(recorder)
     }
@@ -299,6 +294,13 @@ fn masked(text: String) -> String {
     protocols::secret::mask(&text).into_owned()
 }
 
+fn exit_note(exit: &ExitRecord) -> Note {
+    Note::Exit {
+        node: exit.node.clone(),
+        status: exit.status.clone().unwrap_or_default(),
+    }
+}
+
 /// An invocation that has neither its index nor its time yet.
 fn invocation(process: u64, f: &str, key: Option<u64>, value: Value, node: &str) -> Event {
     Event {
@@ -341,8 +343,8 @@ impl Recorder {
         lock(&self.state).held_exits = holds.then(Vec::new);
     }
 
-    /// The name and the status of each node that has exited since the last call.
-    pub fn take_exits(&self) -> Vec<(String, String)> {
+    /// The exits since the last call.
+    pub fn take_exits(&self) -> Vec<ExitRecord> {
         lock(&self.state)
             .held_exits
             .as_mut()
@@ -350,9 +352,33 @@ impl Recorder {
             .unwrap_or_default()
     }
 
-    pub fn record_exit(&self, node: String, status: String) {
-        let mut state = lock(&self.state);
-        self.add(&mut state, Line::Note(self.now_ns(), Note::Exit { node, status }));
+    /// Holds or records an unexpected exit.
+    pub fn note_exit(&self, exit: ExitRecord) {
+        if let Some(held) = &mut lock(&self.state).held_exits {
+            return held.push(exit);
+        }
+        nemesis::Journal::note(self, exit_note(&exit));
+        self.write_exit(exit);
+    }
+
+    /// Records a failed restart under timed faults. A stepper judges its restarts itself.
+    pub fn note_failed_restart(&self, exit: ExitRecord) {
+        if lock(&self.state).held_exits.is_none() {
+            self.write_exit(exit);
+        }
+    }
+
+    pub fn record_exit(&self, exit: ExitRecord) {
+        self.add(
+            &mut lock(&self.state),
+            Line::Note(self.now_ns(), exit_note(&exit)),
+        );
+        self.write_exit(exit);
+    }
+
+    fn write_exit(&self, mut exit: ExitRecord) {
+        exit.fatal_lines = exit.fatal_lines.into_iter().map(masked).collect();
+        self.note_extension(ExitRecord::NOTE, &exit);
     }
 
     /// Records a note of a kind that [`Note`] lacks.
@@ -386,9 +412,6 @@ impl nemesis::Journal for Recorder {
         }
         let mut state = lock(&self.state);
         let time_ns = self.now_ns();
-        if let (Some(held), Note::Exit { node, status }) = (&mut state.held_exits, &note) {
-            return held.push((node.clone(), status.clone()));
-        }
         if let Note::Fault(fault) = &note {
             match fault.step {
                 FaultStep::Installed => state.tally.faults.push((fault.id, fault.fault.clone(), time_ns)),

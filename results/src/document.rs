@@ -110,6 +110,9 @@ pub struct Results {
     pub exit_code: u8,
     /// Reason for the verdict.
     pub reason: ReasonGiven,
+    /// How the system has failed, if the verdict is unknown. Absent if the test was only too weak.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Failure>,
     /// Changes that would let the next run reach a verdict. Absent unless evidence is missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub advice: Vec<AdviceRow>,
@@ -126,6 +129,9 @@ pub struct Results {
     /// Number of stepped rounds, without the repetitions for shrinking. Absent if the run has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stepped_rounds: Option<usize>,
+    /// A sentence that says why the run had no stepped rounds. Absent if it had some, and for the file of another tool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no_stepped_rounds: Option<String>,
     /// What the search of the stepped rounds recognised and reached. Absent if the run has no search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<steps::SearchReport>,

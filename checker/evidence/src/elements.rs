@@ -4,7 +4,7 @@
 //! queue may equally have lost the message, and the history cannot distinguish the two cases. Only an
 //! at-most-once queue may lose a message together with the response to its dequeue.
 
-use crate::{Rule, recorded};
+use crate::{Failure, Rule, recorded};
 use checker::AnyAnalysis;
 use history::History;
 use history::text::counted;
@@ -18,7 +18,7 @@ pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option
     let missing = missing(analysis);
     let may_lose = history.promises.at_most_once == Some(true) && summary.lost.count == 0;
     if let (Some(missing), false) = (&missing, may_lose) {
-        return Some(Rule::new(NAME, false, missing.clone()));
+        return Some(Rule::of_system(Failure::Suspected, NAME, false, missing.clone()));
     }
     // A run drains its queues at the end. Other histories may stop with elements still queued.
     let was_drained = recorded::final_ops_ns(history).is_some();
@@ -26,7 +26,7 @@ pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option
         unread if unread > 0 && was_drained => {
             let confirmed = counted(unread, &format!("confirmed {message}"));
             let value = format!("{confirmed} never came out, and their queues were never seen to be empty");
-            Some(Rule::new(NAME, false, value))
+            Some(Rule::of_system(Failure::Suspected, NAME, false, value))
         }
         _ => Some(Rule::new(
             NAME,

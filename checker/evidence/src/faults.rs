@@ -5,7 +5,7 @@
 
 use crate::coverage::{Coverage, KindCoverage, Recovery, exposure};
 use crate::progress::failover_time;
-use crate::{Rule, crashes, list};
+use crate::{Failure, Rule, crashes, failed_restarts, list};
 use history::History;
 use history::text::fault::noun;
 use history::text::{count, names, seconds, visible};
@@ -78,7 +78,7 @@ pub fn unhealed_fault(coverage: &Coverage) -> Option<&FaultSpan> {
 }
 
 /// The rule [`CONFIRMED`].
-pub fn confirmed(coverage: &Coverage) -> Rule {
+pub fn confirmed(history: &History, coverage: &Coverage) -> Rule {
     const NAME: &str = CONFIRMED;
     let unobservable = || coverage.faults.iter().filter(|span| span.is_unobservable());
     let (confirmed, installed) = coverage.confirmed();
@@ -98,7 +98,12 @@ pub fn confirmed(coverage: &Coverage) -> Rule {
             coverage.names.describe(span, history::text::fault),
             one_line(span.trouble.as_deref().unwrap_or_default(), 300)
         );
-        return Rule::new(NAME, false, value);
+        return Rule::of_system(
+            failed_restarts::failure(history, &coverage.faults, span),
+            NAME,
+            false,
+            value,
+        );
     }
     let value = format!("{confirmed} of {installed} faults had an observable effect");
     match unexplained_miss(coverage, installed - confirmed, installed) {
@@ -223,7 +228,7 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
             ),
         ),
     };
-    Some(Rule::new("recovered", ok, value))
+    Some(Rule::of_system(Failure::Stall, "recovered", ok, value))
 }
 
 /// No node exited unexpectedly, except during a disk fault.
@@ -233,5 +238,5 @@ pub fn no_unexpected_exit(history: &History, faults: &[FaultSpan]) -> Rule {
         return Rule::not_applicable(crashes::RULE, "the file does not record the exits of nodes");
     }
     let value = crashes::sentence(&crashes).unwrap_or_else(|| "no node exited by itself".to_owned());
-    Rule::new(crashes::RULE, crashes.is_empty(), value)
+    Rule::of_system(Failure::Crash, crashes::RULE, crashes.is_empty(), value)
 }

@@ -1,6 +1,6 @@
 //! Rules about final reads, for models that can only be checked at the end of a run.
 
-use crate::{Rule, list};
+use crate::{Failure, Rule, list};
 use history::History;
 use history::text::counted;
 
@@ -10,7 +10,7 @@ const NAME: &str = "final-reads";
 pub fn every_node_read(history: &History) -> Rule {
     let reads = checker::eventual::final_reads(history);
     if reads.is_empty() {
-        return Rule::new(NAME, false, "no final read succeeded");
+        return Rule::of_system(Failure::Suspected, NAME, false, "no final read succeeded");
     }
     let served: Vec<u16> = reads
         .iter()
@@ -24,7 +24,7 @@ pub fn every_node_read(history: &History) -> Rule {
         [] => format!("{}, through every node", counted(reads.len(), "final read")),
         missing => format!("no final read through {} succeeded", list(missing)),
     };
-    Rule::new(NAME, missing.is_empty(), value)
+    Rule::of_system(Failure::Suspected, NAME, missing.is_empty(), value)
 }
 
 /// Each log was read to its end through every node.
@@ -33,7 +33,7 @@ pub fn every_log_read(history: &History) -> Rule {
     if unchecked > 0 {
         let messages = counted(unchecked, "acknowledged message");
         let value = format!("no poll returned {messages}, and the final polls or their results are missing");
-        return Rule::new(NAME, false, value);
+        return Rule::of_system(Failure::Suspected, NAME, false, value);
     }
     let read = checker::anomalies::read_out(history);
     if history.nodes.is_empty() {
@@ -44,7 +44,7 @@ pub fn every_log_read(history: &History) -> Rule {
         [] => "every log was read to its end through every node".to_owned(),
         missing => format!("not every log was read to its end through {}", list(missing)),
     };
-    Rule::new(NAME, missing.is_empty(), value)
+    Rule::of_system(Failure::Suspected, NAME, missing.is_empty(), value)
 }
 
 /// The nodes that serve clients, but served no read.

@@ -6,7 +6,7 @@
 
 use crate::final_responses::FinalResponses;
 use crate::recorded::{self, last_phase};
-use crate::{Coverage, Rule, operations};
+use crate::{Coverage, Failure, Rule, operations};
 use checker::AnyAnalysis;
 use history::text::{counted, seconds};
 use history::{History, Note, Phase, StopReason, timeline};
@@ -104,7 +104,7 @@ fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponse
         let last = last_ns.map_or(String::new(), |last_ns| {
             format!("; the last response came at {:.1} s", seconds(last_ns))
         });
-        return Rule::new(NAME, false, format!("{none}{last}"));
+        return Rule::of_system(Failure::Stall, NAME, false, format!("{none}{last}"));
     }
     let Some((first, others)) = responses.silent_objects.split_first() else {
         return Rule::new(NAME, true, responses.summary());
@@ -114,7 +114,8 @@ fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponse
         others => format!(", nor of {}", counted(others, "other object")),
     };
     let object = recorded::object(history, analysis.model, *first);
-    Rule::new(
+    Rule::of_system(
+        Failure::Suspected,
         NAME,
         false,
         format!("no {} of {object} was answered{others}", responses.noun),
@@ -138,7 +139,7 @@ fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Cover
     } else if timeline::phase_start_ns(history, Phase::Run).is_none() {
         let value = "a stepped round seemed to be a violation, but the final check does not confirm that; please report this \
                      defect of the harness, and use --steps off";
-        Rule::new(NAME, false, value)
+        Rule::of_system(Failure::Suspected, crate::FINDINGS_CONFIRMED, false, value)
     } else {
         Rule::new(NAME, false, value)
     }

@@ -2,7 +2,7 @@
 //!
 //! A run without violations is *valid* only if it passes the rules of evidence. Otherwise it is *unknown*: a
 //! run in which no operation succeeded, or no fault took effect, shows nothing about the system. A violation
-//! needs no evidence.
+//! needs no evidence. Each failed rule says whether the test was too weak, or the system had a [`Failure`].
 //!
 //! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
 //! minimums. The crate `results` derives the verdict.
@@ -13,6 +13,7 @@
 pub mod coverage;
 pub mod crashes;
 mod elements;
+mod failed_restarts;
 mod faults;
 mod final_reads;
 mod final_responses;
@@ -35,14 +36,18 @@ mod upgrades;
 pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
+pub use failed_restarts::{exit_records, failed_restart};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
 pub use operator::{OperatorNote, futile_operator_requests};
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
 pub use recorded::search_report;
-pub use rounds::{STEPS_FIT, STEPS_REPEATED, is_clear_stall, other_findings, protocol_rules, stepped_stall};
-pub use rule::{Rule, not_applicable};
+pub use rounds::{
+    FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED, is_clear_stall, no_stepped_rounds, other_findings,
+    protocol_rules, stepped_stall,
+};
+pub use rule::{Failure, Rule, not_applicable};
 pub use strictness::Strictness;
 
 use checker::{AnyAnalysis, Capability, Verdict};
@@ -63,13 +68,14 @@ pub fn rules(
     let is_stepped = history.setup.first_stepped_key.is_some();
     let has_main_phase = !is_stepped || history::timeline::phase_start_ns(history, Phase::Run).is_some();
     let mut rules = vec![checker_finished(analysis)];
-    rules.extend(has_main_phase.then(|| operations::every_function_worked(coverage)));
+    rules.extend(has_main_phase.then(|| operations::every_function_worked(history, coverage)));
     rules.extend(operations::nothing_answered(history));
     rules.extend(finished::run_finished(history, analysis, run, coverage, writer));
+    rules.extend(rounds::findings_confirmed(history));
     rules.extend(rounds::steps_fit(history));
     rules.extend(rounds::steps_repeated(history));
     let stall = stepped_stall(history);
-    rules.extend(stall.as_ref().map(rounds::stalled));
+    rules.extend(stall.as_ref().map(|stall| rounds::stalled(history, stall)));
     rules.extend(rounds::messages_held(history, has_main_phase));
     if is_stepped && analysis.model.has(Capability::DecidedOnce) {
         rules.push(rounds::stepped(history, has_main_phase));
@@ -101,8 +107,8 @@ pub fn rules(
         rules.extend(silent_nodes::stopped_answering(history));
     } else {
         rules.push(faults::took_effect(requested, coverage));
-        rules.push(faults::confirmed(coverage));
-        rules.extend(upgrades::succeeded(&coverage.faults));
+        rules.push(faults::confirmed(history, coverage));
+        rules.extend(upgrades::succeeded(history, &coverage.faults));
         if !history.setup.rounds {
             rules.push(faults::worked_under_faults(requested, coverage));
             rules.extend(

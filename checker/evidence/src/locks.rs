@@ -3,7 +3,7 @@
 //! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, but does not fail the
 //! rule.
 
-use crate::{Rule, recorded};
+use crate::{Failure, Rule, recorded};
 use checker::{AnyModel, Capability};
 use history::text::counted;
 use history::{History, Outcome};
@@ -51,5 +51,5 @@ pub(crate) fn are_free(history: &History, model: AnyModel) -> Option<Rule> {
     let them = if locks == 1 { "it" } else { "them" };
     let locks = counted(locks, "lock");
     let value = format!("{locks} could not be acquired at the end{reason} {them}");
-    Some(Rule::new(NAME, ok, value))
+    Some(Rule::of_system(Failure::Suspected, NAME, ok, value))
 }

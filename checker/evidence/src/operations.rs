@@ -10,9 +10,11 @@ use history::{History, Operation, Outcome};
 const OVERLAP_SHARE_MIN: f64 = 0.05;
 /// The share of operations with an unknown outcome has to be below this.
 const UNKNOWN_SHARE_MAX: f64 = 0.30;
+/// Fewer unsuccessful operations may be bad luck.
+const ATTEMPTS_MIN: usize = 10;
 
 /// Each function of the workload succeeded in the main phase.
-pub fn every_function_worked(coverage: &Coverage) -> Rule {
+pub fn every_function_worked(history: &History, coverage: &Coverage) -> Rule {
     const NAME: &str = "every-operation-worked";
     if coverage.functions.is_empty() {
         return Rule::new(NAME, false, "there were no operations");
@@ -28,7 +30,14 @@ pub fn every_function_worked(coverage: &Coverage) -> Rule {
             format!("no {} succeeded in the main phase", listed(&missing, "or"))
         }
     };
-    Rule::new(NAME, missing.is_empty(), value)
+    let never_works = |function: &&String| {
+        let mut attempts = history
+            .operations
+            .iter()
+            .filter(|it| history.function_name(it) == *function);
+        attempts.clone().count() >= ATTEMPTS_MIN && !attempts.any(|it| is_answered(history, it))
+    };
+    Rule::new(NAME, missing.is_empty(), value).suspecting_system_if(missing.iter().any(never_works))
 }
 
 /// Fails if no operation succeeded, because any verdict would then be vacuous. A failed compare-and-set may not
@@ -40,7 +49,9 @@ pub fn nothing_answered(history: &History) -> Option<Rule> {
         "no operation succeeded"
     };
     let has_success = history.operations.iter().any(|it| it.outcome == Outcome::Ok);
-    (!has_success).then(|| Rule::new("something-judged", false, value))
+    (!has_success).then(|| {
+        Rule::new("something-judged", false, value).suspecting_system_if(!history.operations.is_empty())
+    })
 }
 
 pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
@@ -70,6 +81,8 @@ pub fn overlap(model: AnyModel, coverage: &Coverage) -> Rule {
 
 /// Few enough operations of the main phase have an unknown outcome.
 pub fn outcomes_known(coverage: &Coverage) -> Rule {
+    // No fault explains these.
+    let (unknown, all) = (coverage.calm.info, coverage.calm.total());
     Rule::new(
         "outcomes-known",
         coverage.unknown_share < UNKNOWN_SHARE_MAX && coverage.main.total() > 0,
@@ -78,4 +91,5 @@ pub fn outcomes_known(coverage: &Coverage) -> Rule {
             coverage.unknown_share * 100.0
         ),
     )
+    .suspecting_system_if(unknown >= ATTEMPTS_MIN && unknown as f64 >= UNKNOWN_SHARE_MAX * all as f64)
 }

@@ -2,8 +2,8 @@
 //!
 //! Read next: `coverage::progress` for the measurements.
 
-use crate::Rule;
 use crate::coverage::{Failover, Progress, Stall};
+use crate::{Failure, Rule};
 use history::text::{count, names, seconds, times, visible};
 
 /// Name of the rule.
@@ -71,7 +71,7 @@ pub(crate) fn failover_time(failover: &Failover) -> String {
 /// Operations kept succeeding while a majority was up and connected, including under faults.
 pub fn under_faults(progress: &Progress) -> Rule {
     if let Some(stall) = stall(progress) {
-        return Rule::new(NAME, false, stall);
+        return Rule::of_system(Failure::Stall, NAME, false, stall);
     }
     let failover_time = progress.failover.as_ref().map(failover_time);
     if progress.judged == 0 && progress.has_long_span {
@@ -95,7 +95,7 @@ pub fn under_faults(progress: &Progress) -> Rule {
 /// Operations kept succeeding in a run without faults. `None` if the run was too short to judge.
 pub fn without_faults(progress: &Progress) -> Option<Rule> {
     match stall(progress) {
-        Some(stall) => Some(Rule::new(NAME, false, stall)),
+        Some(stall) => Some(Rule::of_system(Failure::Stall, NAME, false, stall)),
         None => (progress.judged_throughout > 0)
             .then(|| Rule::new(NAME, true, "every kind of operation kept succeeding")),
     }

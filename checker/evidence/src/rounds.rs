@@ -1,11 +1,11 @@
 //! The rule that the rounds of a run reached decisions. It replaces the rules about progress and recovery,
 //! because the cluster of a round is too short-lived for those rules.
 
-use crate::Rule;
 use crate::recorded::search_report;
+use crate::{Failure, Rule};
 use history::text::{count, counted, listed, visible};
 use history::{Cause, History, Operation, Outcome};
-use steps::{MISFIT_NOTE, OtherFinding, Shortfall, StallNote, UNRELIABLE_NOTE};
+use steps::{MISFIT_NOTE, OtherFinding, Shortfall, StallNote, UNCONFIRMED_NOTE, UNRELIABLE_NOTE};
 
 /// The rules of the protocol that the stepped rounds have tested, and those that they have not.
 pub fn protocol_rules(history: &History) -> Vec<steps::Coverage> {
@@ -59,6 +59,30 @@ pub fn steps_repeated(history: &History) -> Option<Rule> {
     ))
 }
 
+/// Name of the rule that no finding of a stepped round is in doubt.
+pub const FINDINGS_CONFIRMED: &str = "findings-confirmed";
+
+/// Fails if a stepped round had a finding that could be neither confirmed nor explained.
+pub fn findings_confirmed(history: &History) -> Option<Rule> {
+    let notes = history
+        .extension_notes()
+        .iter()
+        .filter(|note| note.kind == UNCONFIRMED_NOTE);
+    let doubts = Vec::from_iter(notes.map(|note| visible(&note.value::<String>().unwrap_or_default(), 500)));
+    (!doubts.is_empty())
+        .then(|| Rule::of_system(Failure::Suspected, FINDINGS_CONFIRMED, false, doubts.join("; ")))
+}
+
+/// Why a run had no stepped rounds. The text can quote the tested system: escape it.
+pub fn no_stepped_rounds(history: &History) -> Option<String> {
+    history
+        .extension_notes()
+        .iter()
+        .rfind(|note| note.kind == steps::UNSTEPPED_NOTE)?
+        .value()
+        .ok()
+}
+
 /// The stall of a stepped round. If stepping never worked, the stall counts only if no update ever succeeded.
 /// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
@@ -102,7 +126,12 @@ fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {
 }
 
 /// The failed rule of progress for a stall.
-pub fn stalled(stall: &StallNote) -> Rule {
+pub fn stalled(history: &History, stall: &StallNote) -> Rule {
+    let failure = if is_clear_stall(history, stall) {
+        Failure::Stall
+    } else {
+        Failure::Suspected
+    };
     let names = |nodes: &[String]| listed(&Vec::from_iter(nodes.iter().map(|node| visible(node, 40))), "and");
     let circumstance = match &stall.silent[..] {
         [] => "all nodes were connected".to_owned(),
@@ -115,7 +144,7 @@ pub fn stalled(stall: &StallNote) -> Rule {
         names(&stall.nodes),
         stall.elapsed_ms / 1000
     );
-    Rule::new(crate::progress::NAME, false, value)
+    Rule::of_system(failure, crate::progress::NAME, false, value)
 }
 
 /// The search of stepped rounds has held a message. A run with a main phase does not depend on that.
@@ -136,6 +165,19 @@ pub fn decided(history: &History) -> Rule {
     let (decided, rounds) = count_decided(history, false);
     let value = sentence(decided, rounds, "round");
     Rule::new("rounds-decided", decided > 0 && decided * 2 >= rounds, value)
+        .suspecting_system_if(rounds > 0 && has_mostly_failed(history))
+}
+
+/// Whether the timed rounds had more unsuccessful operations than decided values. Otherwise too few clients have competed.
+fn has_mostly_failed(history: &History) -> bool {
+    let timed = || {
+        history
+            .operations
+            .iter()
+            .filter(|it| !history.setup.is_stepped(history.keys[it.key as usize]))
+    };
+    let decided = timed().filter(|it| it.outcome == Outcome::Ok && !it.output.is_null());
+    timed().filter(|it| it.outcome != Outcome::Ok).count() > decided.count()
 }
 
 /// In a quarter of the rounds of a search, or in the round of a step file, two operations returned a decided value. A

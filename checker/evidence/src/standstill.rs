@@ -4,7 +4,7 @@
 //! A single queue whose leader is gone can stall while all other queues work. Its operations then have
 //! unknown outcomes, which make any history legal.
 
-use crate::{Rule, operations, recorded};
+use crate::{Failure, Rule, operations, recorded};
 use checker::AnyModel;
 use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
@@ -158,12 +158,12 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
             count(first.unanswered),
             first.place(history, model)
         );
-        let name = if history.header.is_some() {
-            NAME
+        let (name, failure) = if history.header.is_some() {
+            (NAME, Failure::Stall)
         } else {
-            NAME_IN_FILES
+            (NAME_IN_FILES, Failure::Suspected)
         };
-        return Some(Rule::new(name, false, value));
+        return Some(Rule::of_system(failure, name, false, value));
     }
     // If only the primary serves clients, a series of refusals by other nodes does not show that the object
     // stalled.

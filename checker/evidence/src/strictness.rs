@@ -35,6 +35,7 @@ impl Strictness {
                 rule,
                 "checker-finished"
                     | "something-judged"
+                    | crate::FINDINGS_CONFIRMED
                     | crate::STEPS_FIT
                     | crate::STEPS_REPEATED
                     | "every-operation-worked"
@@ -50,6 +51,7 @@ impl Strictness {
                 rule,
                 "checker-finished"
                     | "something-judged"
+                    | crate::FINDINGS_CONFIRMED
                     | crate::STEPS_FIT
                     | crate::STEPS_REPEATED
                     | "final-reads"

@@ -21,7 +21,10 @@ pub(crate) fn events_received(history: &History, model: AnyModel) -> Option<Rule
         0 => format!("no event reached {subscriptions}"),
         _ => format!("{} events reached {subscriptions}", count(events)),
     };
-    Some(Rule::new(NAME, events >= EVENTS_MIN, value))
+    Some(
+        Rule::new(NAME, events >= EVENTS_MIN, value)
+            .suspecting_system_if(events == 0 && !history.subscriptions.is_empty()),
+    )
 }
 
 #[cfg(test)]

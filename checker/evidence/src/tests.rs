@@ -1,6 +1,6 @@
 //! A builder for synthetic runs, and tests of the rules' messages about them.
 
-use crate::{Coverage, Rule, Writer};
+use crate::{Coverage, Failure, Rule, Writer};
 use checker::Model;
 use history::{History, Note, Phase, StopReason};
 use serde_json::{Value, json};
@@ -138,15 +138,19 @@ impl Run {
 
     /// The rules that this run fails: `name: value`.
     pub fn failed(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> Vec<String> {
+        let failed = self.failed_rules(outcome).into_iter();
+        failed
+            .map(|Rule { rule, value, .. }| format!("{rule}: {value}"))
+            .collect()
+    }
+
+    fn failed_rules(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> Vec<Rule> {
         let history = self.history(outcome);
         let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::CasRegister).unwrap());
         assert!(analysis.violations.is_empty(), "{:?}", analysis.violations);
         let coverage = Coverage::new(&history);
         let rules = crate::rules(&history, &analysis, &coverage, None, Writer::Gone);
-        let failed = rules.into_iter().filter(|rule| !rule.ok);
-        failed
-            .map(|Rule { rule, value, .. }| format!("{rule}: {value}"))
-            .collect()
+        rules.into_iter().filter(|rule| !rule.ok).collect()
     }
 }
 
@@ -340,4 +344,34 @@ fn requests_that_were_not_sent_count_against_no_rule_of_progress() {
         }
         assert!(!failed.is_empty(), "the final reads are missing");
     }
+}
+
+#[test]
+fn each_failed_rule_says_whether_the_system_or_the_test_has_failed() {
+    use Failure::{Stall, Suspected};
+    let kill = json!({"kind": "kill", "nodes": ["n1"]});
+    let outage = Run::new(3)
+        .fault(&kill, 1000, 2000)
+        .failed_rules(|ms, _, _| if ms < 9000 { "ok" } else { "info" });
+    let dead = Run::new(3).failed_rules(|_, _, _| "fail");
+    let idle = Run::new(3)
+        .fault(&kill, 1000, 2000)
+        .failed_rules(|ms, _, f| if ms < 21_000 && f == "write" { "" } else { "ok" });
+    for (rules, name, failure) in [
+        (&outage, "progress", Some(Stall)),
+        (&outage, "recovered", Some(Stall)),
+        (&outage, "run-finished", Some(Stall)),
+        (&outage, "objects-answered", Some(Stall)),
+        (&outage, "outcomes-known", Some(Suspected)),
+        (&dead, "something-judged", Some(Suspected)),
+        (&dead, "every-operation-worked", Some(Suspected)),
+        (&idle, "operations-overlap", None),
+    ] {
+        assert_eq!(
+            rules.iter().find(|it| it.rule == name).map(|it| it.failure),
+            Some(failure),
+            "{name}: {rules:?}"
+        );
+    }
+    assert!(idle.iter().all(|rule| rule.failure.is_none()), "{idle:?}");
 }

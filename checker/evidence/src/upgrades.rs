@@ -1,6 +1,6 @@
 //! The rule that upgraded nodes start with their new version.
 
-use crate::Rule;
+use crate::{Failure, Rule};
 use history::text::visible;
 use history::timeline::FaultSpan;
 
@@ -8,15 +8,24 @@ use history::timeline::FaultSpan;
 const REASON_CHARS_MAX: usize = 300;
 
 /// Every node started with its next version. `None` if no node was upgraded.
-pub fn succeeded(faults: &[FaultSpan]) -> Option<Rule> {
+pub fn succeeded(history: &history::History, faults: &[FaultSpan]) -> Option<Rule> {
     let begun = faults
         .iter()
         .filter(|span| span.fault.kind() == "upgrade" && span.installed_ns.is_some());
-    let trouble = begun.clone().find_map(|span| span.trouble.as_deref());
+    let failed = begun.clone().find(|span| span.trouble.is_some());
+    let failure = failed.map_or(Failure::Suspected, |span| {
+        crate::failed_restarts::failure(history, faults, span)
+    });
+    let trouble = failed.and_then(|span| span.trouble.as_deref());
     let value = match trouble {
         Some(reason) => visible(reason, REASON_CHARS_MAX),
         None if begun.clone().next().is_none() => return None,
         None => "every node started with its next version".to_owned(),
     };
-    Some(Rule::new("upgrades-succeeded", trouble.is_none(), value))
+    Some(Rule::of_system(
+        failure,
+        "upgrades-succeeded",
+        trouble.is_none(),
+        value,
+    ))
 }

@@ -3,6 +3,10 @@
 //! The text is part of the history format: `exit status 101`, `signal 6 (SIGABRT)`, `sentinel ended: signal 9
 //! (SIGKILL) from the OOM killer`. Only this module writes or parses the text.
 
+mod record;
+
+pub use record::{ExitRecord, Severity, fatal_lines};
+
 use std::fmt;
 
 /// How a program ended.

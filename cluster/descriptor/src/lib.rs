@@ -11,6 +11,7 @@
 //! for the conversion of Compose files.
 
 mod addresses;
+mod build;
 mod captured;
 mod client_ports;
 pub mod compose;
@@ -43,6 +44,7 @@ mod when;
 mod workload;
 
 pub use addresses::Addresses;
+pub use build::BuildCommand;
 pub use captured::NeededValue;
 pub use correction::Correction;
 pub use database::Database;
@@ -134,6 +136,9 @@ pub struct System {
     /// one version, which `node` describes.
     #[serde(skip)]
     pub versions: Vec<Version>,
+    /// The command that builds the programs. It runs once in the descriptor's directory, on the real files, before any
+    /// node starts.
+    pub build: Option<BuildCommand>,
     /// An installation hint, shown if the programs are missing: `apt-get install etcd-server`.
     pub install: Option<String>,
     /// Files and programs that the nodes need: on this machine, or in the image of --image. An entry may be a list

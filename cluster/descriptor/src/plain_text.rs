@@ -15,6 +15,7 @@ use toml::de::DeTable;
 #[derive(Clone, Copy, PartialEq)]
 enum Supported {
     Nothing,
+    Directory,
     Address,
     Request,
     /// The placeholders of a request, and `{step}`.
@@ -72,6 +73,7 @@ const KEYS: &[(&str, Supported)] = &[
     ("workload.functions", Supported::Nothing),
     ("workload.isolation", Supported::Nothing),
     ("workload.values", Supported::Nothing),
+    ("build", Supported::Directory),
     ("needs", Supported::Nothing),
     ("client_needs", Supported::Nothing),
     ("version_args", Supported::Nothing),
@@ -96,6 +98,7 @@ impl Supported {
         let of_requests = RequestVariable::names().filter(|name| *name != "steps");
         match self {
             Supported::Nothing => Vec::new(),
+            Supported::Directory => vec!["dir"],
             Supported::Address => AddressVariable::names().collect(),
             Supported::Request => of_requests.collect(),
             Supported::Result => of_requests.chain(["step"]).collect(),

@@ -2,6 +2,7 @@
 
 use super::NodeState;
 use descriptor::StatusSet;
+use history::exit::ExitRecord;
 use history::text::visible;
 use protocols::connector::Rejection;
 use std::collections::BTreeSet;
@@ -96,6 +97,21 @@ pub enum StartError {
 }
 
 impl StartError {
+    /// How the node ended, if it ran.
+    pub fn exit_record(&self) -> Option<ExitRecord> {
+        let (node, status) = match self {
+            StartError::Exited {
+                node,
+                companion,
+                status,
+                ..
+            } => (node, Some(status_of(companion.as_deref(), status))),
+            StartError::NotReady { node, .. } => (node, None),
+            _ => return None,
+        };
+        Some(ExitRecord::new(node, status, true, self.output()))
+    }
+
     /// The last lines that the node wrote, if it ran.
     pub fn output(&self) -> &[String] {
         match self {

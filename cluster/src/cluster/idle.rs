@@ -55,9 +55,9 @@ impl Cluster {
         self.shared.next_probe.notify_waiters();
     }
 
-    /// The memory of the processes that [`Cluster::is_harness_idle`] has last examined, in bytes.
+    /// The memory of the processes that [`Cluster::is_harness_idle`] has last examined, and of the private view, in bytes.
     pub fn memory_bytes(&self) -> u64 {
-        lock(&self.shared.activity).memory_bytes()
+        lock(&self.shared.activity).memory_bytes() + self.view().map_or(0, |view| view.memory_bytes())
     }
 
     /// Whether all threads of the node at this position in [`Cluster::nodes`] sleep. Does not wait. A node that is

@@ -8,7 +8,8 @@ mod file_reports;
 use super::node::Node;
 use super::reset::program_files;
 use super::{Cluster, Shared};
-use crate::error::{Context, Error};
+use crate::error::{Context, Error, failure};
+use crate::file_kinds::is_runtime_file;
 use crate::files::{copy_sparse, walk};
 use crate::kernel::trace::Tracing;
 use crate::node_files::NodeFiles;
@@ -17,7 +18,7 @@ use crate::tracer::Tracer;
 use crate::view::{View, ViewError, ViewLayout};
 use file_reports::FileReports;
 use std::fs::File;
-use std::io;
+use std::io::{self, Seek, SeekFrom};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -37,20 +38,32 @@ impl Drop for PrivateFiles {
 impl Cluster {
     /// Gives all later nodes, hooks and client programs a private view of the files, whose changes each
     /// [reset](Cluster::reset) discards. `inherited` is the layout of the run's first cluster, for a further cluster.
+    /// `memory_bytes` is the memory that the cluster may use, in case the changes cannot go to the disk.
     ///
     /// All nodes must be down. The view needs [`crate::Need::StoppedClocks`], and clock faults do not reach the nodes
     /// until [`Cluster::end_private_view`].
     ///
     /// # Errors
-    /// If a tracer cannot be started, or a node cannot be isolated.
-    pub fn begin_private_view(&self, inherited: Option<ViewLayout>) -> Result<(), Error> {
+    /// If a tracer cannot be started, a node cannot be isolated, or the view would differ from `inherited`.
+    pub fn begin_private_view(
+        &self,
+        inherited: Option<ViewLayout>,
+        memory_bytes: Option<u64>,
+    ) -> Result<(), Error> {
         let (nodes, run) = (&self.shared.nodes, self.directory());
         let run = run.canonicalize().map_err(Error::directory(run))?;
         let emptied = nodes
             .iter()
             .flat_map(|node| [Some(node.dir.as_path()), node.machine.temporary_dir()]);
         let emptied = emptied.filter_map(|dir| dir?.canonicalize().ok()).collect();
-        let view = View::new(&run, emptied, Path::new(&self.system().dir), inherited);
+        let view = View::new(
+            &run,
+            emptied,
+            Path::new(&self.system().dir),
+            inherited,
+            memory_bytes,
+        )
+        .map_err(|error| failure!("{error}"))?;
         let data = nodes.iter().map(|node| node.dir.join("data")).collect();
         let reports = Arc::new(FileReports::new(view, Arc::clone(&self.shared.node_files), data));
         let observer = reports
@@ -75,6 +88,12 @@ impl Cluster {
     pub fn freeze_private_view(&self) {
         if let Some(view) = self.shared.view() {
             view.stop_enforcing();
+        }
+    }
+
+    /// Deletes the changes in the private view. Call this when no program will run again.
+    pub fn close_private_view(&self) {
+        if let Some(view) = self.shared.view() {
             view.close();
         }
     }
@@ -109,8 +128,23 @@ impl Cluster {
         let below = |dir: &Path, path: &Path| dir.join(path.strip_prefix("/").unwrap_or(path));
         // A running node may have removed the file meanwhile.
         let copy = |from: &Path, to: PathBuf| File::open(from).map_or(Ok(()), |file| copy_sparse(file, &to));
-        for (path, content) in view.changed_files() {
-            copy(&content, below(&to.join("files"), &path))?;
+        for changed in view
+            .changed_files()
+            .iter()
+            .filter(|it| !is_runtime_file(&it.path))
+        {
+            let to = below(&to.join("files"), &changed.path);
+            match File::open(&changed.content) {
+                Ok(mut file) if (1..=file.metadata()?.len()).contains(&changed.old_length) => {
+                    to.parent().map(std::fs::create_dir_all).transpose()?;
+                    file.seek(SeekFrom::Start(changed.old_length))?;
+                    io::copy(
+                        &mut file,
+                        &mut File::create_new(to.with_added_extension("appended"))?,
+                    )?;
+                }
+                _ => copy(&changed.content, to)?,
+            }
         }
         for (index, node) in self.shared.nodes.iter().enumerate() {
             let (to, mut own) = (to.join("nodes").join(&node.name), program_files(&node.dir)?);

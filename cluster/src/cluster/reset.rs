@@ -39,10 +39,6 @@ impl Cluster {
     /// If the data of a node cannot be deleted.
     pub async fn reset(&self) -> Result<(), Error> {
         let view = self.shared.view();
-        // Builds differ from servers in that they have exited by now.
-        if let Some(view) = &view {
-            view.note_running_processes();
-        }
         self.stop_all().await;
         while tokio::time::timeout(ABANDONED_START_POLL, self.shared.starts.write())
             .await

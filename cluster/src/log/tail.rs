@@ -1,6 +1,7 @@
 //! The last lines of a log, for errors and reports.
 
 use super::NOTE_MARK;
+use history::exit::Severity;
 use history::text::{visible, without_terminal_codes};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -10,17 +11,6 @@ use std::path::{Path, PathBuf};
 /// line.
 const TAIL_BYTES: u64 = 64 * 1024;
 const TAIL_LINE_CHARS: usize = 300;
-
-/// Substrings that identify an error line. Such a line may be followed by a long stack trace.
-const ERROR_MARKS: [&str; 7] = [
-    "FATAL",
-    "PANIC",
-    "ERROR",
-    "Error",
-    "error:",
-    "Exception",
-    "panicked at",
-];
 
 /// Returns the last lines that a node wrote after byte `after` of a log, without timestamps and harness
 /// notes, and safe to print on a terminal. If none of them is an error line, up to half of them are replaced
@@ -83,7 +73,7 @@ fn last_errors<'a>(lines: &[Line<'a>], max: usize) -> Vec<Line<'a>> {
 }
 
 fn is_error_line(line: &str) -> bool {
-    ERROR_MARKS.iter().any(|mark| line.contains(mark))
+    Severity::of(line) >= Severity::Error
 }
 
 /// Reads the end of a file, starting at a line boundary.

@@ -3,7 +3,6 @@
 use super::file_calls::{Effect, Name};
 use crate::files::path_of;
 use crate::kernel::trace::{self, Tracee};
-use crate::procfs::Stat;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat, openat2};
 use nix::libc;
@@ -15,7 +14,6 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 const LINKS_MAX: usize = 8;
-const ANCESTORS_MAX: usize = 32;
 
 /// In many containers, `/proc` shows an outer PID namespace.
 static HAS_OWN_PROC: LazyLock<bool> =
@@ -71,24 +69,6 @@ impl Caller {
     /// The executable of the process.
     pub fn program(&self) -> Option<PathBuf> {
         fs::read_link(self.0.join("exe")).ok()
-    }
-
-    /// The process and its ancestors, by their numbers in `/proc`. The last is the process that the harness has started.
-    pub fn ancestry(&self) -> Option<Vec<u32>> {
-        let status = fs::read_to_string(self.0.join("status")).ok()?;
-        let process = status
-            .lines()
-            .find_map(|line| line.strip_prefix("Tgid:")?.trim().parse().ok())?;
-        let parent = |&process: &u32| {
-            let stat = Stat::new(fs::read(format!("/proc/{process}/stat")).ok()?);
-            let leads_session = stat.number(6) == Some(process);
-            if leads_session { None } else { stat.number(4) }
-        };
-        Some(
-            std::iter::successors(Some(process), parent)
-                .take(ANCESTORS_MAX)
-                .collect(),
-        )
     }
 }
 

@@ -22,7 +22,7 @@ type Decode = fn(&Report) -> Option<Request>;
 /// The number, the name and the meaning of each call.
 pub const FILE_CALLS: [(u32, &str, Decode); 28] = {
     use Effect::{Connect, Create, Modify, Open, Remove};
-    use Request::{Access, Bind, Link, Rename, Symlink, Trace};
+    use Request::{Access, Link, Rename, Symlink, Trace};
     const CREAT: i32 = libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC;
     [
         (OPEN, "open", |call| {
@@ -31,7 +31,7 @@ pub const FILE_CALLS: [(u32, &str, Decode); 28] = {
         (CONNECT, "connect", |call| {
             Some(Access(call.socket_name()?, Connect))
         }),
-        (49, "bind", |call| Some(Bind(call.socket_name()))),
+        (49, "bind", |call| Some(Access(call.socket_name()?, Create))),
         (76, "truncate", |call| Some(Access(call.plain(0)?, Modify))),
         (82, "rename", |call| Some(Rename(call.plain(0)?, call.plain(1)?))),
         (83, "mkdir", |call| Some(Access(call.plain(0)?, Create))),
@@ -80,11 +80,18 @@ fn open(name: Name, flags: i32) -> Request {
     }
 }
 
-/// Returns a socket for [`report`]. Until the socket is closed, a thread asks `may_proceed` about each call. The thread
-/// of a refused call stays stopped.
-pub fn serve(
-    mut may_proceed: impl FnMut(Tracee, Request) -> bool + Send + 'static,
-) -> io::Result<UnixStream> {
+/// The response to a reported call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Decision {
+    /// The thread stays stopped.
+    Hold,
+    Proceed,
+    /// The call fails, as on a read-only file system.
+    Deny,
+}
+
+/// Returns a socket for [`report`]. Until the socket is closed, a thread lets `decide` respond to each call.
+pub fn serve(mut decide: impl FnMut(Tracee, Request) -> Decision + Send + 'static) -> io::Result<UnixStream> {
     let (mut socket, tracer_end) = request_channel()?;
     std::thread::Builder::new()
         .name("file calls".to_owned())
@@ -92,17 +99,17 @@ pub fn serve(
             while let Some(report) = Report::receive(&socket) {
                 let response = report
                     .request()
-                    .is_none_or(|request| may_proceed(report.thread, request));
+                    .map_or(Decision::Proceed, |request| decide(report.thread, request));
                 // If the tracer has exited, the next read ends the loop.
-                let _ = socket.write_all(&[response.into()]);
+                let _ = socket.write_all(&[response as u8]);
             }
         })?;
     Ok(tracer_end)
 }
 
-/// Waits until the harness has seen the thread's call, and returns whether the call may proceed. Does not allocate.
+/// Waits until the harness has seen the thread's call, and returns whether the thread may go on. Does not allocate.
 pub fn report(mut harness: &UnixStream, thread: Tracee) -> bool {
-    let Ok(registers) = thread.registers() else {
+    let Ok(mut registers) = thread.registers() else {
         return true;
     };
     let arguments = registers.arguments();
@@ -120,7 +127,14 @@ pub fn report(mut harness: &UnixStream, thread: Tracee) -> bool {
     words[2..].copy_from_slice(&arguments);
     let mut response = [0];
     let sent = harness.write_all(words.map(u64::to_ne_bytes).as_flattened());
-    sent.and_then(|()| harness.read_exact(&mut response)).is_err() || response != [0]
+    if sent.and_then(|()| harness.read_exact(&mut response)).is_err() {
+        return true;
+    }
+    if response == [Decision::Deny as u8] {
+        (registers.call, registers.result) = (u64::MAX, -libc::EROFS as u64);
+        return thread.set_registers(registers).is_ok();
+    }
+    response == [Decision::Proceed as u8]
 }
 
 /// Whether the path at this address is certainly no file with state. Runtimes open hundreds of those while they load.
@@ -158,8 +172,6 @@ pub struct Name {
 
 pub enum Request {
     Access(Name, Effect),
-    /// Has a name for a Unix socket.
-    Bind(Option<Name>),
     Link(Name, Name),
     Symlink(PathBuf, Name),
     Rename(Name, Name),

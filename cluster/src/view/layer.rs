@@ -1,86 +1,31 @@
-//! The mounts of a view, and the memory that holds their changes.
+//! The mounts of a view, and the layer that holds their changes.
 //!
 //! A layer is a directory with a subdirectory for each root, named by the root's position. Nothing is ever unmounted
 //! from a view: a reset builds a new mount namespace, and the kernel frees the old one with its last process.
 
+use super::storage::{Features, Storage, discard};
 use super::{ViewLayout, shown};
 use crate::files::{path_of, walk};
-use crate::kernel;
-use crate::sandbox::{NONE, bind, has_own_mounts, mount_memory};
+use crate::sandbox::{NONE, bind};
 use crate::threads::on_new_thread;
 use nix::fcntl::{OFlag, open};
-use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::stat::Mode;
-use nix::sys::statvfs::statvfs;
 use nix::unistd::chdir;
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io;
-use std::os::fd::OwnedFd;
-use std::os::unix::fs::{MetadataExt, chown};
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// The mount point of the layers in the run's directory.
-pub const LAYERS: &str = ".layers";
-
-/// A file system in memory, for the layers of all clusters of a run.
-#[derive(Debug)]
-pub struct Memory {
-    dir: PathBuf,
-    is_owner: bool,
-    has_attributes: bool,
-}
-
-impl Memory {
-    /// The owner mounts the file system. Any other cluster finds it mounted.
-    pub fn open(run: &Path, is_owner: bool) -> io::Result<Memory> {
-        if !has_own_mounts() {
-            return Err(io::Error::other("this machine allows no mount namespace"));
-        }
-        let mut memory = Memory {
-            dir: run.join(LAYERS),
-            is_owner,
-            has_attributes: false,
-        };
-        if is_owner {
-            fs::create_dir_all(&memory.dir)?;
-            mount_memory(&memory.dir, "mode=700,size=50%")?;
-        }
-        memory.has_attributes = kernel::set_attribute(&File::open(&memory.dir)?, c"user.harness").is_ok();
-        Ok(memory)
-    }
-
-    /// Creates the directory of a layer.
-    pub fn create(&self) -> io::Result<PathBuf> {
-        let dir = self.dir.join(format!("{:x}", rand::random::<u64>()));
-        fs::create_dir(&dir).map(|()| dir)
-    }
-
-    pub fn is_full(&self) -> bool {
-        statvfs(&self.dir)
-            .is_ok_and(|it| it.blocks_available() < it.blocks() / 100 || it.files_available() == 0)
-    }
-}
-
-impl Drop for Memory {
-    fn drop(&mut self) {
-        if self.is_owner {
-            // After an error, an empty directory stays in the run.
-            let _ = umount2(&self.dir, MntFlags::MNT_DETACH);
-            let _ = fs::remove_dir(&self.dir);
-        }
-    }
-}
 
 /// The mounted layer that receives the changes.
 #[derive(Debug)]
 pub struct Layer {
     pub mounts: Arc<OwnedFd>,
-    /// Before Linux 6.6, a file system in memory lacks the extended attributes that mark replaced directories.
-    pub has_attributes: bool,
+    pub features: Features,
     dir: PathBuf,
-    builds: Vec<PathBuf>,
     /// Outer roots come before the roots inside them.
     overlays: Vec<Overlay>,
 }
@@ -97,8 +42,6 @@ struct Overlay {
 pub struct Change {
     /// As programs see it.
     pub path: PathBuf,
-    /// Below the directory of a layer.
-    pub relative: PathBuf,
     /// As the harness reaches it.
     pub content: PathBuf,
     pub metadata: Metadata,
@@ -106,14 +49,11 @@ pub struct Change {
 
 impl Layer {
     /// The directories in `real` stay as they are. So does a root on which the kernel refuses an overlay.
-    pub fn mount(memory: &Memory, layout: &ViewLayout, real: &[&Path]) -> io::Result<Layer> {
-        let dir = memory.create()?;
+    pub fn mount(storage: &mut Storage, layout: &ViewLayout, real: &[&Path]) -> io::Result<Layer> {
+        let dir = storage.create_layer()?;
         on_new_thread(|| {
-            unshare(CloneFlags::CLONE_NEWNS)?;
-            // Disks that the harness mounts later propagate into this namespace, but not the other way.
-            mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
-            // The overlays may hide all of these paths. Descriptors and relative paths also keep commas out of the options.
-            chdir(&dir)?;
+            enter_new_mounts(&dir)?;
+            // The overlays may hide all of these paths.
             let pin = |path: &Path| open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty());
             let real = real
                 .iter()
@@ -128,14 +68,13 @@ impl Layer {
                     .map(|(index, root)| (root, index, pin(root))),
             );
             roots.sort_by_key(|(root, ..)| *root);
-            let overlays = Vec::from_iter(roots.into_iter().map(|(root, index, lower)| {
-                Overlay {
-                    root: root.clone(),
-                    name: index.to_string().into(),
-                    device: lower
-                        .map_err(io::Error::from)
-                        .and_then(|lower| mount_overlay(root, index, &lower, &layout.builds)),
-                }
+            let overlays = Vec::from_iter(roots.into_iter().map(|(root, index, lower)| Overlay {
+                root: root.clone(),
+                name: index.to_string().into(),
+                device: lower.map_err(io::Error::from).and_then(|lower| {
+                    fill_layer(root, index, &path_of(&lower), layout)?;
+                    mount_overlay(root, index, &lower)
+                }),
             }));
             for (path, source) in real {
                 if overlays
@@ -147,9 +86,9 @@ impl Layer {
             }
             Ok(Layer {
                 mounts: Arc::new(File::open("/proc/thread-self/ns/mnt")?.into()),
-                has_attributes: memory.has_attributes,
+                features: storage.features,
                 dir,
-                builds: layout.builds.clone(),
+
                 overlays,
             })
         })
@@ -178,33 +117,18 @@ impl Layer {
         })
     }
 
-    /// Where a layer would have a path.
-    fn locate(&self, layer: &Path, path: &Path) -> Option<PathBuf> {
-        let overlay = self.overlay_of(path)?;
-        Some(
-            layer
-                .join(&overlay.name)
-                .join(path.strip_prefix(&overlay.root).ok()?),
-        )
+    /// The roots on which the kernel has mounted an overlay.
+    pub fn mounted_roots(&self) -> Vec<PathBuf> {
+        let mounted = self.overlays.iter().filter(|it| it.device.is_ok());
+        mounted.map(|it| it.root.clone()).collect()
     }
 
     /// Whether programs have created, changed or removed a path since the last reset.
     pub fn has(&self, path: &Path) -> bool {
-        self.locate(&self.dir, path)
+        let locate = |it: &Overlay| Some(self.dir.join(&it.name).join(path.strip_prefix(&it.root).ok()?));
+        self.overlay_of(path)
+            .and_then(locate)
             .is_some_and(|it| it.symlink_metadata().is_ok())
-    }
-
-    /// Whether an earlier reset has kept a path.
-    pub fn has_built(&self, path: &Path) -> bool {
-        self.builds
-            .iter()
-            .filter_map(|layer| self.locate(layer, path))
-            .any(|it| it.symlink_metadata().is_ok())
-    }
-
-    /// Whether a path existed at the last reset.
-    pub fn is_older(&self, path: &Path) -> bool {
-        path.symlink_metadata().is_ok() || self.has_built(path)
     }
 
     /// Parents come first.
@@ -212,7 +136,7 @@ impl Layer {
         self.overlays.iter().flat_map(move |overlay| {
             walk(&self.dir.join(&overlay.name)).map(move |(below, metadata)| Change {
                 path: overlay.root.join(&below),
-                relative: overlay.name.join(&below),
+
                 content: self.dir.join(&overlay.name).join(below),
                 metadata,
             })
@@ -223,25 +147,61 @@ impl Layer {
         self.changes().next().is_none()
     }
 
-    /// Frees the memory. No overlay is mounted in the namespace of the harness, so this cannot reach a real file.
     pub fn discard(&self) {
-        if let Err(error) = fs::remove_dir_all(&self.dir) {
-            tracing::debug!("cannot discard a layer: {error}");
-        }
+        discard(&self.dir);
     }
 }
 
-/// The working directory is the layer. Returns the device of the overlay.
-fn mount_overlay(root: &Path, index: usize, real: &OwnedFd, builds: &[PathBuf]) -> io::Result<u64> {
-    let (upper, work) = (index.to_string(), format!("work-{index}"));
-    create_dir_like(Path::new(&upper), &path_of(real).metadata()?)?;
-    fs::create_dir(&work)?;
-    let builds = builds
+/// Gives the calling thread a new mount namespace, and the layer as its working directory. Descriptors and relative
+/// paths keep commas out of the options of a mount.
+pub fn enter_new_mounts(layer: &Path) -> io::Result<()> {
+    unshare(CloneFlags::CLONE_NEWNS)?;
+    // Disks that the harness mounts later propagate into this namespace, but not the other way.
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
+    Ok(chdir(layer)?)
+}
+
+/// Creates the subdirectory for a root, with the [placeholders](super::appends). `real` leads to the real root.
+fn fill_layer(root: &Path, index: usize, real: &Path, layout: &ViewLayout) -> io::Result<()> {
+    let upper = PathBuf::from(index.to_string());
+    fs::create_dir(&upper)?;
+    copy_permissions(&real.metadata()?, &upper)?;
+    for file in layout
+        .placeholders
         .iter()
-        .filter_map(|layer| Some(Path::new("..").join(layer.file_name()?).join(&upper)));
-    let lower = builds.filter(|dir| dir.exists()).chain([path_of(real)]);
-    let lower = Vec::from_iter(lower.map(|dir| dir.display().to_string())).join(":");
-    let options = format!("lowerdir={lower},upperdir={upper},workdir={work},userxattr");
+        .filter(|file| layout.root_of(file) == Some(root))
+    {
+        let mut below = PathBuf::new();
+        for name in file.iter().skip(root.iter().count()) {
+            below.push(name);
+            let entry = upper.join(&below);
+            // Another program may have removed or replaced the file.
+            let Ok(model) = real.join(&below).symlink_metadata() else {
+                break;
+            };
+            if model.is_dir() {
+                fs::create_dir_all(&entry)?;
+            } else if model.is_file() && root.join(&below) == *file {
+                File::create_new(&entry)?.set_len(model.len())?;
+            } else {
+                break;
+            }
+            copy_permissions(&model, &entry)?;
+        }
+    }
+    Ok(())
+}
+
+/// Mounts the subdirectory `index` of the working directory over `real`. Returns the device of the overlay.
+pub fn mount_overlay(root: &Path, index: usize, real: &impl AsRawFd) -> io::Result<u64> {
+    let work = PathBuf::from(format!("work-{index}"));
+    fs::create_dir(&work)?;
+    // Without `volatile`, the end of each round would sync the whole disk.
+    let options = format!(
+        "lowerdir={},upperdir={index},workdir={},userxattr,volatile",
+        path_of(real).display(),
+        work.display()
+    );
     mount(
         Some("overlay"),
         root,
@@ -249,13 +209,16 @@ fn mount_overlay(root: &Path, index: usize, real: &OwnedFd, builds: &[PathBuf]) 
         MsFlags::empty(),
         Some(options.as_str()),
     )?;
+    // The kernel creates these without any permission, so the user could not delete a killed run.
+    for (entry, _) in walk(&work) {
+        fs::set_permissions(work.join(entry), Permissions::from_mode(0o700))?;
+    }
     Ok(root.metadata()?.dev())
 }
 
-/// Creates a directory with the permissions of another, and if possible with its owner.
-pub fn create_dir_like(dir: &Path, model: &Metadata) -> io::Result<()> {
-    fs::create_dir_all(dir)?;
+/// Also copies the owner, if possible.
+fn copy_permissions(model: &Metadata, to: &Path) -> io::Result<()> {
     // Fails if the owner has no ID in the sandbox.
-    let _ = chown(dir, Some(model.uid()), Some(model.gid()));
-    fs::set_permissions(dir, model.permissions())
+    let _ = chown(to, Some(model.uid()), Some(model.gid()));
+    fs::set_permissions(to, model.permissions())
 }

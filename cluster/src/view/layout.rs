@@ -2,26 +2,30 @@
 
 use super::limits::has_known_owner;
 use super::shown;
+use super::storage::Features;
 use nix::libc;
 use nix::unistd::{AccessFlags, access};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The most roots, and the most sockets and pipes. Each new one costs a start of the nodes.
-const PATHS_MAX: usize = 16;
+/// The most roots, the most sockets and pipes, and the most placeholders. Each new one costs a start of the nodes.
+pub const PATHS_MAX: usize = 16;
 
 /// What a private view has learned about a system, as plain data for further clusters.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewLayout {
-    /// The directory of the descriptor.
-    pub(super) project: PathBuf,
     /// A layer names each root by its position, so roots are only added.
     pub(super) roots: Vec<PathBuf>,
     /// The sockets and pipes of other programs. An overlay would not connect to them.
     pub(super) channels: Vec<PathBuf>,
-    /// The layers with built files, newest first.
-    pub(super) builds: Vec<PathBuf>,
+    /// The large files that programs only append to; see [`super::appends`].
+    pub(super) placeholders: BTreeSet<PathBuf>,
+    /// The files for which a placeholder was not enough.
+    pub(super) whole_files: BTreeSet<PathBuf>,
+    /// What the kernel has granted at the last mount. `None` if the view has no layer.
+    pub(super) granted: Option<(Features, Vec<PathBuf>)>,
 }
 
 impl ViewLayout {
@@ -31,10 +35,7 @@ impl ViewLayout {
             std::env::current_dir().ok(),
             Some(project.to_owned()),
         ];
-        let mut layout = ViewLayout {
-            project: project.canonicalize().unwrap_or_default(),
-            ..ViewLayout::default()
-        };
+        let mut layout = ViewLayout::default();
         for dir in dirs.into_iter().filter_map(|dir| dir?.canonicalize().ok()) {
             if !dir.starts_with(run) {
                 // The error comes again if a program writes there.
@@ -42,6 +43,15 @@ impl ViewLayout {
             }
         }
         layout
+    }
+
+    /// The innermost root above a path.
+    pub(super) fn root_of(&self, path: &Path) -> Option<&Path> {
+        self.roots
+            .iter()
+            .map(PathBuf::as_path)
+            .filter(|root| path.starts_with(root))
+            .max()
     }
 
     /// Adds a root above a file. The error is the reason why there can be none.

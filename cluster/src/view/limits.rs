@@ -3,8 +3,8 @@
 //! Each check predicts the difference, so that no program ever sees it. Its error is a phrase that can follow "a program".
 
 use super::layer::Layer;
+use super::storage::Storage;
 use super::{Place, place_of, shown};
-use crate::file_kinds::is_runtime_file;
 use crate::files::path_of;
 use crate::sandbox::has_other_users;
 use crate::tracer::caller::{Caller, Target};
@@ -17,8 +17,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 
-/// The first change of an older file copies it into memory, in each round.
-const COPIED_MIB_MAX: u64 = 256;
+const IN_OLD_MEMORY: &str = "(before Linux 6.6, that needs a --store on a local disk)";
 
 /// The C library and common runtimes connect to these by themselves, for names and logs.
 const SYSTEM_SERVICES: [&str; 5] = [
@@ -32,14 +31,17 @@ const SYSTEM_SERVICES: [&str; 5] = [
 /// Checks a call that changes a path in the layer.
 pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
     let path = &target.path;
-    if !layer.has_attributes && target.effect == Effect::Create && path.is_dir() {
+    let changes_entry = matches!(target.effect, Effect::Create | Effect::Remove | Effect::Replace);
+    if !layer.features.replaces_directories && changes_entry && path.is_dir() {
         return Err(format!(
-            "replaces the older directory {} before Linux 6.6",
+            "removes or replaces the older directory {} {IN_OLD_MEMORY}",
             shown(path)
         ));
     }
-    // A runtime does without a file that it cannot write.
-    if layer.has(path) || is_runtime_file(path) {
+    if !layer.features.has_direct_io && target.effect.opens_with(libc::O_DIRECT) {
+        return Err(format!("opens {} with O_DIRECT {IN_OLD_MEMORY}", shown(path)));
+    }
+    if layer.has(path) {
         return Ok(());
     }
     let below_root = |dir: &&Path| layer.root_of(path) != Some(dir);
@@ -57,17 +59,23 @@ pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
     let Some(file) = target.file.as_ref().filter(|file| file.is_file()) else {
         return Ok(());
     };
-    if matches!(target.effect, Effect::Open(_)) && file.nlink() > 1 && !layer.has_built(path) {
+    if matches!(target.effect, Effect::Open(_)) && file.nlink() > 1 {
         return Err(format!(
             "writes to {}, a file with several hard links",
             shown(path)
         ));
     }
+    Ok(())
+}
+
+/// Checks that the layer has room for an older file, because its first change copies the file.
+pub fn check_copy(target: &Target, storage: &Storage) -> Result<(), String> {
     let is_copied = target.effect.follows_link() && !target.effect.opens_with(libc::O_TRUNC);
-    if is_copied && file.len() > COPIED_MIB_MAX << 20 {
+    let bytes = target.file.as_ref().map_or(0, |file| file.blocks() * 512);
+    if is_copied && bytes > 0 && bytes > storage.free_bytes() / 2 {
         return Err(format!(
-            "changes {}, an older file of more than {COPIED_MIB_MAX} MiB",
-            shown(path)
+            "changes {}, an older file that needs more than half of the free space",
+            shown(&target.path)
         ));
     }
     Ok(())
@@ -88,13 +96,13 @@ pub fn check_move(caller: &Caller, old: &Target, new: &Target, layer: &Layer) ->
     };
     let problem = if old.parent.dev() != new.parent.dev() && real_device(old) == real_device(new) {
         format!("moves or links {} to {}", shown(&old.path), shown(&new.path))
-    } else if file.is_dir() && layer.is_older(&old.path) {
+    } else if file.is_dir() && old.path.exists() {
         format!("renames the older directory {}", shown(&old.path))
     } else if file.is_dir()
-        && !layer.has_attributes
-        && new.path.parent().is_some_and(|dir| layer.is_older(dir))
+        && !layer.features.replaces_directories
+        && new.path.parent().is_some_and(Path::exists)
     {
-        format!("renames the directory {} before Linux 6.6", shown(&old.path))
+        format!("renames the directory {} {IN_OLD_MEMORY}", shown(&old.path))
     } else {
         return Ok(());
     };

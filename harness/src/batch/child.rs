@@ -37,6 +37,14 @@ pub fn limit_clusters(count: usize) {
     CLUSTERS.get_or_init(|| count);
 }
 
+/// The note for runs that would meet at this path.
+pub fn one_at_a_time(path: &str) -> String {
+    format!(
+        "the runs take turns, because parallel runs would share {}",
+        results::text::visible(path, 200)
+    )
+}
+
 /// Output and exit code of a process that has ended.
 #[derive(Debug)]
 pub struct Output {

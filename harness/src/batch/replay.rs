@@ -7,10 +7,11 @@
 //!
 //! `commands/replay.rs` starts the replays.
 
-use crate::cli::{Cli, Part, RunArgs, first_line};
+use crate::cli::{Cli, Command, Part, RunArgs, first_line};
+use crate::plan::config::RunConfig;
 use anyhow::{Context, Result, bail};
 use clap::parser::ValueSource;
-use clap::{Arg, Args, CommandFactory};
+use clap::{Arg, Args, CommandFactory, Parser};
 use results::text::visible;
 use results::{RunDir, RunInfo};
 use std::ffi::OsStr;
@@ -117,6 +118,15 @@ pub fn validated(argv: &[String]) -> Result<&[String]> {
         bail!("--{name} is not allowed in a stored run; remove it from the file");
     }
     Ok(argv)
+}
+
+/// The configuration of a stored command line.
+pub fn config(arguments: &[String]) -> Result<RunConfig> {
+    let words = std::iter::once("harness").chain(arguments.iter().map(String::as_str));
+    match Cli::try_parse_from(words).map(|cli| cli.command) {
+        Ok(Command::Test(test)) => Ok(test.run.into_config()),
+        _ => bail!("the stored command line is not that of a test"),
+    }
 }
 
 /// Removes flags with their values, which runs write as separate words.

@@ -125,12 +125,12 @@ pub enum UnknownIs {
     Fail,
     /// Exit code 0
     Pass,
-    /// Exit code 0 if the test was only too weak, and 2 for a STALL or a CRASH
+    /// Exit code 0 if the test was only too weak, and 2 if the system has failed or may have failed
     PassWeak,
 }
 
 impl UnknownIs {
-    /// Whether unknown runs pass, given whether one of them is a stall or a crash.
+    /// Whether unknown runs pass, given whether one of them has a failure of the system.
     pub fn passes(self, has_failure: bool) -> bool {
         self == UnknownIs::Pass || self == UnknownIs::PassWeak && !has_failure
     }

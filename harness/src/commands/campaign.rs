@@ -38,6 +38,7 @@ pub fn campaign(options: &CampaignOptions) -> Result<ExitCode> {
         match plan::plan(options, jiff::Timestamp::now()) {
             Ok(campaign) => start(options, campaign)?,
             Err(Refusal::CommandLine(error)) => return Ok(error.print()),
+            Err(Refusal::Build(error)) => return Err(error),
             Err(Refusal::Invalid(error)) => return Ok(refuse(error_text(&error))),
         }
     };
@@ -100,6 +101,7 @@ fn resume(options: &CampaignOptions, name: &Path) -> Result<Finished> {
     for combination in &campaign.combinations {
         replay::validated(&combination.command)
             .with_context(|| format!("cannot continue {}: invalid `command`", directory.display()))?;
+        crate::plan::systems::build::for_test(&replay::config(&combination.command)?)?;
     }
     if options.time.is_some() || options.runs.is_some() {
         campaign.runs_max = options.runs;

@@ -196,7 +196,7 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 25] = [
+const CHECKS: [(&str, &str); 26] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -265,6 +265,10 @@ const CHECKS: [(&str, &str); 25] = [
     (
         "stepped messages held",
         "in a run with only stepped rounds, the nodes sent each other a message that could be held",
+    ),
+    (
+        "findings confirmed",
+        "each finding of a stepped round that was in doubt recurred undisturbed, or was caused by the harness",
     ),
     (
         "recovered",

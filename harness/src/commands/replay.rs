@@ -63,7 +63,7 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
     let mut arguments = crate::batch::replay::arguments(&run, &info, part)?;
     confirmation::confirm_repetition(&arguments, options.yes)?;
     let note = check_system(&run, &mut arguments);
-    refuse_stored_model(&run, &arguments)?;
+    prepare_system(&run, &arguments)?;
     let is_verbose = format == Some(ListFormat::Human);
     if is_verbose {
         print(&format!(
@@ -140,25 +140,27 @@ pub fn check_system(run: &RunDir, arguments: &mut [String]) -> Option<String> {
     ))
 }
 
-/// Refuses a command line whose descriptor is a file of the run and names a model program.
-pub fn refuse_stored_model(run: &RunDir, arguments: &[String]) -> Result<()> {
+/// Builds the system. Refuses a descriptor that is a file of the run and names a program that runs without the sandbox.
+pub fn prepare_system(run: &RunDir, arguments: &[String]) -> Result<()> {
     let (own_args, _) = crate::batch::replay::split(arguments);
     let directory = run.path().canonicalize()?;
     let is_in_run = |name: &&String| {
         let file = Path::new(name).canonicalize();
         file.is_ok_and(|file| file.starts_with(&directory))
     };
-    let has_model = |name: &String| {
+    let has_program = |name: &String| {
         let system = systems::find(name);
-        system.is_ok_and(|system| system.workloads.values().any(|it| it.custom.is_some()))
+        system.is_ok_and(|system| {
+            system.build.is_some() || system.workloads.values().any(|it| it.custom.is_some())
+        })
     };
-    if own_args.iter().filter(is_in_run).any(has_model) {
+    if own_args.iter().filter(is_in_run).any(has_program) {
         bail!(
-            "the run's copy of its descriptor names a model program; if you trust the run, execute it with: harness {}",
+            "the run's copy of its descriptor names a model program or a build; if you trust the run, execute it with: harness {}",
             visible(&command(&redaction::arguments(arguments)), 2000)
         );
     }
-    Ok(())
+    systems::build::for_test(&crate::batch::replay::config(arguments)?)
 }
 
 struct Replays<'a> {

@@ -3,7 +3,7 @@
 //! This file finds the original run, and writes and prints the result. Read next: `crate::batch::shrink`
 //! for the search.
 
-use super::replay::{check_system, find_original, refuse_stored_model};
+use super::replay::{check_system, find_original, prepare_system};
 use super::{json, print, refuse};
 use crate::batch::child;
 use crate::batch::shrink::case::Case;
@@ -54,12 +54,16 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     let mut arguments = crate::batch::replay::arguments(&run, &info, Part::All)?;
     confirmation::confirm_repetition(&arguments, options.yes)?;
     let note = check_system(&run, &mut arguments);
-    refuse_stored_model(&run, &arguments)?;
+    prepare_system(&run, &arguments)?;
     let hints = Hints::new(&results, &failure);
     let (command, case) = CommandLine::new(&arguments, hints.stops_early)?;
     if !is_quiet {
         eprint!("{}", introduction(&shown, &results, &case, note.as_deref()));
     }
+    let meeting_point = results.meeting_point().filter(|_| options.jobs > 1);
+    meeting_point
+        .iter()
+        .for_each(|path| crate::ui::print_note(&child::one_at_a_time(path)));
     let scratch = store.create_scratch("shrink")?;
     let setup = Setup {
         command: &command,
@@ -67,7 +71,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
         scratch: scratch.path(),
         output: &output,
         budget: options.budget,
-        jobs: options.jobs,
+        jobs: if meeting_point.is_some() { 1 } else { options.jobs },
         is_quiet,
     };
     let round = timed_round(&results).filter(|_| command.mode == Mode::Rounds);

@@ -10,9 +10,9 @@ mod suite;
 use super::{fail, print_results_of_command, refuse, replay};
 use crate::analysis;
 use crate::cli::{TestCommand, TestOptions};
-use crate::plan::Plan;
 use crate::plan::config::{RunConfig, Seed};
 use crate::plan::network::{self, Decision};
+use crate::plan::{Plan, systems};
 use crate::process::{error_text, exit, parent_death, redaction};
 use crate::run::monitors::interrupt::Interrupt;
 use crate::run::setup::{open_files, site};
@@ -25,7 +25,7 @@ use cluster::Site;
 use nemesis::availability::Unsupported;
 use results::text::visible;
 use results::{Redaction, Results, Store};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 
 pub fn test(test: TestCommand) -> Result<ExitCode> {
@@ -37,6 +37,11 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
         return Ok(ExitCode::from(exit::TERMINATED));
     }
     let network = network::decide(config.network)?;
+    if options.die_with.is_none()
+        && let Err(error) = systems::build::for_test(&config)
+    {
+        return Ok(report_error(&options, &error.into(), &Events::begin(options.format)).into());
+    }
     if let Some(directory) = config.schedule.as_deref().filter(|path| path.is_dir()) {
         return Ok(match plan_suite(directory, &config, &options, &network) {
             Ok((files, are_isolated)) => {
@@ -45,7 +50,10 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
             Err(error) => refuse(error_text(&error)),
         });
     }
-    let code = match plan(config, &options, &network) {
+    // A series asks for confirmation once, not for each run.
+    let confirmed = plan(config, &options, &network)
+        .and_then(|it| confirmation::confirm(&it.0, options.yes).map(|()| it));
+    let code = match confirmed {
         Err(error) => {
             let code = refuse(error_text(&error));
             // The error may name limits of a network backend that the user did not choose.
@@ -72,42 +80,42 @@ fn plan(mut config: RunConfig, options: &TestOptions, network: &Decision) -> Res
     if options.is_series() && plan.config.leave_db_running {
         bail!("--leave-db-running works only with a single run; omit --test-count and --until-invalid");
     }
-    // A series asks for confirmation once, not for each run.
-    confirmation::confirm(&plan, options.yes)?;
     Ok((plan, seed))
 }
 
 /// Checks each file of a suite. Returns the files, and whether all are step files, whose runs have private views.
+/// A damaged file fails only itself, but an error of all files is probably in the descriptor or the options.
 fn plan_suite(
     directory: &Path,
     config: &RunConfig,
     options: &TestOptions,
     network: &Decision,
-) -> Result<(Vec<PathBuf>, bool)> {
+) -> Result<(Vec<suite::Entry>, bool)> {
     if options.is_series() || config.leave_db_running || options.format == Format::Ndjson {
         bail!(
             "--test-count, --until-invalid, --leave-db-running and --format ndjson need one file in --schedule, not a directory"
         );
     }
-    let (files, mut are_isolated) = (suite::files(directory)?, true);
-    for file in &files {
-        let planned = plan(
-            RunConfig {
-                schedule: Some(file.clone()),
-                ..config.clone()
-            },
-            options,
-            network,
-        );
-        let name = file.display().to_string();
-        let (plan, _) = planned.map_err(|error| {
-            if error_text(&error).contains(&name) {
-                error
-            } else {
-                error.context(name)
+    let (mut files, mut are_isolated) = (suite::files(directory)?, true);
+    for file in files.iter_mut().filter(|file| file.error.is_none()) {
+        let config = RunConfig {
+            schedule: Some(file.path.clone()),
+            ..config.clone()
+        };
+        match plan(config, options, network) {
+            Ok((plan, _)) => {
+                confirmation::confirm(&plan, options.yes)?;
+                are_isolated &= plan.stepping.is_some();
             }
-        })?;
-        are_isolated &= plan.stepping.is_some();
+            Err(error) => file.error = Some(error_text(&error)),
+        }
+    }
+    if let Some(error) = files[0]
+        .error
+        .as_ref()
+        .filter(|_| files.iter().all(|it| it.error == files[0].error))
+    {
+        bail!("{error}");
     }
     Ok((files, are_isolated))
 }
@@ -265,8 +273,10 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
     let Some((info, directory)) = &failed_run.stored else {
         // Programs that read the output always get a document.
         if options.format != Format::Human {
-            let sentence = sentence(&redaction::apply(&error_text(&failed_run.error)));
-            let results = Results::error(None, &history::History::default(), sentence, Vec::new());
+            let text = redaction::apply(&error_text(&failed_run.error)).into_owned();
+            let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
+            let detail = rest.lines().map(str::to_owned).collect();
+            let results = Results::error(None, &history::History::default(), sentence(first), detail);
             return publish(&results, None, options, events);
         }
         return failed(&failed_run.error);

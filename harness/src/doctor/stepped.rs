@@ -64,10 +64,12 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     (plan.system, plan.operations) = (target.system.clone(), Arc::clone(&workload.operations));
     let dir = testbed.dir.join("stepped");
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
-    let recorder = Recorder::of_side_run(&plan, &dir, testbed.epoch);
+    let recorder = Recorder::of_side_run(&plan, &dir.join("history.jsonl"), testbed.epoch);
     let recorder = recorder.context("cannot record the operations")?;
     tokio::runtime::Handle::current().block_on(testbed.cluster.stop_all());
-    testbed.cluster.begin_private_view(None)?;
+    testbed
+        .cluster
+        .begin_private_view(None, crate::process::resources::available_memory())?;
     let played = trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"));
     tokio::runtime::Handle::current().block_on(testbed.cluster.end_private_view())?;
     played

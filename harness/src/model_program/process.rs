@@ -3,7 +3,7 @@
 //! The program runs below a [`supervisor`], in another process group, so that Ctrl-C does not reach it.
 
 use super::protocol::quote;
-use super::supervisor;
+use crate::process::supervisor;
 use anyhow::{Result, anyhow, bail};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};

@@ -50,6 +50,7 @@ impl Plan {
             notes,
             schedule,
             stepping,
+            unstepped: obstacle.map(stepping::Unstepped::Unsupported).or(self.unstepped),
             ..self
         };
         plan.check_needs(capabilities)?;

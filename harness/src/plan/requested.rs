@@ -67,9 +67,9 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         script,
     };
     let stepping = choose_stepping(&mut config, inputs)?;
-    let (unstepped, stepping) = (stepping.as_ref().err().copied(), stepping.ok());
-    // The summary of a decree says the same.
-    let surprise = unstepped.filter(|it| {
+    let (unstepped, stepping) = (stepping.as_ref().err().cloned(), stepping.ok());
+    // The summary says the same, but only at the end.
+    let surprise = unstepped.clone().filter(|it| {
         matches!(it, Unstepped::Optional(_))
             && chosen.kind.model != Model::Decree
             && config.system.ends_with(".toml")

@@ -155,7 +155,7 @@ impl Stepping {
 }
 
 /// Why a run has no stepped rounds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unstepped {
     /// The workload lacks this.
     Unfit(&'static str),
@@ -163,15 +163,23 @@ pub enum Unstepped {
     Unwanted(&'static str),
     /// The user may expect stepped rounds, and `--steps on` adds them.
     Optional(&'static str),
+    /// The machines or the network cannot run them.
+    Unsupported(String),
 }
 
 impl Unstepped {
-    pub fn note(self) -> String {
-        fallback(&match self {
+    /// A clause that can follow "because".
+    pub fn reason(&self) -> String {
+        match self {
             Unstepped::Unfit(need) => format!("stepped rounds need {need}"),
-            Unstepped::Unwanted(reason) => reason.to_owned(),
+            Unstepped::Unwanted(reason) => (*reason).to_owned(),
             Unstepped::Optional(reason) => format!("{reason}; --steps on adds them"),
-        })
+            Unstepped::Unsupported(reason) => reason.clone(),
+        }
+    }
+
+    pub fn note(self) -> String {
+        fallback(&self.reason())
     }
 }
 

@@ -2,8 +2,10 @@
 //!
 //! The crate `descriptor` parses descriptors. Read next: `built_in` for the built-in systems, `image` for
 //! container images, `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for
-//! the schedules that come with built-in systems, `installed` for the check that their files exist.
+//! the schedules that come with built-in systems, `installed` for the check that their files exist, `build`
+//! for the command that builds them.
 
+pub mod build;
 pub mod built_in;
 pub mod image;
 mod installed;

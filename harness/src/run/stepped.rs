@@ -4,8 +4,8 @@
 //! The crate `steps` chooses the steps. This module performs them:
 //!
 //! - The policy: `search`, `replay`, `final_reads`, `shrink` and `repetition` order rounds, `setbacks` reacts to an `interruption`, and
-//!   `budget` has all times. `workers` are the further clusters, `findings` chooses the headline, and `stored` writes
-//!   the results.
+//!   `budget` has all times. `workers` are the further clusters, `doubts` decides whether a finding counts, `findings`
+//!   chooses the headline, and `stored` writes the results.
 //! - The mechanism: the `stepper` plays one `round`. It uses `nodes` for the processes, messages and clocks, `calls` for
 //!   the clients, `operator` for other requests, and the `oracle` for violations and crashes.
 //! - Details of a step: `content` for the text of a message, `receipts` and `handshakes` for messages that are no steps,
@@ -14,6 +14,7 @@
 mod budget;
 mod calls;
 mod content;
+mod doubts;
 mod final_reads;
 mod findings;
 mod handshakes;
@@ -59,7 +60,10 @@ use results::text::visible;
 use round::Found;
 use search::Hunt;
 use stepper::ClusterStepper;
-use steps::{Coverage, Finding, LogReport, OtherFinding, Search, SearchReport, Shortfall, StallNote, Trace};
+use steps::{
+    Coverage, Finding, LogReport, OtherFinding, Search, SearchReport, Shortfall, StallNote, Trace,
+    UNSTEPPED_NOTE,
+};
 use tokio::sync::watch;
 
 /// The context of the stepped rounds of a run.
@@ -83,6 +87,8 @@ pub struct SteppedResult {
     pub is_fruitless: bool,
     /// The measurements of the search of a replicated log.
     pub log: Option<LogReport>,
+    /// A socket or a pipe of another program that the nodes have used.
+    pub meeting_point: Option<std::path::PathBuf>,
 }
 
 /// The result of a search or of a replay.
@@ -97,6 +103,10 @@ struct Played {
     is_doubtful: bool,
     /// Why the nodes could not be stepped any further.
     obstacle: Option<Interruption>,
+    /// Whether a round of the search has got as far as its steps.
+    has_begun: bool,
+    /// Whether the doubt about a finding has remained.
+    has_unconfirmed: bool,
 }
 
 impl SteppedRounds<'_> {
@@ -110,7 +120,7 @@ impl SteppedRounds<'_> {
             Ok(stepper) => stepper,
             Err(obstacle) => {
                 return self
-                    .give_up(&error_text(&obstacle))
+                    .give_up(&error_text(&obstacle), false)
                     .map(|()| SteppedResult::default());
             }
         };
@@ -141,7 +151,11 @@ impl SteppedRounds<'_> {
         }
         // 4. Record the results.
         *clients = stepper.into_clients()?;
-        self.record(played, story)
+        let own = self.cluster.view().and_then(|view| view.meeting_point());
+        Ok(SteppedResult {
+            meeting_point: own.or(workers.meeting_point.take()),
+            ..self.record(played, story)?
+        })
     }
 
     fn create_stepper(&self, clients: &mut Vec<Client>) -> Result<ClusterStepper<'_>> {
@@ -204,6 +218,8 @@ impl SteppedRounds<'_> {
             search: Some(hunt.search),
             report: Some(report),
             obstacle: hunt.obstacle,
+            has_begun: hunt.rounds > 0,
+            has_unconfirmed: hunt.unconfirmed > 0,
         }
     }
 
@@ -231,23 +247,21 @@ impl SteppedRounds<'_> {
             recorder.note_extension(Coverage::NOTE, &search.coverage());
         }
         self.print_notes(story.as_ref());
+        ends_run |= played.has_unconfirmed && self.stepping.is_whole_run;
         if let (Some(obstacle), false) = (played.obstacle, ends_run) {
-            self.give_up(&obstacle.to_string())?;
+            self.give_up(&obstacle.to_string(), played.has_begun)?;
+        } else if played.report.is_some() && !played.has_begun {
+            recorder.note_extension(UNSTEPPED_NOTE, &"the search ended before the nodes were ready");
         }
         Ok(SteppedResult {
             ends_run,
             is_fruitless: is_fruitless && story.is_none(),
             log: played.report.and_then(|report| report.log),
+            meeting_point: None,
         })
     }
 
     fn print_notes(&self, story: Option<&Trace>) {
-        if let Some(program) = self.cluster.view().and_then(|view| view.rebuilt_program()) {
-            log::println(&format!(
-                "note: each round has built {} again; for more rounds, build it only if it is out of date",
-                program.display()
-            ));
-        }
         let files = self.directory.file(FINDING_DIR);
         if story.is_some_and(|trace| trace.exit.is_some()) && files.exists() {
             log::println(&format!(
@@ -258,25 +272,23 @@ impl SteppedRounds<'_> {
     }
 
     /// Fails if the run has only stepped rounds.
-    fn give_up(&self, obstacle: &str) -> Result<()> {
+    fn give_up(&self, obstacle: &str, has_begun: bool) -> Result<()> {
         ensure!(!self.stepping.is_whole_run, "cannot step the nodes: {obstacle}");
-        fall_back(&self.spec.recorder, obstacle);
+        fall_back(&self.spec.recorder, obstacle, has_begun);
         Ok(())
     }
 }
 
-/// Says that a run goes on without stepped rounds.
-pub fn fall_back(recorder: &Recorder, obstacle: &str) {
+/// Says that a run goes on without stepped rounds. `has_begun` is true if it has had some.
+pub fn fall_back(recorder: &Recorder, obstacle: &str, has_begun: bool) {
     let reason = visible(&redaction::apply(obstacle), 400);
     let gap = format!("the nodes cannot be stepped: {reason}");
-    recorder.note_extension(
-        Coverage::NOTE,
-        &[Coverage::untested(
-            "further orders of messages",
-            &gap,
-            "try `harness doctor`",
-        )],
-    );
+    if has_begun {
+        let rest = Coverage::untested("further orders of messages", &gap, "try `harness doctor`");
+        recorder.note_extension(Coverage::NOTE, &[rest]);
+    } else {
+        recorder.note_extension(UNSTEPPED_NOTE, &gap);
+    }
     log::println(&format!(
         "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
     ));

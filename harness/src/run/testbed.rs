@@ -61,6 +61,8 @@ pub struct Testbed {
     primary: Option<PrimaryView>,
     /// The clients that subscribe to changes, from the main phase on.
     subscribers: Option<Subscribers>,
+    /// See [`SteppedResult::meeting_point`](super::stepped::SteppedResult::meeting_point).
+    meeting_point: Option<PathBuf>,
 }
 
 /// Control signals for the load and the faults.
@@ -91,6 +93,9 @@ impl Testbed {
             .context("cannot write history.jsonl")?;
         let recorder = Arc::new(recorder);
         recorder.enter(Phase::SetUp);
+        if let Some(unstepped) = &plan.unstepped {
+            recorder.note_extension(steps::UNSTEPPED_NOTE, &unstepped.reason());
+        }
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
         let notes = DataFiles::open(directory, &plan.nodes, events.epoch()).follow(notes);
@@ -149,6 +154,7 @@ impl Testbed {
             capture,
             primary: None,
             subscribers: None,
+            meeting_point: None,
         };
         // A probe for the primary would be an input that no step records.
         if plan.stepping.is_some() {
@@ -290,7 +296,13 @@ impl Testbed {
             .primary
             .as_ref()
             .is_some_and(|view| view.claims.borrow().holder().is_some());
-        observations::collect(plan, &self.cluster, has_had_primary || self.primary.is_none()).await
+        observations::collect(
+            plan,
+            &self.cluster,
+            has_had_primary || self.primary.is_none(),
+            self.meeting_point.clone(),
+        )
+        .await
     }
 
     /// Records which nodes wrote output that is not a message, and ends the background tasks.
@@ -310,6 +322,7 @@ impl Testbed {
         if !keeps_running {
             self.progress.phase(Phase::TearDown.name(), None);
             self.cluster.stop_all().await;
+            self.cluster.close_private_view();
             for (node, left) in self.cluster.site().leave().await {
                 log::println_always(&format!(
                     "warning: {node} may not be as before: {}; check it with `harness heal --hosts`",

@@ -1,6 +1,9 @@
 //! Stepped rounds: the search, traces, step files and the private view.
 
 mod basics;
+mod builds;
+mod doubts;
+mod failures;
 mod habits;
 mod libraries;
 pub mod logs;
@@ -8,6 +11,7 @@ mod node_state;
 mod operators;
 mod own_proposals;
 mod parallel_clusters;
+mod parallel_runs;
 mod private_view;
 pub mod replays;
 mod resets;

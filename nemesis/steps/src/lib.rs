@@ -40,3 +40,8 @@ pub use trace::{
     Request, StallNote, Symptom, WholeTrace,
 };
 pub use trial::{Clusters, Trial, TrialResult};
+
+/// The kind of the note in a history that describes a finding whose doubt has remained.
+pub const UNCONFIRMED_NOTE: &str = "unconfirmed-finding";
+/// The kind of the note in a history that says why the run has no stepped rounds.
+pub const UNSTEPPED_NOTE: &str = "no-stepped-rounds";

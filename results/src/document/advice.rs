@@ -106,6 +106,11 @@ impl AdviceRow {
         all
     }
 
+    /// Whether the cause is in the descriptor, the load or the harness, so that a correct system could have stalled.
+    pub(super) fn may_excuse_stall(&self) -> bool {
+        ![STANDSTILL, "failed-restart", "slow-recovery"].contains(&self.cause.as_str())
+    }
+
     /// Whether both have the same cause, or set the same flag.
     fn overlaps(&self, other: &AdviceRow) -> bool {
         let mut flags = self.remedy.split(' ').filter(|word| word.starts_with("--"));
@@ -169,6 +174,11 @@ impl Run<'_> {
             "stepped-messages-held" | "stepped-writes-read" => {
                 Some(AdviceRow::new("stepping", "", "--steps off"))
             }
+            evidence::FINDINGS_CONFIRMED => Some(AdviceRow::new(
+                "step-file",
+                "",
+                "play the saved steps with --schedule, while no other program changes the files of the nodes",
+            )),
             evidence::STEPS_REPEATED => Some(AdviceRow::new(
                 "step-file",
                 "",

@@ -31,6 +31,7 @@ pub fn rule(info: Option<&RunInfo>, history: &History) -> Option<Rule> {
     // Rounded down, so that only a share of 1 is shown as 100 %.
     let percent = |share: f64| (share * 1e4).floor() / 1e2;
     Some(Rule {
+        failure: None,
         rule: NAME.to_owned(),
         ok: share >= required,
         asked: true,

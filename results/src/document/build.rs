@@ -110,7 +110,9 @@ impl Results {
             let sentence = "The replayed steps cause no violation.".to_owned();
             results.reason.detail = vec![std::mem::replace(&mut results.reason.sentence, sentence)];
         }
-        results.advice = AdviceRow::all(&results, history, coverage, &failed_rules(&rules, strictness));
+        let failed = failed_rules(&rules, strictness);
+        results.advice = AdviceRow::all(&results, history, coverage, &failed);
+        results.failure = results.failure_of(&failed);
         results.files.extend(proof.iter().map(named_file));
         results.redact(redaction);
         results
@@ -150,6 +152,8 @@ impl Results {
             system: info.map(SystemRow::new),
             duration_s: main_s,
             stepped_rounds: stepped_rounds(history, info),
+            no_stepped_rounds: evidence::no_stepped_rounds(history)
+                .map(|reason| text::line(&format!("The run had no stepped rounds, because {reason}."))),
             reads_may_lag: history.setup.reads_may_lag,
             has_stepped_stall: evidence::stepped_stall(history).is_some(),
             protocol_rules: evidence::protocol_rules(history),
@@ -160,7 +164,7 @@ impl Results {
             errors: ErrorRow::most_frequent(history),
             faults: coverage.faults.iter().map(fault_row).collect(),
             nemesis: NemesisRow::all(history),
-            crashes: CrashRow::all(crashes),
+            crashes: CrashRow::all(history, &coverage.faults, crashes),
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
             coverage: coverage_row(coverage),

@@ -8,7 +8,9 @@ use crate::log_file::{End, last_output};
 use crate::text::{line, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, RULE};
-use history::exit::{Ending, NodeExit};
+use history::History;
+use history::exit::{Ending, ExitRecord, NodeExit, Severity, fatal_lines};
+use history::timeline::FaultSpan;
 use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,19 +22,6 @@ const CRASHES_MAX: usize = 20;
 const LINES_MAX: usize = 8;
 /// Maximum number of lines from the beginning of a long trace.
 const FIRST_LINES_MAX: usize = 5;
-
-/// Substrings that mark a log line as a fatal error.
-const PANICS: [&str; 9] = [
-    "panicked at",
-    "panic:",
-    "PANIC",
-    "FATAL",
-    "atal error",
-    "ssertion",
-    "terminate called",
-    "Exception in thread",
-    "Sanitizer:",
-];
 
 /// Words by which a last line differs from a line that only happens to precede the exit.
 static COMPLAINT: LazyLock<Regex> = LazyLock::new(|| {
@@ -86,8 +75,46 @@ pub struct CrashRow {
 }
 
 impl CrashRow {
-    pub(super) fn all(crashes: &[Crash]) -> Vec<CrashRow> {
-        crashes.iter().take(CRASHES_MAX).map(CrashRow::new).collect()
+    /// The crashes, and then the exits that have kept a node from restarting.
+    pub(super) fn all(history: &History, faults: &[FaultSpan], crashes: &[Crash]) -> Vec<CrashRow> {
+        let mut rows = Vec::from_iter(crashes.iter().take(CRASHES_MAX).map(CrashRow::new));
+        for (at_ns, exit) in faults
+            .iter()
+            .filter_map(|span| evidence::failed_restart(history, span))
+        {
+            let is_new = rows.len() < CRASHES_MAX && rows.iter().all(|row| row.node != exit.node);
+            if let Some(NodeExit { program, ending }) = exit.status.as_deref().map(NodeExit::parse)
+                && is_new
+                && !evidence::crashes::is_due_to_disk(faults, &exit.node, at_ns)
+            {
+                let crash = Crash {
+                    node: exit.node,
+                    program,
+                    ending,
+                    at_ns: vec![at_ns],
+                    is_bug: false,
+                };
+                let sentence = line(&format!(
+                    "{} could not restart at {:.1} s: {}.",
+                    crash.node,
+                    seconds(at_ns),
+                    crash.cause()
+                ));
+                rows.push(CrashRow {
+                    sentence,
+                    ..CrashRow::new(&crash)
+                });
+            }
+        }
+        // A history may come without its logs.
+        let records = Vec::from_iter(evidence::exit_records(history));
+        for row in &mut rows {
+            let record = records
+                .iter()
+                .find(|(at_ns, it)| it.node == row.node && seconds(*at_ns) >= row.at_s);
+            row.message = record.and_then(|(_, it)| message(&it.fatal_lines));
+        }
+        rows
     }
 
     fn new(crash: &Crash) -> CrashRow {
@@ -121,13 +148,13 @@ impl CrashRow {
     pub(super) fn fatal_message(&self) -> Option<&str> {
         self.message
             .as_deref()
-            .filter(|text| is_panic(text) || COMPLAINT.is_match(text))
+            .filter(|text| is_fatal(text) || COMPLAINT.is_match(text))
     }
 
     /// Whether the program may have chosen to exit.
     pub(super) fn may_be_intended(&self) -> bool {
         let is_accident =
-            |line: &String| is_panic(line) || line.contains("Error:") || line.contains("Traceback");
+            |line: &String| Severity::of(line) >= Severity::Exception || line.contains("Error:");
         self.status.is_some() && !self.log.iter().any(is_accident)
     }
 
@@ -145,29 +172,18 @@ impl CrashRow {
 
     /// Fills in the log excerpt and extends the signature from the program's last output.
     fn add_output(&mut self, output: &[String]) {
-        let reason = output.iter().rposition(|line| is_panic(line));
+        let reason = output.iter().rposition(|line| is_fatal(line));
         self.log = excerpt(output, reason);
         // A program that a signal killed had no warning, so its last line is unrelated to the crash.
         let stopped_on_purpose = self.status.is_some() || self.signal.as_deref() == Some("SIGABRT");
         let lines = fatal_lines(output, stopped_on_purpose);
         self.signature += &without_numbers(lines);
-        self.message =
-            (!lines.is_empty()).then(|| RUST_NOISE.replace_all(lines.join(" ").trim(), "$1").into_owned());
+        self.message = message(lines).or(self.message.take());
     }
 }
 
-/// The lines that say why a program ended.
-pub(super) fn fatal_lines(output: &[String], stopped_on_purpose: bool) -> &[String] {
-    match output.iter().rposition(|line| is_panic(line)) {
-        // A Rust panic prints the location on one line and the message on the next.
-        Some(line) if output[line].ends_with(':') => &output[line..output.len().min(line + 2)],
-        Some(line) => &output[line..=line],
-        None if stopped_on_purpose => output
-            .iter()
-            .rposition(|line| !is_trailer(line))
-            .map_or(&[], |line| &output[line..=line]),
-        None => &[],
-    }
+fn message(fatal_lines: &[String]) -> Option<String> {
+    (!fatal_lines.is_empty()).then(|| line(&RUST_NOISE.replace_all(fatal_lines.join(" ").trim(), "$1")))
 }
 
 fn without_numbers(lines: &[String]) -> String {
@@ -177,23 +193,13 @@ fn without_numbers(lines: &[String]) -> String {
         .collect()
 }
 
-/// A text that exits with the same status and cause share. `output` is the end of the program's stderr.
-pub fn crash_signature(status: &str, output: &[String]) -> String {
-    without_numbers(fatal_lines(
-        output,
-        matches!(NodeExit::parse(status).ending, Ending::Status(_)),
-    ))
+/// A text that exits with the same status and cause share.
+pub fn crash_signature(exit: &ExitRecord) -> String {
+    without_numbers(&exit.fatal_lines)
 }
 
-/// Whether a line is of a kind that follows an error: a rule of dashes, a stack frame, or the version of Node.js.
-fn is_trailer(line: &str) -> bool {
-    !line.contains(char::is_alphabetic)
-        || line.trim_start().starts_with("at ")
-        || line.starts_with("Node.js v")
-}
-
-fn is_panic(line: &str) -> bool {
-    PANICS.iter().any(|words| line.contains(words))
+fn is_fatal(line: &str) -> bool {
+    Severity::of(line) >= Severity::Fatal
 }
 
 /// The last lines, or the beginning and the end of a long trace.
@@ -232,13 +238,13 @@ impl Results {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use history::{History, Note};
+    use history::Note;
 
     fn row(status: &str, output: &[&str]) -> CrashRow {
         let mut history = History::default();
         let (node, status) = ("n1".to_owned(), status.to_owned());
         history.notes.push((1_500_000_000, Note::Exit { node, status }));
-        let mut rows = CrashRow::all(&evidence::crashes(&history, &[]));
+        let mut rows = CrashRow::all(&history, &[], &evidence::crashes(&history, &[]));
         let output: Vec<String> = output.iter().map(ToString::to_string).collect();
         rows[0].add_output(&output);
         rows.remove(0)

@@ -2,19 +2,8 @@
 
 use super::advice::STANDSTILL;
 use super::{Outcome, Results};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-/// A failure of the system in which no client got a wrong answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[schemars(rename = "SystemFailure")]
-pub enum Failure {
-    /// The system stopped serving.
-    Stall,
-    /// A node exited.
-    Crash,
-}
+pub use evidence::Failure;
+use evidence::Rule;
 
 impl Outcome {
     /// The verdict as people read it.
@@ -28,19 +17,38 @@ impl Outcome {
 }
 
 impl Results {
+    /// The worst failure that the failed rules report. Advice can make a stall a suspicion, but never a weak test.
+    pub(super) fn failure_of(&self, failed: &[&Rule]) -> Option<Failure> {
+        let worst = failed.iter().filter_map(|rule| rule.failure).max();
+        match worst.filter(|_| self.verdict == Outcome::Unknown)? {
+            // The headline is the stall of a stepped round.
+            _ if self.is_finding() => Some(Failure::Stall),
+            Failure::Stall
+                if self.never_worked() || self.advice.first().is_some_and(|it| it.may_excuse_stall()) =>
+            {
+                Some(Failure::Suspected)
+            }
+            failure => Some(failure),
+        }
+    }
+
     /// Why the verdict is unknown, unless the test was only too weak.
     pub fn failure(&self) -> Option<Failure> {
-        if self.verdict != Outcome::Unknown {
-            None
-        } else if self.reason.code == evidence::crashes::RULE {
-            Some(Failure::Crash)
-        } else {
-            let has_stopped = self
-                .advice
-                .first()
-                .is_some_and(|advice| advice.cause == STANDSTILL);
-            (self.is_finding() || has_stopped).then_some(Failure::Stall)
+        self.failure
+            .or_else(|| self.failure_of_older_document())
+            .filter(|_| self.verdict == Outcome::Unknown)
+    }
+
+    /// Stored documents may lack the field `failure`.
+    fn failure_of_older_document(&self) -> Option<Failure> {
+        if self.reason.code == evidence::crashes::RULE {
+            return Some(Failure::Crash);
         }
+        let has_stopped = self
+            .advice
+            .first()
+            .is_some_and(|advice| advice.cause == STANDSTILL);
+        (self.is_finding() || has_stopped).then_some(Failure::Stall)
     }
 
     /// The verdict as people read it: `VALID`, `INVALID`, `STALL`, `CRASH`, `UNKNOWN` or `ERROR`.

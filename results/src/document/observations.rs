@@ -26,6 +26,17 @@ pub struct Observations {
     /// A file that several nodes wrote and read in stepped rounds. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_file: Option<String>,
+    /// A socket, a pipe or a file with state outside the run's directory, which another run of the system would use at the
+    /// same time. Absent if none was seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub meeting_point: Option<String>,
+}
+
+impl super::Results {
+    /// See [`Observations::meeting_point`].
+    pub fn meeting_point(&self) -> Option<&str> {
+        self.run.as_ref()?.observations.meeting_point.as_deref()
+    }
 }
 
 /// The advice for [`Observations::shared_file`].

@@ -1,28 +1,16 @@
 //! Sentences about the search of stepped rounds: what it has tested, and how to test more.
 
+use super::Results;
 use super::advice::run_command;
-use super::{Outcome, Results};
 use crate::text::{line, listed, visible};
-use checker::{AnyModel, Capability};
 
 impl Results {
-    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached`. For a Paxos without stepped rounds, the option
-    /// that adds them.
+    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached`
     pub(crate) fn search_summary(&self) -> Option<String> {
-        if let Some(search) = &self.search {
-            // A violation in the first rounds leaves nothing to say.
-            let is_early = search.protocol.is_none() && search.log.is_none() && self.has_violating_steps();
-            return (!is_early).then(|| line(&search.summary()));
-        }
-        let run = self.run.as_ref()?;
-        let could_step = AnyModel::from_name(&self.model).is_some_and(|it| it.has(Capability::DecidedOnce))
-            && run.text("steps") == Some("auto")
-            && run.environment.network == "switch"
-            && run.nodes.len() > 1
-            && !run.nemesis.is_empty()
-            && !run.has_schedule();
-        (could_step && self.verdict == Outcome::Valid)
-            .then(|| "none; --steps on also searches the orders of the messages".to_owned())
+        let search = self.search.as_ref()?;
+        // A violation in the first rounds leaves nothing to say.
+        let is_early = search.protocol.is_none() && search.log.is_none() && self.has_violating_steps();
+        (!is_early).then(|| line(&search.summary()))
     }
 
     /// Says that the violation has the restart of a node that stores nothing, and how to look for other bugs.

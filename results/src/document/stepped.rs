@@ -108,6 +108,7 @@ impl Results {
         ));
         if self.verdict == Outcome::Unknown {
             FINDING.clone_into(&mut self.reason.kind);
+            self.failure = Some(super::Failure::Crash);
             // The other rules have failed because of the crash.
             self.reason.detail = Vec::from_iter(self.reason.detail.pop());
             if row.may_be_intended() && !trace.is_failed_restart() {

@@ -1,4 +1,4 @@
-//! The few lines below a VALID that say which rules of the protocol were not tested.
+//! The few lines below a verdict that say what was not tested.
 
 use super::{Outcome, Results};
 use crate::text::visible;
@@ -10,10 +10,11 @@ const NAMES_MAX: usize = 4;
 impl Results {
     /// `Not tested: snapshots (none was seen; lower the threshold to 100 entries).`
     pub(crate) fn untested_sentences(&self) -> Vec<String> {
-        if self.verdict == Outcome::Valid {
-            sentences(&self.protocol_rules)
-        } else {
-            Vec::new()
+        let unstepped = self.no_stepped_rounds.iter().map(|it| crate::text::line(it));
+        match self.verdict {
+            Outcome::Valid => unstepped.chain(sentences(&self.protocol_rules)).collect(),
+            Outcome::Unknown => unstepped.collect(),
+            Outcome::Invalid | Outcome::Error => Vec::new(),
         }
     }
 }

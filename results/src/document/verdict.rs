@@ -9,7 +9,7 @@ use super::{FaultRow, Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
 use checker::{AnyAnalysis, Capability, Violation};
 use evidence::coverage::Coverage;
-use evidence::{Crash, Rule, Strictness, crashes};
+use evidence::{Crash, Failure, Rule, Strictness, crashes};
 use history::History;
 use history::functions::{self, Effect};
 use schemars::JsonSchema;
@@ -43,7 +43,11 @@ const CHECKER_FINISHED: &str = "checker-finished";
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
 const CAUSES: [&[&str]; 9] = [
     &[crashes::RULE],
-    &[evidence::STEPS_FIT, evidence::STEPS_REPEATED],
+    &[
+        evidence::FINDINGS_CONFIRMED,
+        evidence::STEPS_FIT,
+        evidence::STEPS_REPEATED,
+    ],
     &["upgrades-succeeded", CHECKER_FINISHED, "something-judged"],
     &["run-finished"],
     &["recovered"],
@@ -55,11 +59,11 @@ const CAUSES: [&[&str]; 9] = [
 
 /// The rules whose failure a node that stays down does not explain.
 const BEFORE_UNHEALED: [&str; 5] = [
+    evidence::FINDINGS_CONFIRMED,
     crashes::RULE,
     evidence::STEPS_FIT,
     evidence::STEPS_REPEATED,
     "upgrades-succeeded",
-    CHECKER_FINISHED,
 ];
 
 fn cause_rank(rule: &Rule) -> Option<usize> {
@@ -105,7 +109,10 @@ pub fn decide(
         let reason = reason("violation", code, as_sentence(first), detail);
         return (Outcome::Invalid, reason);
     }
-    let (mut failed, unhealed) = (failed_rules(rules, strictness), unhealed_sentence(coverage));
+    let (mut failed, unhealed) = (
+        failed_rules(rules, strictness),
+        unhealed_sentence(history, coverage),
+    );
     // The code of the reason stays the first failed rule, whatever has caused that failure.
     let first_rule = failed.first().copied();
     if unhealed.is_some() {
@@ -135,6 +142,11 @@ pub fn decide(
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
         let (kind, sentence) = unknown_reason(analysis, first);
+        // A limit of the checker must not be the headline of a stall.
+        let stall = failed
+            .iter()
+            .find(|rule| rule.failure >= Some(Failure::Stall) && first.rule == CHECKER_FINISHED);
+        let sentence = stall.map_or(sentence, |rule| unknown_reason(analysis, rule).1);
         let unhealed = unhealed.filter(|_| failed[0].rule == evidence::FAULTS_CONFIRMED);
         return (
             Outcome::Unknown,
@@ -161,29 +173,26 @@ pub fn decide(
     (Outcome::Valid, reason("none", "", sentence, detail))
 }
 
-/// The headline for a failed restart with output:
+/// The headline for a failed restart:
 /// `Kill n1 could not be healed: n1 ended during the start: exit status 1 after 9 ms; it printed: stale lock`
-fn unhealed_sentence(coverage: &Coverage) -> Option<String> {
+fn unhealed_sentence(history: &History, coverage: &Coverage) -> Option<String> {
     let span = evidence::unhealed_fault(coverage)?;
-    let (event, output) = split_first_line(span.trouble.as_deref()?);
-    let cause = Some(super::crashes::fatal_lines(&output, true).join(" ")).filter(|it| !it.is_empty())?;
+    let (event, (_, exit)) = (
+        span.trouble.as_deref()?.lines().next()?,
+        evidence::failed_restart(history, span)?,
+    );
+    let mut cause = text::visible(&crate::story::without_timestamp(&exit.fatal_lines.join(" ")), 200);
+    if !cause.is_empty() {
+        cause.insert_str(0, "; it printed: ");
+    }
     let mut fault = coverage.names.describe(span, history::text::fault);
     if let Some(initial) = fault.get_mut(..1) {
         initial.make_ascii_uppercase();
     }
     Some(text::line(&format!(
-        "{fault} could not be healed: {}; it printed: {}",
-        text::visible(event, 100),
-        text::visible(&crate::story::without_timestamp(&cause), 200)
+        "{fault} could not be healed: {}{cause}",
+        text::visible(event, 100)
     )))
-}
-
-/// Splits the error of a start into its first line and the quoted output of the node.
-fn split_first_line(error: &str) -> (&str, Vec<String>) {
-    let mut lines = error.lines();
-    let first = lines.next().unwrap_or_default();
-    let quoted = lines.filter_map(|line| line.trim_start().strip_prefix("| "));
-    (first, quoted.map(str::to_owned).collect())
 }
 
 /// `no write and no cas succeeded`, for the file of another tool, which needs no evidence by default.
@@ -365,11 +374,12 @@ fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, Strin
         CHECKER_FINISHED => return ("checker-limit", checker_limit_sentence(analysis)),
         // Short enough for lists. The detail adds that no violation was found.
         crashes::RULE
+        | evidence::FINDINGS_CONFIRMED
         | evidence::STEPS_FIT
         | evidence::STEPS_REPEATED
         | "run-finished"
         | "elements-accounted-for" => as_sentence(failed),
-        _ if cause_rank(failed).is_some() => {
+        _ if cause_rank(failed).is_some() || failed.failure.is_some() => {
             format!("{}; no violation was found.", capitalized_value(failed))
         }
         _ => "No violation was found, but too little was tested to call this valid.".to_owned(),

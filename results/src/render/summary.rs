@@ -50,6 +50,9 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
         // Also a legal history in which a node crashed or a required rule failed.
         (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
     }
+    if results.verdict == Outcome::Unknown && results.no_stepped_rounds.is_some() {
+        blocks.push(Block::Text(results.untested_sentences()));
+    }
     blocks
 }
 

@@ -3,6 +3,7 @@
 use super::json::Json;
 use super::{Span, Story, Style, keys, values};
 use crate::log_file::without_escaped_codes;
+use history::exit::Severity;
 use regex::Regex;
 use std::sync::LazyLock;
 use steps::LogLine;
@@ -13,10 +14,6 @@ static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
         r"^(time=)?\[?(\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:?\d\d)?\]?:?\s+(- )?";
     Regex::new(pattern).expect("the pattern is valid")
 });
-
-/// Matches the line of a stack trace that names the exception, such as `IndexError: list index out of range`.
-static EXCEPTION: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"^[\w.]+(Error|Exception)(:|$)").expect("the pattern is valid"));
 
 /// The fields of a log line in JSON that have its time, its level and its message.
 const TIME_FIELDS: [&str; 4] = ["time", "timestamp", "@timestamp", "ts"];
@@ -32,7 +29,7 @@ impl<'a> Story<'a> {
             let continues =
                 line.text.starts_with([' ', '{', '}', '\'', '"']) && structured(&line.text).is_none();
             (
-                !EXCEPTION.is_match(&line.text),
+                Severity::of(&line.text) < Severity::Exception,
                 continues,
                 self.log_wordings[&wording(&line.text)],
             )

@@ -3,9 +3,10 @@
 use crate::kernel::trace::Tracee;
 use crate::node_files::NodeFiles;
 use crate::tracer::caller::{Caller, is_virtual};
-use crate::tracer::file_calls::{self, Effect, Request};
+use crate::tracer::file_calls::{self, Decision, Effect, Request};
 use crate::view::{View, ViewError};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -36,20 +37,18 @@ impl FileReports {
     /// Returns the socket for a tracer. `node` is the only node that the tracer serves, if there is one.
     pub fn serve(self: &Arc<Self>, node: Option<usize>) -> io::Result<UnixStream> {
         let reports = Arc::clone(self);
-        file_calls::serve(move |thread, request| reports.may_proceed(node, thread, request).unwrap_or(true))
+        file_calls::serve(move |thread, request| {
+            reports.decide(node, thread, request).unwrap_or(Decision::Proceed)
+        })
     }
 
     /// `None` if the call is of no interest, or its thread has been killed.
-    fn may_proceed(&self, node: Option<usize>, thread: Tracee, request: Request) -> Option<bool> {
+    fn decide(&self, node: Option<usize>, thread: Tracee, request: Request) -> Option<Decision> {
         let caller = Caller::new(thread)?;
         let names = match request {
             Request::Access(name, effect) => vec![(name, effect)],
             Request::Link(old, new) => vec![(old, Effect::Modify), (new, Effect::Create)],
             Request::Rename(old, new) => vec![(old, Effect::Remove), (new, Effect::Replace)],
-            Request::Bind(name) => {
-                self.view.note_server(&caller);
-                vec![(name?, Effect::Create)]
-            }
             Request::Symlink(target, new) => {
                 if goes_up(&target) || target.is_absolute() && !self.is_data(&target) && !is_virtual(&target)
                 {
@@ -81,11 +80,12 @@ impl FileReports {
                 .filter_map(|(path, effect)| root.resolve(path, effect)),
         );
         if let Some(node) = node {
-            targets
-                .iter()
-                .for_each(|target| self.node_files.note(node, target, &root));
+            targets.iter().for_each(|target| {
+                self.node_files
+                    .note(node, target, &root, self.view.is_layer(target.parent.dev()))
+            });
         }
-        Some(self.view.admits(&caller, &targets))
+        Some(self.view.decide(&caller, &targets))
     }
 
     fn is_data(&self, path: &Path) -> bool {

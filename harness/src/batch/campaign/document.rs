@@ -21,6 +21,8 @@ pub const SCHEMA: &str = "harness.campaign/v1";
 pub const FILE: &str = "campaign.json";
 /// The code of a stall among the findings.
 pub const STALL: &str = "stall";
+/// The code of a suspected failure.
+pub const SUSPECTED: &str = "suspected-failure";
 
 pub fn schema() -> serde_json::Value {
     schemars::schema_for!(Campaign).to_value()
@@ -118,6 +120,12 @@ pub struct RunRow {
     /// The stall, if that is the reason for the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<ViolationKind>,
+    /// The suspected failure of the system, if that is the reason for the verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suspicion: Option<ViolationKind>,
+    /// A file, socket or pipe that a parallel run would use too.
+    #[serde(skip)]
+    pub meeting_point: Option<String>,
     /// Number of faults.
     pub faults: usize,
     /// Duration of the whole run, in seconds.
@@ -222,11 +230,18 @@ impl RunRow {
     pub fn failure(&self) -> Option<results::Failure> {
         let crash = self.crashes.first().map(|_| results::Failure::Crash);
         let stall = self.stall.as_ref().map(|_| results::Failure::Stall);
-        stall.or(crash).filter(|_| self.verdict == Outcome::Unknown)
+        stall
+            .or(crash)
+            .or(self.suspicion.as_ref().map(|_| results::Failure::Suspected))
+            .filter(|_| self.verdict == Outcome::Unknown)
     }
 
     pub fn problems(&self) -> impl Iterator<Item = &ViolationKind> {
-        self.violations.iter().chain(&self.crashes).chain(&self.stall)
+        self.violations
+            .iter()
+            .chain(&self.crashes)
+            .chain(&self.stall)
+            .chain(&self.suspicion)
     }
 }
 

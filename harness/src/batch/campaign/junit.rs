@@ -51,7 +51,10 @@ fn status(campaign: &Campaign, combination: &Combination, runs: &[&RunRow]) -> T
             Some(findings()),
         );
     }
-    if let Some(crash) = runs.iter().find_map(|run| run.crashes.first()) {
+    if let Some(crash) = runs
+        .iter()
+        .find_map(|run| run.crashes.first().or(run.suspicion.as_ref()))
+    {
         return problem(
             NonSuccessKind::Error,
             &crash.code,

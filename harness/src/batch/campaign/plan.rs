@@ -25,6 +25,8 @@ const RATE: f64 = 100.0;
 pub enum Refusal {
     /// The options after `--` are not a valid command line for `harness test`.
     CommandLine(ParseError),
+    /// The `build` command of a descriptor has failed.
+    Build(anyhow::Error),
     /// Any other reason.
     Invalid(anyhow::Error),
 }
@@ -99,6 +101,7 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
         let base = parse(options, system, None, None)?;
         crate::process::redaction::configure(results::Redaction::requested(base.redact.as_deref()));
         check_test_args(options, &base)?;
+        systems::build::for_test(&base).map_err(Refusal::Build)?;
         // Options after `--` override campaign options that come from the environment or `harness.toml`.
         let workloads = if is_from_command_line(&base.origins, "workload") {
             Vec::new()
@@ -271,7 +274,7 @@ mod tests {
             unreachable!()
         };
         super::plan(&options, jiff::Timestamp::UNIX_EPOCH).map_err(|refusal| match refusal {
-            Refusal::Invalid(error) => format!("{error:#}"),
+            Refusal::Invalid(error) | Refusal::Build(error) => format!("{error:#}"),
             Refusal::CommandLine(_) => "command line".to_owned(),
         })
     }

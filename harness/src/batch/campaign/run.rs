@@ -69,6 +69,8 @@ impl Job {
             violations: Vec::new(),
             crashes: Vec::new(),
             stall: None,
+            suspicion: None,
+            meeting_point: None,
             faults: 0,
             took_s: took.as_secs_f64(),
             main_phase_s: None,
@@ -82,12 +84,20 @@ impl Job {
                 row.sentence = line(reason(results));
                 row.violations = violations(results);
                 row.crashes = crashes(results);
-                row.stall = (results.failure() == Some(results::Failure::Stall)).then(|| ViolationKind {
-                    code: super::document::STALL.to_owned(),
-                    sentence: row.sentence.clone(),
+                let kind = |code: &str| ViolationKind {
+                    code: code.to_owned(),
+                    sentence: line(reason(results)),
                     operations: None,
                     signature: None,
-                });
+                };
+                match results.failure() {
+                    Some(results::Failure::Stall) => row.stall = Some(kind(super::document::STALL)),
+                    Some(_) if row.crashes.is_empty() => {
+                        row.suspicion = Some(kind(super::document::SUSPECTED))
+                    }
+                    _ => {}
+                }
+                row.meeting_point = results.meeting_point().map(str::to_owned);
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
                 if let Some(points) = &results.crash_points {
@@ -104,7 +114,13 @@ impl Job {
 fn reason(results: &Results) -> &str {
     let reason = &results.reason;
     match reason.detail.first() {
-        Some(missing) if results.verdict == Outcome::Unknown && reason.kind == "evidence" => missing,
+        Some(missing)
+            if results.verdict == Outcome::Unknown
+                && reason.kind == "evidence"
+                && results.failure().is_none() =>
+        {
+            missing
+        }
         _ => &reason.sentence,
     }
 }

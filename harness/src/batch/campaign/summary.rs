@@ -103,12 +103,14 @@ pub fn describe(finding: &Finding) -> String {
 pub fn headline(campaign: &Campaign) -> String {
     let is_crash = |finding: &&Finding| finding.signature.is_some();
     let crashes = campaign.findings.iter().filter(is_crash).count();
-    let stalls = campaign
-        .findings
-        .iter()
-        .filter(|finding| finding.code == super::document::STALL)
-        .count();
-    let violations = campaign.findings.len() - crashes - stalls;
+    let [stalls, suspicions] = [super::document::STALL, super::document::SUSPECTED].map(|code| {
+        campaign
+            .findings
+            .iter()
+            .filter(|finding| finding.code == code)
+            .count()
+    });
+    let violations = campaign.findings.len() - crashes - stalls - suspicions;
     let mut parts = Vec::new();
     if violations > 0 {
         parts.push(counted(violations, "distinct violation"));
@@ -119,6 +121,7 @@ pub fn headline(campaign: &Campaign) -> String {
         _ => parts.push(format!("{} distinct crashes", count(crashes))),
     }
     parts.extend((stalls > 0).then(|| counted(stalls, "stall")));
+    parts.extend((suspicions > 0).then(|| counted(suspicions, "suspected failure")));
     let violations = if parts.is_empty() {
         "No violation".to_owned()
     } else {

@@ -4,13 +4,14 @@
 use super::document::{Campaign, Combination, RunRow};
 use super::run::{Job, RUNNING};
 use super::{page, retention};
+use crate::batch::child::one_at_a_time;
 use crate::batch::series::capacity::Capacity;
 use crate::batch::series::display::Display;
 use crate::batch::series::jobs::{self, Jobs};
 use crate::process::stop::Stop;
 use anyhow::Result;
 use results::Outcome;
-use results::text::visible;
+use results::text::{capitalized, counted, visible};
 use std::path::Path;
 use std::time::Instant;
 
@@ -34,9 +35,39 @@ struct Runs<'a> {
     /// Number of errors since the last verdict.
     errors: usize,
     errors_max: usize,
+    /// Whether several runs may be in progress.
+    is_parallel: bool,
+    /// The number of runs that begin even after the time limit, because they were taken back.
+    repetitions: usize,
 }
 
 impl Runs<'_> {
+    /// A path at which the parallel runs may have disturbed each other.
+    fn meeting_point(&self) -> Option<String> {
+        let mut runs = self.campaign.runs[self.earlier_runs..]
+            .iter()
+            .filter(|_| self.is_parallel);
+        runs.find_map(|run| run.meeting_point.clone())
+    }
+
+    /// Takes back the runs that may have failed because they met. Their directories stay.
+    fn take_back_disturbed_runs(&mut self) -> usize {
+        let runs = &mut self.campaign.runs;
+        let systems = Vec::from_iter(
+            runs.iter()
+                .filter(|run| run.meeting_point.is_some())
+                .map(|run| run.system.clone()),
+        );
+        let disturbed = runs.extract_if(self.earlier_runs.., |run| {
+            run.verdict != Outcome::Valid && systems.contains(&run.system)
+        });
+        self.repetitions = disturbed.count();
+        self.errors = 0;
+        self.pending = Box::new(self.campaign.pending());
+        self.campaign.update_findings();
+        self.repetitions
+    }
+
     /// The combinations that have produced only errors since the campaign was started or resumed.
     fn failing_combinations(&self) -> Vec<Combination> {
         let runs = &self.campaign.runs[self.earlier_runs..];
@@ -58,9 +89,13 @@ impl Jobs for Runs<'_> {
     type Ended = (Job, Option<RunRow>);
 
     fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static> {
-        if self.errors >= self.errors_max || !self.campaign.has_time() {
+        if self.errors >= self.errors_max
+            || !self.campaign.has_time() && self.repetitions == 0
+            || self.meeting_point().is_some()
+        {
             return None;
         }
+        self.repetitions = self.repetitions.saturating_sub(1);
         let failing_combinations = self.failing_combinations();
         let is_worth_a_run = |index: &u64| !failing_combinations.contains(self.campaign.planned(*index).0);
         let index = self.pending.find(is_worth_a_run)?;
@@ -132,13 +167,28 @@ pub async fn run_all(
         earlier_s: campaign.took_s,
         earlier_runs: campaign.runs.len(),
         errors: 0,
+        is_parallel: true,
+        repetitions: 0,
         errors_max: CONSECUTIVE_ERRORS_MIN.max(campaign.combinations.len()),
         campaign,
         directory,
         running: &running,
         display,
     };
-    jobs::execute(&mut runs, capacity, stop).await?;
+    let most = jobs::execute(&mut runs, capacity, stop).await?;
+    if let Some(path) = runs.meeting_point() {
+        runs.is_parallel = false;
+        if most > 1 {
+            let repeated = counted(runs.take_back_disturbed_runs(), "failed run");
+            let remark = format!(
+                "{}. Repeating {repeated} alone.",
+                capitalized(&one_at_a_time(&path))
+            );
+            display.println(&remark);
+            runs.campaign.remarks.push(remark);
+        }
+        jobs::execute(&mut runs, Capacity::new(crate::cli::Jobs::Number(1)), stop).await?;
+    }
     let keeps_failing = runs.errors >= runs.errors_max;
     let mut remarks: Vec<String> = Vec::new();
     if keeps_failing {

@@ -240,6 +240,7 @@ mod tests {
         let mut results = Results::error(None, &history, "Too little was tested.".into(), Vec::new());
         results.verdict = Outcome::Unknown;
         results.coverage.evidence.push(evidence::Rule {
+            failure: None,
             rule: rule.to_owned(),
             ok: false,
             asked: true,

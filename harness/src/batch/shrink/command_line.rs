@@ -2,10 +2,8 @@
 
 use super::case::Case;
 use crate::batch::replay::{split, without};
-use crate::cli::{Cli, Command};
 use crate::plan::{Mode, Plan};
-use anyhow::{Result, bail};
-use clap::Parser;
+use anyhow::Result;
 use std::path::Path;
 
 /// Flags that define a case, each with a value.
@@ -41,15 +39,7 @@ impl CommandLine {
     /// Splits the arguments that repeat the original run into a command line and a case. With
     /// `stops_early`, runs end at the first violation.
     pub fn new(arguments: &[String], stops_early: bool) -> Result<(CommandLine, Case)> {
-        let words = std::iter::once("harness").chain(arguments.iter().map(String::as_str));
-        let Ok(Cli {
-            command: Command::Test(test),
-            ..
-        }) = Cli::try_parse_from(words)
-        else {
-            bail!("the stored command line is not that of a test");
-        };
-        let config = test.run.into_config();
+        let config = crate::batch::replay::config(arguments)?;
         let plan = Plan::new(config.clone(), config.backend())?;
         let (own_args, node_args) = split(arguments);
         let mut own_args = without(own_args, &CASE_FLAGS);

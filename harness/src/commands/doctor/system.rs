@@ -28,6 +28,7 @@ pub fn check(options: &DoctorOptions) -> Result<ExitCode> {
     }
     let name = options.subject.as_deref().unwrap_or_default();
     let decision = network::decide(options.network.backend())?;
+    crate::plan::systems::build::run(name, &options.set)?;
     let subject = match Target::new(&options.request(name), &Placement::Local(decision.backend)) {
         Ok(subject) => subject,
         Err(error) => return Ok(refuse(printable(&error))),

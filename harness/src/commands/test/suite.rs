@@ -1,59 +1,29 @@
 //! `harness test --schedule DIR`: a regression suite. Each step file or schedule in the directory gets a run in a
 //! separate process, and a line in the summary.
 
+mod files;
+
+pub use files::{Entry, files};
+
 use crate::batch::child;
 use crate::batch::series::Tally;
 use crate::cli::{TestOptions, with_hyphens};
 use crate::commands::print;
 use crate::process::resources::{self, Jobs};
 use crate::process::stop::Stop;
-use crate::process::{error_text, exit};
+use crate::process::{error_text, exit, redaction};
 use crate::ui::{Format, ci};
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use futures_util::{StreamExt, stream};
 use history::History;
 use results::text::{counted, visible};
 use results::{Outcome, Results, Store};
+use std::cell::OnceCell;
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
-
-/// The files of a suite and of its subdirectories, in the order of their names.
-pub fn files(directory: &Path) -> Result<Vec<PathBuf>> {
-    let (mut files, mut directories) = (Vec::new(), vec![directory.to_owned()]);
-    while let Some(next) = directories.pop() {
-        ensure!(
-            !next.join("options.json").exists(),
-            "--schedule {} is the directory of a run; name its steps.json or schedule.json",
-            next.display()
-        );
-        for entry in
-            std::fs::read_dir(&next).with_context(|| format!("cannot read --schedule {}", next.display()))?
-        {
-            let entry = entry?;
-            if entry.file_name().as_encoded_bytes().starts_with(b".") {
-                continue;
-            } else if entry.file_type()?.is_dir() {
-                directories.push(entry.path());
-            } else if entry
-                .path()
-                .extension()
-                .is_some_and(|it| it.eq_ignore_ascii_case("json"))
-            {
-                files.push(entry.path());
-            }
-        }
-    }
-    ensure!(
-        !files.is_empty(),
-        "--schedule {} has no .json file; copy the steps.json of a run into it",
-        directory.display()
-    );
-    files.sort();
-    Ok(files)
-}
+use std::path::Path;
 
 /// Runs the files, and returns the exit code of the suite. Only runs that `are_isolated` from each other run at once.
-pub fn run(options: &TestOptions, files: &[PathBuf], are_isolated: bool) -> Result<u8> {
+pub fn run(options: &TestOptions, files: &[Entry], are_isolated: bool) -> Result<u8> {
     let jobs = match options.jobs {
         Jobs::Number(count) if are_isolated => count,
         Jobs::Auto if are_isolated => resources::processors().min(resources::JOBS_MAX),
@@ -61,11 +31,7 @@ pub fn run(options: &TestOptions, files: &[PathBuf], are_isolated: bool) -> Resu
     };
     child::block_on(async |stop| {
         let (mut tally, mut runs) = (Tally::default(), Vec::new());
-        let mut played = stream::iter(files)
-            .map(|file| play(file, stop.clone()))
-            .buffered(jobs);
-        while let Some(result) = played.next().await {
-            let Some((file, results)) = result else { continue };
+        let report = |file: &Path, results: Results| {
             let run = results
                 .run
                 .as_ref()
@@ -77,7 +43,9 @@ pub fn run(options: &TestOptions, files: &[PathBuf], are_isolated: bool) -> Resu
                 Format::Json | Format::Ndjson => print(&format!("{}\n", serde_json::to_string(&results)?)),
             }
             runs.push((results, directory));
-        }
+            Ok(())
+        };
+        play_all(files, jobs, &stop, report).await?;
         let reports = Vec::from_iter(
             runs.iter()
                 .map(|(results, directory)| (results, directory.as_deref())),
@@ -88,7 +56,7 @@ pub fn run(options: &TestOptions, files: &[PathBuf], are_isolated: bool) -> Resu
         if options.format == Format::Human {
             let count = |verdict| {
                 runs.iter()
-                    .filter(|(it, _)| it.verdict == verdict && it.failure().is_none())
+                    .filter(|(it, _)| it.verdict == verdict && it.label() == it.verdict.word())
                     .count()
             };
             let (passed, unknown) = (
@@ -110,10 +78,72 @@ pub fn run(options: &TestOptions, files: &[PathBuf], are_isolated: bool) -> Resu
     })
 }
 
+/// Plays the files, and reports their results in order. Once a run shows that parallel runs can meet, the files that
+/// have not been reported run again, one at a time. A failure is reported only after all runs beside it have ended.
+async fn play_all(
+    files: &[Entry],
+    jobs: usize,
+    stop: &Stop,
+    mut report: impl FnMut(&Path, Results) -> Result<()>,
+) -> Result<()> {
+    let (is_parallel, meeting_point) = (jobs.min(files.len()) > 1, OnceCell::new());
+    let (mut reported, mut waiting) = (0, Vec::new());
+    let next = files
+        .iter()
+        .take_while(|_| is_parallel && meeting_point.get().is_none());
+    let mut played = stream::iter(next)
+        .map(|file| play(file, stop.clone()))
+        .buffered(jobs);
+    while let Some(result) = played.next().await {
+        let Some((file, results)) = result else { continue };
+        if let Some(path) = results.meeting_point() {
+            meeting_point.get_or_init(|| path.to_owned());
+        }
+        if results.verdict == Outcome::Valid && waiting.is_empty() && meeting_point.get().is_none() {
+            report(file, results)?;
+            reported += 1;
+        } else {
+            waiting.push((file, results));
+        }
+    }
+    match meeting_point.get() {
+        Some(path) => crate::ui::print_note(&child::one_at_a_time(path)),
+        None if is_parallel => {
+            return waiting
+                .into_iter()
+                .try_for_each(|(file, results)| report(file, results));
+        }
+        None => {}
+    }
+    for file in &files[reported..] {
+        if let Some((file, results)) = play(file, stop.clone()).await {
+            report(file, results)?;
+        }
+    }
+    Ok(())
+}
+
 /// `None` if the user has stopped the suite.
-async fn play(file: &Path, stop: Stop) -> Option<(&Path, Results)> {
+async fn play(entry: &Entry, stop: Stop) -> Option<(&Path, Results)> {
+    let file = entry.path.as_path();
+    let failed = |error: &str| {
+        let name = file.display().to_string();
+        let error = if error.contains(&name) {
+            error
+        } else {
+            &format!("{name}: {error}")
+        };
+        Results::error(
+            None,
+            &History::default(),
+            redaction::apply(error).into_owned(),
+            Vec::new(),
+        )
+    };
     if stop.requested().is_some() {
         return None;
+    } else if let Some(error) = &entry.error {
+        return Some((file, failed(error)));
     }
     let quiet = [
         "--format",
@@ -133,12 +163,7 @@ async fn play(file: &Path, stop: Stop) -> Option<(&Path, Results)> {
     );
     let output = async { child::capture(child::harness(&arguments[1..], &added)?, stop).await };
     let results = output.await.transpose()?.and_then(|output| output.results());
-    Some((
-        file,
-        results.unwrap_or_else(|error| {
-            Results::error(None, &History::default(), error_text(&error), Vec::new())
-        }),
-    ))
+    Some((file, results.unwrap_or_else(|error| failed(&error_text(&error)))))
 }
 
 /// The verdict of a file. A file that has not passed also gets its headline and its report.

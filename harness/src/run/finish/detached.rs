@@ -77,6 +77,7 @@ impl DetachedCluster {
             interrupt.wait().await;
         }
         self.cluster.stop_all().await;
+        self.cluster.close_private_view();
         drop(self.cluster);
         self.disks.clean_up(self.directory, self.store, None).await;
         description.map(drop)

@@ -9,11 +9,30 @@ use futures_util::future::join_all;
 use results::observations::{Observations, ProbeFailure, Storage};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::time::Instant;
 
-/// `has_had_primary` is true if a node claimed to be the primary during the run.
-pub async fn collect(plan: &Plan, cluster: &Cluster, has_had_primary: bool) -> Observations {
+/// `has_had_primary` is true if a node claimed to be the primary during the run. `channel` is a socket or a pipe of
+/// another program that the stepped rounds have used.
+pub async fn collect(
+    plan: &Plan,
+    cluster: &Cluster,
+    has_had_primary: bool,
+    channel: Option<PathBuf>,
+) -> Observations {
+    // Only timed faults use the real files.
+    let real_state = || {
+        plan.has_main_phase().then(|| {
+            cluster
+                .node_files()
+                .state_in_view()
+                .or_else(|| cluster.open_real_file())
+        })?
+    };
     Observations {
+        meeting_point: channel
+            .or_else(real_state)
+            .map(|path| path.to_string_lossy().into_owned()),
         unlisted_ports: unlisted_ports(plan, cluster).await,
         unused_storage: unused_storage(plan, cluster),
         shared_file: cluster

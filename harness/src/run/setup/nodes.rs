@@ -6,8 +6,7 @@ use crate::recorder::Recorder;
 use anyhow::Result;
 use cluster::{ClockScope, Cluster, ClusterSpec, Site};
 use descriptor::System;
-use history::Note;
-use nemesis::Journal;
+use history::exit::ExitRecord;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -42,14 +41,17 @@ pub fn create_cluster(
 }
 
 pub fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<()> {
-    let mut exits = cluster.exits();
+    let (mut exits, mut failed_restarts) = (cluster.exits(), cluster.failed_restarts());
     let recorder = Arc::clone(recorder);
     tokio::spawn(async move {
-        while let Some(exit) = exits.recv().await {
-            recorder.note(Note::Exit {
-                node: exit.node,
-                status: exit.status,
-            });
+        loop {
+            tokio::select! {
+                Some(exit) = exits.recv() => {
+                    recorder.note_exit(ExitRecord::new(&exit.node, Some(exit.status), false, &exit.stderr));
+                }
+                Some(exit) = failed_restarts.recv() => recorder.note_failed_restart(exit),
+                else => break,
+            }
         }
     })
 }

@@ -8,6 +8,8 @@ use std::time::Duration;
 const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
 /// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
 const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
+/// The same in any run whose rounds each build the program.
+const REBUILD_OVERTIME: Duration = Duration::from_secs(120);
 /// With `--fail-fast`, the search looks for a wrong answer for this long after a stall or a crash.
 const FAIL_FAST_TIME: Duration = Duration::from_secs(3);
 const PATIENCE_MIN: Duration = Duration::from_secs(15);
@@ -42,6 +44,7 @@ pub struct Budget {
     pub shrink: Duration,
     last_round: Duration,
     first_plans: Duration,
+    first_plans_with_builds: Duration,
     /// The longest search after a stall or a crash.
     after_finding: Option<Duration>,
 }
@@ -51,6 +54,8 @@ pub struct Budget {
 pub struct SearchState {
     /// Whether the verdict needs plans that have not been played yet.
     pub lacks_plans: bool,
+    /// Whether each round builds the program.
+    pub rebuilds: bool,
     /// When the first stall or crash was found.
     pub found_at: Option<Duration>,
     /// The time that has gone into rounds that do not count.
@@ -72,6 +77,7 @@ impl Budget {
             } else {
                 Duration::ZERO
             },
+            first_plans_with_builds: REBUILD_OVERTIME,
             after_finding: config.fail_fast.then_some(FAIL_FAST_TIME),
         }
     }
@@ -91,6 +97,7 @@ impl Budget {
             shrink: Duration::ZERO,
             last_round: Duration::ZERO,
             first_plans: Duration::ZERO,
+            first_plans_with_builds: Duration::ZERO,
             after_finding: Some(Duration::ZERO),
         }
     }
@@ -108,7 +115,12 @@ impl Budget {
     fn limit(&self, state: SearchState, overtime: Duration) -> Duration {
         // A short run may take longer for its first plans, so that a busy machine does not change its verdict.
         let needs_plans = state.lacks_plans && state.found_at.is_none();
-        let end = self.search + state.refund + if needs_plans { self.first_plans } else { overtime };
+        let first_plans = if state.rebuilds {
+            self.first_plans_with_builds
+        } else {
+            self.first_plans
+        };
+        let end = self.search + state.refund + if needs_plans { first_plans } else { overtime };
         state
             .found_at
             .zip(self.after_finding)
@@ -151,6 +163,7 @@ mod tests {
         shrink: SHRINK_TIME,
         last_round: LAST_ROUND_TIME,
         first_plans: FIRST_PLANS_OVERTIME,
+        first_plans_with_builds: REBUILD_OVERTIME,
         after_finding: None,
     };
 
@@ -177,6 +190,11 @@ mod tests {
             ..SearchState::default()
         };
         assert_eq!(BUDGET.last_round(short), HOUR + FIRST_PLANS_OVERTIME);
+        let building = SearchState {
+            rebuilds: true,
+            ..short
+        };
+        assert_eq!(BUDGET.last_round(building), HOUR + REBUILD_OVERTIME);
         assert_eq!(
             BUDGET.last_round(SearchState {
                 found_at: Some(Duration::ZERO),

@@ -21,7 +21,7 @@ pub enum Interruption {
     Stuck(String),
     /// The private view of the files lacked a path, which the next round will have.
     IncompleteView,
-    /// The private view may have caused the end of the round, so the round does not count.
+    /// The private view may have caused the end of the round. `doubts` decides about its finding.
     DoubtfulView(String),
     /// The nodes cannot be stepped.
     Failed(String),
@@ -32,7 +32,7 @@ impl fmt::Display for Interruption {
         use Interruption::*;
         f.write_str(match self {
             Stopped => "the time is up",
-            SlowStart => "their start with stopped clocks takes too long",
+            SlowStart => "their start with stopped clocks takes too long; if the start builds the program, use the descriptor's key `build`",
             EarlyExit => "a node exited before it had got a message",
             IncompleteView => "they keep leaving the private view of the files",
             FailedStart(reason) | Stuck(reason) | DoubtfulView(reason) | Failed(reason) => reason,

@@ -13,7 +13,7 @@ use backoff::Backoff;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks};
 use disk::{Aim, LossPolicy};
-use history::exit::NodeExit;
+use history::exit::ExitRecord;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 use steps::{Conditions, Crash};
@@ -298,8 +298,8 @@ impl<'a> Nodes<'a> {
         self.settle()
     }
 
-    /// Starts a node that is down. If the node exits instead, even with the help of its peers, returns its status.
-    pub fn restart(&mut self, node: usize) -> Stepped<Option<String>> {
+    /// Starts a node that is down. If the node exits instead, even with the help of its peers, returns its exit.
+    pub fn restart(&mut self, node: usize) -> Stepped<Option<ExitRecord>> {
         let (cluster, name) = (self.cluster, &self.cluster.nodes()[node]);
         cluster.node_files().end_work();
         self.advance(RESTART_TIME);
@@ -312,21 +312,10 @@ impl<'a> Nodes<'a> {
             .iter()
             .any(|it| text.to_lowercase().contains(it))
             || text.contains("in use") && cluster.has_occupied_port(node);
-        if let StartError::Exited {
-            companion, status, ..
-        } = error
-            && !is_blocked
-        {
+        if matches!(error, StartError::Exited { .. }) && !is_blocked {
             let may_need_peers = self.network.has_sent(node);
             if !may_need_peers || self.exits_despite_peers(node)? {
-                let ending = NodeExit::parse(&status).ending;
-                return Ok(Some(
-                    NodeExit {
-                        program: companion,
-                        ending,
-                    }
-                    .to_string(),
-                ));
+                return Ok(error.exit_record());
             }
         }
         let reason = text.lines().next().unwrap_or_default();

@@ -6,7 +6,7 @@ use crate::client::ClientSpec;
 use crate::plan::{Mode, Plan};
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use evidence::crashes;
-use history::exit::{Ending, NodeExit};
+use history::exit::{ExitRecord, NodeExit};
 use results::document::crash_signature;
 use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
@@ -34,8 +34,10 @@ impl<'a> Oracle<'a> {
     pub fn begin_round(&self) -> Stepped {
         self.spec.recorder.restart_excerpt(true);
         match self.spec.recorder.take_exits().first() {
-            Some((node, status)) => Err(Interruption::FailedStart(format!(
-                "{node} exited before the first step: {status}"
+            Some(exit) => Err(Interruption::FailedStart(format!(
+                "{} exited before the first step: {}",
+                exit.node,
+                exit.status.as_deref().unwrap_or_default()
             ))),
             None => Ok(()),
         }
@@ -44,14 +46,17 @@ impl<'a> Oracle<'a> {
     /// Adds the finding of the last step to the trace. `errors` has each node's stderr in that step.
     pub fn judge(&mut self, rules: Rules, trace: &mut Trace, errors: &[Vec<String>]) -> Stepped {
         self.check_calls(trace)?;
-        for (name, status) in self.spec.recorder.take_exits() {
+        for exit in self.spec.recorder.take_exits() {
+            let (name, status) = (exit.node, exit.status.unwrap_or_default());
             let node = trace
                 .nodes
                 .iter()
                 .position(|known| *known == name)
                 .expect("only nodes exit");
             let ending = NodeExit::parse(&status).ending;
-            if is_departure(trace, node, &ending, &errors[node]) {
+            // The node has survived the errors of earlier steps.
+            let exit = ExitRecord::new(&name, Some(status.clone()), exit.during_start, &errors[node]);
+            if is_departure(trace, node, &exit) {
                 continue;
             }
             if rules.excuses_early_exits && is_early(trace, node) {
@@ -62,14 +67,14 @@ impl<'a> Oracle<'a> {
             }
             let counts = self.plan.config.evidence.counts(crashes::RULE) || crashes::is_bug(&ending);
             if counts && !rules.tolerates_exits && !trace.has_finding() {
-                let signature = crash_signature(&status, &errors[node]);
+                let signature = crash_signature(&exit);
                 trace.exit = Some(Exit {
                     node,
                     status: status.clone(),
                     signature,
                 });
             }
-            self.spec.recorder.record_exit(name, status);
+            self.spec.recorder.record_exit(exit);
         }
         Ok(())
     }
@@ -141,14 +146,8 @@ fn is_early(trace: &Trace, node: usize) -> bool {
 }
 
 /// Whether a node has ended in an orderly way after the request for its removal.
-fn is_departure(trace: &Trace, node: usize, ending: &Ending, errors: &[String]) -> bool {
-    let is_orderly = match ending {
-        Ending::Signal { name, .. } => ["SIGTERM", "SIGINT", "SIGKILL"].contains(&name.as_str()),
-        _ => !errors
-            .iter()
-            .any(|line| line.contains("panic") || line.contains("ssertion")),
-    };
-    is_orderly && trace.may_be_no_member(node) && !trace.has_attempted(MemberStep::Join, node)
+fn is_departure(trace: &Trace, node: usize, exit: &ExitRecord) -> bool {
+    !exit.is_accident() && trace.may_be_no_member(node) && !trace.has_attempted(MemberStep::Join, node)
 }
 
 #[cfg(test)]
@@ -173,12 +172,17 @@ mod tests {
             operator_calls: vec![removal],
             ..Trace::default()
         };
-        let is_excused = |node, status, line: &str| {
-            is_departure(&trace, node, &NodeExit::parse(status).ending, &[line.to_owned()])
+        let is_excused = |node, status: &str, line: &str| {
+            is_departure(
+                &trace,
+                node,
+                &ExitRecord::new("n", Some(status.to_owned()), false, &[line.to_owned()]),
+            )
         };
         assert!(is_excused(1, "exit status 1", "removed"));
         assert!(!is_excused(0, "exit status 1", "removed"));
         assert!(!is_excused(1, "signal 6 (SIGABRT)", ""));
         assert!(!is_excused(1, "exit status 2", "panic: no such peer"));
+        assert!(!is_excused(1, "exit status 1", "KeyError: 3"));
     }
 }

@@ -2,6 +2,7 @@
 //! many executions as its recorded reliability needs.
 
 use super::budget::REPETITION_TIME;
+use super::doubts::{self, Origin, Settled, Suspicion};
 use super::interruption::Stepped;
 use super::round::{Found, Purpose, RoundSetup, Rules};
 use super::setbacks::Setbacks;
@@ -32,7 +33,7 @@ impl SteppedRounds<'_> {
             conditions: script.conditions,
             ..Rules::default()
         };
-        let mut setbacks = Setbacks::new(rules, false, self.cluster.view());
+        let mut setbacks = Setbacks::new(rules, false);
         let (start, mut rounds, mut passes, mut may_need_race) = (Instant::now(), 0, Vec::new(), false);
         while self.needs_try(script, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
             // A file from a round in which timers raced with input may need the input to win.
@@ -50,7 +51,22 @@ impl SteppedRounds<'_> {
                 .reliability
                 .and_then(Reliability::passes_needed)
                 .is_none_or(|needed| passes.len() + 1 >= needed as usize);
-            let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, concludes));
+            let start = stepper.now();
+            let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, script, concludes);
+            let (mut execution, mut round) = stepper.play(setup.clone(), |stepper| play(stepper, 0));
+            if round.doubt().is_some() {
+                let suspicion = Suspicion {
+                    round,
+                    setup,
+                    origin: Origin::FirstCluster,
+                    start,
+                    is_decisive: true,
+                };
+                match doubts::settle(suspicion, stepper, Some(self.directory), play) {
+                    Settled::Confirmed(again, confirmed) => (execution, round) = (again, *confirmed),
+                    Settled::Explained(_) | Settled::Unconfirmed => return Ok(None),
+                }
+            }
             let next = setbacks.after(&round);
             rounds += u64::from(!round.lines.is_empty());
             may_need_race |=

@@ -80,6 +80,14 @@ pub struct Found {
 }
 
 impl PlayedRound {
+    /// Why the finding of the round may not be the system's.
+    pub fn doubt(&self) -> Option<&str> {
+        match (&self.found, &self.interruption) {
+            (Some(_), Some(Interruption::DoubtfulView(reason))) => Some(reason),
+            _ => None,
+        }
+    }
+
     pub fn finding(&self) -> Option<Finding> {
         self.found.as_ref()?.trace().finding()
     }

@@ -3,6 +3,7 @@
 mod parallel;
 
 use super::budget::{Budget, SearchState};
+use super::doubts::{self, Origin, Settled, Suspicion};
 use super::findings::{Findings, Kept};
 use super::interruption::Interruption;
 use super::round::{Found, PlayedRound, Purpose, RoundSetup, Rules};
@@ -15,11 +16,13 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{Conditions, Finding, Search, SearchReport, Stepper, Trace};
+use steps::{Conditions, Finding, Fork, Script, Search, SearchReport, Stepper, Trace};
 
-/// The first cluster plays these rounds alone. They show how the nodes start, what they build, how much memory they need,
+/// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
 const FIRST_ROUNDS: u64 = 2;
+/// The search ends after this many findings whose doubt has remained.
+const UNCONFIRMED_MAX: usize = 3;
 
 /// Whether further rounds are pointless, although time is left.
 pub type IsDone<'a> = &'a dyn Fn(&Search, &SearchReport) -> bool;
@@ -34,6 +37,9 @@ pub struct Hunt<'a, 'b> {
     pub has_served: bool,
     /// The most clusters that have played at once.
     pub clusters: usize,
+    /// The number of findings whose doubt has remained.
+    pub unconfirmed: usize,
+    pub rounds: u64,
     stepper: &'b mut ClusterStepper<'a>,
     workers: &'b mut Workers,
     /// Gets the steps and the files of a finding.
@@ -43,7 +49,6 @@ pub struct Hunt<'a, 'b> {
     state: SearchState,
     /// On the run's clock.
     start: Duration,
-    rounds: u64,
 }
 
 impl<'a, 'b> Hunt<'a, 'b> {
@@ -74,7 +79,8 @@ impl<'a, 'b> Hunt<'a, 'b> {
             obstacle: None,
             has_served: false,
             clusters: 1,
-            setbacks: Setbacks::new(rules, true, stepper.cluster.view()),
+            unconfirmed: 0,
+            setbacks: Setbacks::new(rules, true),
             state: SearchState::default(),
             start: stepper.now(),
             rounds: 0,
@@ -107,13 +113,19 @@ impl<'a, 'b> Hunt<'a, 'b> {
     fn is_over(&mut self, is_done: IsDone<'_>) -> bool {
         let report = self.search.report();
         self.state.lacks_plans = report.few_plans().is_some() && !report.plans_not_played.is_empty();
+        self.state.rebuilds = self.stepper.rebuilds;
         let (elapsed, is_done) = (self.stepper.now() - self.start, is_done(&self.search, &report));
         let is_late = if self.rounds == 0 || self.stepper.needs_second_round() {
             elapsed >= self.budget.last_step(self.state)
         } else {
-            elapsed >= self.budget.last_round(self.state) || is_done
+            elapsed >= self.budget.last_round(self.state)
+                || is_done
+                    && !(self.state.rebuilds
+                        && self.state.lacks_plans
+                        && report.lasting_shortfall().is_none())
         };
         is_late
+            || self.unconfirmed >= UNCONFIRMED_MAX
             || self.obstacle.is_some()
             || self.stepper.is_stopped()
             || self.finding() == Some(Finding::Violation)
@@ -132,11 +144,82 @@ impl<'a, 'b> Hunt<'a, 'b> {
     }
 
     fn play_alone(&mut self) {
-        let setup = self.next_setup();
-        let (_, round) = self.stepper.play(setup, |stepper| self.search.run_round(stepper));
+        let (setup, start) = (self.next_setup(), self.stepper.now());
+        let (_, round) = self
+            .stepper
+            .play(setup.clone(), |stepper| self.search.run_round(stepper));
         self.rounds += u64::from(round.has_begun);
+        if round.doubt().is_some() {
+            return self.confirm(round, setup, start, Origin::FirstCluster, None);
+        }
         self.obstacle = self.learn_from(&round).err();
         self.record(round);
+    }
+
+    /// Repeats a round whose finding is in doubt. The round of a worker has `forks`, the search before and after the round,
+    /// and is repeated in turn with the same steps and with the same plan.
+    fn confirm(
+        &mut self,
+        round: PlayedRound,
+        setup: RoundSetup,
+        start: Duration,
+        origin: Origin,
+        forks: Option<(Fork, Fork)>,
+    ) {
+        let found = round.found.clone().expect("the round has a finding");
+        let (script, suspected) = (Script::from_trace(found.trace()), round.finding());
+        let is_decisive = suspected > self.finding();
+        let suspicion = Suspicion {
+            round,
+            setup,
+            origin,
+            start,
+            is_decisive,
+        };
+        let settled = self.is_new(found.trace()).then(|| {
+            doubts::settle(
+                suspicion,
+                self.stepper,
+                self.directory,
+                |stepper, attempt| match &forks {
+                    Some((before, _)) if attempt % 2 == 1 => Some(before.clone().play(stepper)),
+                    // The round has the reason for an error.
+                    _ => steps::replay(&script, stepper).ok().and(None),
+                },
+            )
+        });
+        match (&forks, &settled) {
+            (Some((before, after)), Some(Settled::Confirmed(again, _))) => {
+                self.search.join(before, again.as_ref().unwrap_or(after))
+            }
+            (Some((before, _)), _) => self.search.join(before, before),
+            (None, _) => {}
+        }
+        match settled {
+            None => {}
+            Some(Settled::Confirmed(_, again)) => {
+                self.has_served |= again.has_served;
+                self.record(*again);
+                // The symptoms of the two rounds can differ.
+                if suspected == Some(Finding::Stall) {
+                    self.search.add_known_stall(found.trace());
+                }
+            }
+            Some(Settled::Explained(reason)) => self.start_again_alone(&reason),
+            Some(Settled::Unconfirmed) if !is_decisive => self.keep(found, false),
+            Some(Settled::Unconfirmed) => {
+                self.unconfirmed += 1;
+                if origin != Origin::FirstCluster {
+                    self.start_again_alone("a finding of a further cluster is not confirmed");
+                }
+            }
+        }
+    }
+
+    /// One cluster gets the time that it would have had without the workers.
+    fn start_again_alone(&mut self, reason: &str) {
+        self.state.refund = self.stepper.now() - self.start;
+        self.workers.give_up(reason);
     }
 
     fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {

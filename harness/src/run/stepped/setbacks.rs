@@ -5,9 +5,7 @@
 use super::interruption::Interruption;
 use super::round::{PlayedRound, Rules};
 use crate::ui::log;
-use cluster::View;
 use results::text::visible;
-use std::sync::Arc;
 
 /// The rounds stop after this many stuck rounds in a row, and after this many rounds that the view has made doubtful.
 const STUCK_ROUNDS_MAX: u32 = 3;
@@ -19,7 +17,6 @@ pub const EXTENSIONS_MAX: u32 = 40;
 pub struct Setbacks {
     /// The rules of the next round.
     pub rules: Rules,
-    view: Option<Arc<View>>,
     /// A step file fixes the rules.
     may_adapt: bool,
     /// The first failed start, once other ways to start are being tried.
@@ -35,12 +32,11 @@ pub struct Setbacks {
 }
 
 impl Setbacks {
-    pub fn new(rules: Rules, may_adapt: bool, view: Option<Arc<View>>) -> Setbacks {
+    pub fn new(rules: Rules, may_adapt: bool) -> Setbacks {
         Setbacks {
             rules,
             first_rules: rules,
             may_adapt,
-            view,
             ..Setbacks::default()
         }
     }
@@ -69,7 +65,7 @@ impl Setbacks {
                 self.extensions < EXTENSIONS_MAX
             }
             Interruption::DoubtfulView(reason) => {
-                log::println(&format!("note: a round does not count, because {reason}"));
+                log::println(&format!("note: a round has ended early, because {reason}"));
                 self.doubtful_rounds += 1;
                 self.doubtful_rounds < DOUBTFUL_ROUNDS_MAX
             }
@@ -82,14 +78,11 @@ impl Setbacks {
         }
     }
 
-    /// Some nodes cannot start while their messages are held. Others exit in a warm-up, where no step would show why. And a
-    /// start script may refuse the built files that the view has kept.
+    /// Some nodes cannot start while their messages are held. Others exit in a warm-up, where no step would show why.
     fn start_differently(&mut self, failure: &Interruption) -> Result<(), Interruption> {
         if self.may_adapt && self.first_rules.starts_cold && self.failed_start.is_none() {
             self.failed_start = Some(failure.clone());
             (self.rules.starts_cold, self.rules.excuses_early_exits) = (!self.rules.starts_cold, false);
-        } else if !self.has_completed_round && self.view.as_ref().is_some_and(|view| view.forget_builds()) {
-            (self.rules, self.failed_start) = (self.first_rules, None);
         } else {
             return Err(self.failed_start.clone().unwrap_or_else(|| failure.clone()));
         }
@@ -136,14 +129,14 @@ mod tests {
             ..Rules::default()
         };
         let [first, second] = ["first", "second"].map(|it| Interruption::FailedStart(it.to_owned()));
-        let mut search = Setbacks::new(cold, true, None);
+        let mut search = Setbacks::new(cold, true);
         assert_eq!(
             (search.after(&round(first.clone())), search.rules.starts_cold),
             (Ok(()), false)
         );
         assert_eq!(search.after(&round(second)), Err(first.clone()));
         assert!(
-            Setbacks::new(cold, false, None).after(&round(first)).is_err(),
+            Setbacks::new(cold, false).after(&round(first)).is_err(),
             "a step file fixes the start"
         );
     }

@@ -8,6 +8,7 @@ mod start;
 
 use super::budget::{CHECK_OVERTIME, STALL_OVERTIME};
 use super::calls::Calls;
+use super::doubts;
 use super::nodes::Nodes;
 use super::operator::OperatorCalls;
 use super::oracle::Oracle;
@@ -20,8 +21,6 @@ use crate::recorder::Recorder;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::Cluster;
 use cluster::network::{HoldEvents, MessageId};
-use history::Note;
-use nemesis::Journal;
 use std::time::{Duration, Instant};
 use steps::{
     Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Stepper, Stopped, Trace,
@@ -51,6 +50,8 @@ pub struct ClusterStepper<'a> {
     /// The rounds that this cluster has begun, and how long its last start of all nodes took.
     rounds: u64,
     start_time: Duration,
+    /// Whether the start of each round seems to build the program again.
+    pub rebuilds: bool,
     /// When the clocks last jumped in the confirmation of a stall.
     last_jump: Option<Instant>,
     setup: RoundSetup,
@@ -82,6 +83,7 @@ impl<'a> ClusterStepper<'a> {
             can_join: true,
             rounds: 0,
             start_time: Duration::ZERO,
+            rebuilds: false,
             last_jump: None,
             setup: RoundSetup::default(),
             round: PlayedRound::default(),
@@ -123,29 +125,12 @@ impl<'a> ClusterStepper<'a> {
             lines,
             ..std::mem::take(&mut self.round)
         };
-        if let Some(doubt) = self.doubt_about(&round) {
-            round = PlayedRound {
-                has_begun: round.has_begun,
-                interruption: Some(doubt),
-                ..PlayedRound::default()
-            };
-        }
+        doubts::examine(&mut round, self.cluster);
         if round.interruption.is_some() {
             // The next round needs new nodes.
             self.start_time = Duration::ZERO;
         }
         (result, round)
-    }
-
-    /// Why the private view, and not the program, may have caused the end of a round.
-    fn doubt_about(&self, round: &PlayedRound) -> Option<Interruption> {
-        use Interruption::{DoubtfulView, EarlyExit, FailedStart, Stuck};
-        if round.found.is_none() && !matches!(round.interruption, Some(FailedStart(_) | EarlyExit | Stuck(_)))
-        {
-            return None;
-        }
-        let held = self.cluster.check_view().err().map(Interruption::from);
-        held.or_else(|| self.cluster.view()?.doubt().map(DoubtfulView))
     }
 
     pub fn recorder(&self) -> &'a Recorder {
@@ -392,15 +377,16 @@ impl<'a> ClusterStepper<'a> {
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
         }
-        if let Some(status) = self.nodes.restart(node)? {
-            let (recorder, node) = (&self.calls.spec().recorder, self.plan.nodes[node].clone());
+        if let Some(exit) = self.nodes.restart(node)? {
+            let recorder = self.recorder();
             // The cluster reports only some kinds of failed start as exits.
             self.nodes.settle()?;
             let mut exits = recorder.take_exits();
-            exits.retain(|(other, _)| *other != node);
-            for (node, status) in exits.into_iter().chain([(node, status)]) {
-                recorder.note(Note::Exit { node, status });
-            }
+            exits.retain(|other| other.node != exit.node);
+            exits
+                .into_iter()
+                .chain([exit])
+                .for_each(|exit| recorder.note_exit(exit));
         }
         Ok(())
     }

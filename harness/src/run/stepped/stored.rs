@@ -1,17 +1,20 @@
 //! What stepped rounds leave in the run's directory.
 
 use super::findings::Kept;
+use super::stepper::ClusterStepper;
 use crate::plan::Plan;
 use crate::plan::stepping::Task;
+use crate::recorder::{Line, Recorder};
 use crate::ui::log;
 use anyhow::Result;
 use cluster::Cluster;
 use results::RunDir;
 use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
+use std::fmt;
 use std::path::PathBuf;
+use std::time::Instant;
 use steps::{OtherFinding, Script, Trace};
 
-pub const UNCONFIRMED_FILE: &str = "unconfirmed-steps.json";
 /// The directories for the files of the round in the history, and of the round in the story.
 pub const FOUND: &str = "found";
 pub const SHRUNK: &str = "shrunk";
@@ -65,9 +68,46 @@ pub fn save_other(kept: &Kept, number: usize, plan: &Plan, directory: &RunDir) -
     })
 }
 
-pub fn save_unconfirmed(script: &Script, directory: &RunDir) -> Result<PathBuf> {
-    directory.write(UNCONFIRMED_FILE, script.to_json().as_bytes())?;
-    Ok(directory.file(UNCONFIRMED_FILE))
+/// The step file and the history of a round whose finding is in doubt.
+pub struct Unconfirmed([PathBuf; 2]);
+
+pub fn save_unconfirmed(
+    trace: &Trace,
+    lines: Vec<Line>,
+    stepper: &ClusterStepper<'_>,
+    directory: &RunDir,
+) -> Result<Unconfirmed> {
+    let steps_file = |suffix: &str| format!("unconfirmed-steps{suffix}.json");
+    let mut suffixes = std::iter::once(String::new()).chain((2..).map(|number| format!("-{number}")));
+    let suffix = suffixes
+        .find(|it| !directory.file(&steps_file(it)).exists())
+        .expect("the numbers do not end");
+    let mut script = Script::from_trace(trace);
+    script.workload.clone_from(&stepper.plan.config.workload);
+    directory.write(&steps_file(&suffix), script.to_json().as_bytes())?;
+    let history = directory.file(&format!("unconfirmed-history{suffix}.jsonl"));
+    // The first phase has to precede the lines.
+    let recorder = Recorder::of_side_run(stepper.plan, &history, Instant::now())?;
+    recorder.append(lines);
+    recorder.finish()?;
+    Ok(Unconfirmed([directory.file(&steps_file(&suffix)), history]))
+}
+
+impl Unconfirmed {
+    pub fn remove(&self) {
+        // A file that stays only repeats the confirmed finding.
+        self.0.iter().for_each(|file| drop(std::fs::remove_file(file)));
+    }
+}
+
+impl fmt::Display for Unconfirmed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [steps, history] = self
+            .0
+            .each_ref()
+            .map(|it| it.file_name().unwrap_or_default().display());
+        write!(f, "{steps} and {history}")
+    }
 }
 
 /// Keeps the files of the round that has just ended. `name` is [`FOUND`] or [`SHRUNK`].

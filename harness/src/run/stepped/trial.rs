@@ -56,6 +56,6 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     }
     Ok(Trial {
         report: hunt.search.report(),
-        has_finding: hunt.finding().is_some(),
+        has_finding: hunt.finding().is_some() || hunt.unconfirmed > 0,
     })
 }

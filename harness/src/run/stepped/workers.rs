@@ -45,6 +45,8 @@ pub struct Workers {
     /// Whether the user has left the number to the harness.
     is_automatic: bool,
     has_given_up: bool,
+    /// The first socket or pipe of another program that a worker has used.
+    pub meeting_point: Option<PathBuf>,
     /// The parent of the workers' directories, once they have started.
     directory: Option<PathBuf>,
 }
@@ -118,6 +120,11 @@ impl Workers {
         }
     }
 
+    /// Whether one cluster may have disturbed another.
+    pub fn have_met(&self) -> bool {
+        self.meeting_point.is_some()
+    }
+
     /// A worker that can take a round.
     pub fn idle(&self) -> Option<usize> {
         (0..self.count()).find(|worker| !self.busy.contains_key(worker))
@@ -138,7 +145,7 @@ impl Workers {
     }
 
     /// Waits for the next round to end, and returns its worker. `None` if no worker has a round. The reply is missing if
-    /// the round does not count.
+    /// the round does not count and has no finding.
     pub fn receive<T: DeserializeOwned>(
         &mut self,
         first: &ClusterStepper<'_>,
@@ -153,12 +160,15 @@ impl Workers {
         let reply: Result<Reply<T>, String> =
             reply.unwrap_or_else(|| Err("the process of a further cluster has ended".to_owned()));
         match reply {
-            Ok(reply) if !self.has_given_up => {
-                reply.files.apply_to(first.cluster);
-                reply.notes.iter().for_each(|note| log::println_once(note));
-                return Some((worker, Some((reply.result, reply.round))));
+            Ok(reply) => {
+                self.meeting_point = self.meeting_point.take().or(reply.meeting_point);
+                reply.obstacle.iter().for_each(|reason| self.give_up(reason));
+                if !self.has_given_up || reply.round.found.is_some() {
+                    reply.files.apply_to(first.cluster);
+                    reply.notes.iter().for_each(|note| log::println_once(note));
+                    return Some((worker, Some((reply.result, reply.round))));
+                }
             }
-            Ok(_) => {}
             Err(reason) => self.give_up(&reason),
         }
         Some((worker, None))

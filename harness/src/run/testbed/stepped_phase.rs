@@ -2,7 +2,7 @@
 
 use super::Testbed;
 use crate::plan::{Plan, TimedPart};
-use crate::process::error_text;
+use crate::process::{error_text, resources};
 use crate::run::setup::clients;
 use crate::run::stepped::{self, EXTENSIONS_MAX, SteppedRounds, Workers};
 use crate::ui::log;
@@ -12,20 +12,14 @@ use results::RunDir;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// A start that fails within this time is tried again on the real files, even if nothing points to the view.
-const QUICK_FAILURE: Duration = Duration::from_secs(3);
-
 impl Testbed {
     /// Starts the nodes and the clients in a private view, or on the real files if only those work.
     pub(super) async fn start_before_steps(&mut self, plan: &Plan) -> Result<()> {
-        let start = Instant::now();
         let Err(error) = self.start_in_view(plan).await else {
             return Ok(());
         };
         let is_limit = self.cluster.check_view().is_err();
-        let is_suspect =
-            self.cluster.view().is_none_or(|view| view.has_changes()) || start.elapsed() < QUICK_FAILURE;
-        if !plan.has_main_phase() || !(is_limit || is_suspect) {
+        if !plan.has_main_phase() {
             return Err(if is_limit {
                 error.context("cannot step the nodes")
             } else {
@@ -45,6 +39,7 @@ impl Testbed {
         stepped::fall_back(
             &self.recorder,
             &format!("{prefix}{}", reason.lines().next().unwrap_or_default()),
+            false,
         );
         Ok(())
     }
@@ -52,7 +47,8 @@ impl Testbed {
     /// Starts again whenever the view has to be extended.
     async fn start_in_view(&mut self, plan: &Plan) -> Result<()> {
         if self.cluster.view().is_none() {
-            self.cluster.begin_private_view(None)?;
+            self.cluster
+                .begin_private_view(None, resources::available_memory())?;
         }
         let view = self.cluster.view().expect("the view has begun");
         for _ in 0..EXTENSIONS_MAX {
@@ -108,6 +104,7 @@ impl Testbed {
             stop: self.controls.stop.subscribe(),
         };
         let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients, workers))?;
+        self.meeting_point = result.meeting_point;
         let is_over = result.ends_run || !plan.has_main_phase() || *self.controls.stop.borrow();
         if is_over {
             self.cluster.freeze_private_view();

@@ -21,6 +21,19 @@ cargo() {
 }
 "#;
 
+/// Shell functions that run the commands of a page as printed. `$codes` has the exit codes that the block still expects.
+const EXACT_PRELUDE: &str = r#"
+harness() {
+    code=0
+    "$PROGRAM" "$@" || code=$?
+    [ $code = "${codes%%,*}" ]
+    codes=${codes#*,}
+}
+cargo() {
+    if [ "$1" = run ]; then shift 2; harness "$@"; fi
+}
+"#;
+
 /// Flags that make a command long, and their replacements.
 const SHORTER: [(&str, &str); 5] = [
     ("--time-limit", ""),
@@ -77,15 +90,33 @@ impl Page {
         headings.map(anchor).collect()
     }
 
+    /// Whether the page states exit codes, and runs as printed.
+    fn is_exact(&self) -> bool {
+        self.blocks.iter().any(|(info, _)| info.starts_with("sh exit="))
+    }
+
     /// A shell script that writes the files of the page and runs its commands. `None` if it has no runnable commands.
     fn script(&self) -> Option<String> {
-        self.blocks.iter().find(|(info, _)| info == "sh")?;
-        let mut script = format!("{PRELUDE}set -x\n");
+        self.blocks
+            .iter()
+            .find(|(info, _)| info == "sh" || self.is_exact())?;
+        let mut script = format!(
+            "{}set -x\n",
+            if self.is_exact() { EXACT_PRELUDE } else { PRELUDE }
+        );
         for (info, content) in &self.blocks {
             if let Some((_, file)) = info.split_once(" file=") {
                 script += &format!(
                     "mkdir -p \"$(dirname {file})\"\ncat > {file} <<'END-OF-FILE'\n{content}END-OF-FILE\n"
                 );
+            } else if let Some((_, file)) = info.split_once(" changes=") {
+                let (name, _) = content.split_once('=').unwrap();
+                script += &format!("sed -i 's/{name}=.*/{}/' {file}\n", content.trim());
+            } else if let Some(codes) = info
+                .strip_prefix("sh exit=")
+                .or((info == "sh" && self.is_exact()).then_some("0"))
+            {
+                script += &format!("codes={codes}\n{content}");
             } else if info == "sh" {
                 script += &SHORTER.iter().fold(content.clone(), |content, (flag, shorter)| {
                     let with_value = Regex::new(&format!(r"{flag}[ =]\w+")).unwrap();
@@ -117,10 +148,15 @@ fn pages() -> Vec<Page> {
 fn run_script(page: &Page, script: &str) -> Result<(), String> {
     let place = Place::new();
     let directory = place.directory.path();
-    std::os::unix::fs::symlink(Path::new(ROOT).join("docs"), directory.join("docs")).unwrap();
     let mut shell = place.shell(script);
-    shell.current_dir(directory).env("HOME", directory);
-    shell.env("PROGRAM", HARNESS).env("HARNESS_RATE", DENSE);
+    shell
+        .current_dir(directory)
+        .env("HOME", directory)
+        .env("PROGRAM", HARNESS);
+    if !script.contains("init --examples") {
+        std::os::unix::fs::symlink(Path::new(ROOT).join("docs"), directory.join("docs")).unwrap();
+    }
+    shell.envs((!page.is_exact()).then_some(("HARNESS_RATE", DENSE)));
     let output = shell.output().unwrap();
     if output.status.success() {
         Ok(())
@@ -139,7 +175,10 @@ fn run_script(page: &Page, script: &str) -> Result<(), String> {
 fn the_commands_of_every_page_work() {
     require(&[NAMESPACES, PYTHON]);
     let pages = pages();
-    let scripts = pages.iter().filter_map(|page| Some((page, page.script()?)));
+    let scripts = pages
+        .iter()
+        .filter(|page| !page.is_exact())
+        .filter_map(|page| Some((page, page.script()?)));
     let failures = std::sync::Mutex::new(Vec::new());
     two_at_a_time(scripts, |(page, script)| {
         let failure = run_script(page, &script).err();
@@ -149,14 +188,53 @@ fn the_commands_of_every_page_work() {
     assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
+fn run_as_printed(path: &str) {
+    require(&[NAMESPACES, PYTHON]);
+    let page = Page::read(&Path::new(ROOT).join(path));
+    assert!(page.is_exact());
+    run_script(&page, &page.script().unwrap()).unwrap_or_else(|error| panic!("{error}"));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn the_readme_works_as_printed() {
+    run_as_printed("README.md");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn the_first_tutorial_works_as_printed() {
+    run_as_printed("docs/tutorials/first-run.md");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn the_paxos_tutorial_works_as_printed() {
+    run_as_printed("docs/tutorials/your-paxos.md");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn the_raft_tutorial_works_as_printed() {
+    run_as_printed("docs/tutorials/your-raft.md");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn the_store_tutorial_works_as_printed() {
+    run_as_printed("docs/tutorials/plugging-in-a-system.md");
+}
+
 #[test]
 fn a_page_with_a_failing_command_fails() {
     let mut page = Page::read(&Path::new(ROOT).join("README.md"));
-    for (commands, works) in [
-        ("harness list bugs\n", true),
-        ("harness show latest\nharness docs\n", false),
+    for (info, commands, works) in [
+        ("sh", "harness list bugs\n", true),
+        ("sh exit=255,0", "harness show latest\nharness docs\n", true),
+        ("sh exit=0,1", "harness docs\nharness docs\n", false),
+        ("sh", "harness show latest\nharness docs\n", false),
     ] {
-        page.blocks = vec![("sh".to_owned(), commands.to_owned())];
+        page.blocks = vec![(info.to_owned(), commands.to_owned())];
         assert_eq!(
             run_script(&page, &page.script().unwrap()).is_ok(),
             works,

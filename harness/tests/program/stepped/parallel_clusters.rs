@@ -10,7 +10,7 @@ use std::os::unix::net::UnixListener;
 use std::process::{Child, Stdio};
 use test_support::{NAMESPACES, PYTHON, require};
 
-const STEPS: &str = "--steps only --seed 1 --jobs 3";
+const STEPS: &str = "--steps only --jobs 3";
 const ONE_CLUSTER: &str = "the stepped rounds use one cluster, because";
 
 #[test]
@@ -28,24 +28,6 @@ fn several_clusters_write_one_history_and_their_step_file_replays_on_one() {
     let text = place.expect_words(1, &format!("{test} {STEPS} --time-limit 3m --shrink-budget 6s"));
     assert!(!text.contains(ONE_CLUSTER), "{text}");
     place.expect(1, &format!("{test} {}", saved_steps(&place)));
-}
-
-#[test]
-#[ignore = "needs namespaces"]
-fn a_finding_that_only_further_clusters_have_does_not_count() {
-    let place = Place::new();
-    // Only the first cluster sees the files of the run.
-    let test = system(
-        &place,
-        "mkdir $DATA/started || test -e $DATA/../../../options.json",
-        "",
-    );
-    let text = place.expect_words(0, &format!("{test} {STEPS} --time-limit 2"));
-    assert!(
-        text.contains("did not recur on a cluster that ran alone"),
-        "{text}"
-    );
-    assert!(place.read("unconfirmed-steps.json").contains("crash"));
 }
 
 #[test]

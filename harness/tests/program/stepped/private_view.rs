@@ -1,7 +1,7 @@
 //! Stepped rounds never change the user's files, and the limits of their private view never become findings.
 
-use crate::place::{HARNESS, Place, err, out, processes_of, wait_until};
-use crate::stepped::resets::{CANNOT_STEP, assert_no_obstacle, hook, run, shell, system};
+use crate::place::{HARNESS, Place, processes_of, wait_until};
+use crate::stepped::resets::{CANNOT_STEP, hook, shell, system};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 use rand::{RngExt, SeedableRng};
@@ -10,7 +10,8 @@ use std::process::Stdio;
 use std::time::Duration;
 use test_support::{NAMESPACES, PYTHON, require};
 
-const STEPS: &str = "--nemesis partition --evidence off --seed 1 --steps only --jobs 2";
+const STEPS: &str = "--nemesis partition --evidence off --steps only --jobs 2";
+pub const ONE_STEP: &str = r#"{"steps": [{"do": "wait", "node": "n1"}]}"#;
 const CREATE_FILES: &str = "mkdir -p mine/results; for name in edited removed $(seq -f results/%g 20); do echo old >mine/$name; done";
 /// Fails if an earlier round has left a trace.
 const CHANGE_FILES: &str = r#"[ $NODE = n1 ] || exec "$@"
@@ -99,12 +100,6 @@ fn a_limit_of_the_view_is_named_and_leads_to_timed_faults() {
             "echo new >>a; grep -q new b".to_owned(),
             "several hard links",
         ),
-        // Only a stepped node has this file.
-        (
-            "truncate -s 1G large",
-            "[ ! -e /dev/shm/.harness-clock ] || echo >>large".to_owned(),
-            "more than 256 MiB",
-        ),
     ] {
         let place = Place::new();
         shell(&place, before);
@@ -119,41 +114,65 @@ fn a_limit_of_the_view_is_named_and_leads_to_timed_faults() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_start_script_builds_once_and_its_other_files_are_discarded() {
-    let place = Place::new();
-    place.write("tool.c", "int main(void) { return 0; }");
-    place.write(
-        "build.sh",
-        "[ -e stamp ] || { echo compiling; cc -fsanitize=address -o tool tool.c; touch stamp; }",
-    );
-    let test = system(&place, "flock lock sh build.sh; ./tool; mkdir state-$NODE", "");
-    let text = place.expect(0, &format!("{test} {STEPS} --time-limit 1"));
-    assert!(
-        !text.contains("one cluster") && !text.contains("has built"),
-        "{text}"
-    );
-    assert_eq!(
-        shell(
+fn no_name_permits_a_write_to_a_real_file_and_a_runtime_does_without_its_cache() {
+    for (script, code) in [("echo x >>wal.log", "255"), ("! mkdir __pycache__", "0")] {
+        let place = Place::new();
+        let test = system(&place, script, "") + &one_step(&place);
+        // The kernel allows no overlay above a mount point.
+        let run = format!("mkdir mounted; mount -t tmpfs none mounted; {HARNESS} {test} >out 2>&1; echo $?");
+        let printed = shell(
             &place,
-            "cat store/latest/nodes/*/stdout.log | grep -c compiling; test ! -e tool"
-        ),
-        "1\n"
-    );
+            &format!("unshare -rm sh -c '{run}'; test ! -e wal.log; test ! -e __pycache__"),
+        );
+        assert_eq!(printed.trim(), code, "{}", shell(&place, "cat out"));
+    }
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_script_that_refuses_its_kept_build_is_still_stepped() {
+fn layers_are_in_memory_if_the_store_is_on_an_overlay() {
     let place = Place::new();
-    assert_no_obstacle(&run(
+    let test = system(&place, "mkdir $NODE", "") + &one_step(&place);
+    let disk = tempfile::tempdir().unwrap();
+    let mount = "mount -t tmpfs none $PWD; cd $PWD; mkdir l u w m; mount -t overlay -o lowerdir=l,upperdir=u,workdir=w none m";
+    let run = format!(
+        "cd {}; {mount}; {HARNESS} {test} --store m/store >&2",
+        disk.path().display()
+    );
+    shell(&place, &format!("unshare -rm sh -ec '{run}'; test ! -e n1"));
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn an_old_log_is_neither_copied_nor_stored_unless_a_node_reads_it() {
+    let place = Place::new();
+    shell(
         &place,
-        0,
-        &system(&place, "mkdir $NODE; cp multipaxos $NODE", ""),
-    ));
+        "mkdir logs; yes old | head -c 3M | tee logs/plain >wal; truncate -s 300M logs/plain",
+    );
+    let script = "echo new >>logs/plain; echo new >>wal; head -n 1 wal >seen; stat -c %b logs/plain >blocks";
+    place.expect(2, &failing_restart(&place, script));
+    let kept = |name| {
+        place.read(&format!(
+            "finding/found/files{}/{name}",
+            place.directory.path().display()
+        ))
+    };
+    assert_eq!(
+        ["logs/plain.appended", "wal.appended", "seen"].map(kept),
+        ["new\n", "new\n", "old\n"]
+    );
+    assert!(kept("blocks").trim().parse::<u64>().unwrap() < 1000);
+    assert_eq!(shell(&place, "tail -n 1 wal"), "old\n");
+}
+
+/// The option that plays a step file with a single step.
+pub fn one_step(place: &Place) -> String {
+    format!(" --schedule {}", place.write("step.json", ONE_STEP))
 }
 
 /// Returns the arguments of a replay in which n1 is killed, runs this script, and exits.
-fn failing_restart(place: &Place, script: &str) -> String {
+pub fn failing_restart(place: &Place, script: &str) -> String {
     let test = system(
         place,
         &format!("if ! mkdir $DATA/started; then {script}; exit 1; fi"),
@@ -184,28 +203,6 @@ fn the_files_of_the_round_with_a_crash_stay_in_the_run() {
         }
     }
     shell(&place, "test ! -e report");
-}
-
-#[test]
-#[ignore = "needs namespaces"]
-fn a_crash_does_not_count_if_another_program_has_changed_a_file_of_the_node() {
-    let place = Place::new();
-    place.write("rows", "first\n");
-    // The node goes on only after a change.
-    let test = failing_restart(
-        &place,
-        "seen=$(cat rows); while [ \"$seen\" = \"$(cat rows)\" ]; do :; done",
-    );
-    let mut writer = place.shell("for row in $(seq 6000); do echo $row >>rows; sleep 0.05; done");
-    let mut writer = writer.current_dir(&place.directory).spawn().unwrap();
-    let output = place.run(&Vec::from_iter(test.split(' ')));
-    writer.kill().and_then(|()| writer.wait()).unwrap();
-    let text = out(&output) + &err(&output);
-    assert_eq!(output.status.code(), Some(255), "{text}");
-    assert!(
-        text.contains("another program changed") && !text.contains("could not restart"),
-        "{text}"
-    );
 }
 
 #[test]

@@ -165,4 +165,5 @@ fn nodes_that_are_left_running_keep_the_data_the_setup_and_the_time_of_their_rou
     kill(Pid::from_raw(child.id() as i32), Signal::SIGTERM).unwrap();
     child.wait().unwrap();
     assert_eq!(starts.unwrap(), "start\nstart\n");
+    assert!(!place.latest().join(".layers").exists());
 }

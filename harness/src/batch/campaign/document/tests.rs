@@ -49,6 +49,8 @@ pub fn run(campaign: &Campaign, index: u64, verdict: Outcome, violations: &[(&st
         violations: violations.iter().map(kind).collect(),
         crashes: Vec::new(),
         stall: None,
+        suspicion: None,
+        meeting_point: None,
         faults: 3,
         took_s: 2.0,
         main_phase_s: Some(1.5),

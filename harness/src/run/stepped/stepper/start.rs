@@ -5,6 +5,7 @@ use crate::plan::Mode;
 use crate::run::stepped::interruption::Stepped;
 use crate::run::stepped::receipts::Receipts;
 use crate::run::stepped::round::Purpose;
+use crate::ui::log;
 use cluster::network::HoldEvents;
 use std::time::{Duration, Instant};
 use steps::{Fate, Outcome, Trace};
@@ -14,6 +15,8 @@ use steps::{Fate, Outcome, Trace};
 const SLOW_START: Duration = Duration::from_secs(3);
 /// The most rounds for which nodes are kept.
 const ROUNDS_PER_START: u64 = 100;
+const BUILD_TIME_MIN: Duration = Duration::from_millis(500);
+const BUILD_BYTES_MIN: u64 = 1024;
 
 impl ClusterStepper<'_> {
     pub(super) fn begin(&mut self) -> Stepped {
@@ -49,8 +52,10 @@ impl ClusterStepper<'_> {
             self.oracle.begin_round()?;
         } else {
             let began = Instant::now();
-            self.start_nodes()?;
+            let started = self.start_nodes();
             self.start_time = began.elapsed();
+            self.notice_build();
+            started?;
         }
         if let (Some(decrees), 1..) = (self.decrees(), self.rounds) {
             decrees.next_round();
@@ -77,6 +82,22 @@ impl ClusterStepper<'_> {
         self.nodes.take_log();
         self.nodes.take_elapsed();
         Ok(())
+    }
+
+    /// A slow start that writes a sizeable file may be a build. This guess affects only advice and the time of the search.
+    fn notice_build(&mut self) {
+        if self.rounds == 0
+            && self.start_time > BUILD_TIME_MIN
+            && self.plan.system.build.is_none()
+            && let Some((file, BUILD_BYTES_MIN..)) =
+                self.cluster.view().and_then(|view| view.largest_output())
+        {
+            self.rebuilds = true;
+            log::println_once(&format!(
+                "note: each stepped round starts slowly and writes {file} again, so the run may take longer. If the start \
+                 builds the program, put that command into the descriptor's key `build`, which runs once."
+            ));
+        }
     }
 
     fn start_nodes(&mut self) -> Stepped {

@@ -60,6 +60,9 @@ pub struct Reply<T> {
     pub result: T,
     pub round: PlayedRound,
     pub files: FileFacts,
+    /// Why no further round may run beside another.
+    pub obstacle: Option<String>,
+    pub meeting_point: Option<PathBuf>,
     /// For the terminal.
     pub notes: Vec<String>,
 }

@@ -61,8 +61,11 @@ fn run(
     let mut system = plan.system.clone();
     systems::unpack(&mut system, &run)?;
     let cluster = Arc::new(nodes::create_cluster(plan, system, &run, site, epoch, None)?);
-    cluster.begin_private_view(Some(view))?;
-    let recorder = Arc::new(Recorder::of_side_run(plan, &run, epoch)?);
+    cluster.begin_private_view(
+        Some(view),
+        resources::available_memory().map(|bytes| bytes / workers as u64),
+    )?;
+    let recorder = Arc::new(Recorder::of_side_run(plan, &run.join("history.jsonl"), epoch)?);
     nodes::record_exits(&cluster, &recorder);
     let spec = clients::spec(plan, &cluster, &recorder, run.join("clients"));
     if let Some(decrees) = &spec.decrees {
@@ -137,7 +140,9 @@ fn reply<T: Serialize>(
         result,
         round,
         files: FileFacts::of(stepper.cluster),
+        obstacle: need_for_one_cluster(stepper),
+        meeting_point: stepper.cluster.view().and_then(|view| view.meeting_point()),
         notes: log::take_notes(),
     };
-    protocol::send(socket, &need_for_one_cluster(stepper).map_or(Ok(reply), Err));
+    protocol::send(socket, &Ok::<_, String>(reply));
 }

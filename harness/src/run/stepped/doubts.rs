@@ -1,0 +1,179 @@
+//! Decides whether a finding counts if something besides the tested system may have caused it.
+//!
+//! The steps and the history of such a round are saved, and the first cluster plays the round again, alone. The finding
+//! counts if it recurs undisturbed. The run can still be valid only if the harness is shown to be the cause.
+
+use super::budget::REPETITION_TIME;
+use super::interruption::Interruption::{self, DoubtfulView, EarlyExit, FailedStart, Stuck};
+use super::round::{Found, PlayedRound, Purpose, RoundSetup};
+use super::stepper::ClusterStepper;
+use super::stored;
+use crate::ui::log;
+use cluster::Cluster;
+use history::exit::{Ending, NodeExit};
+use results::RunDir;
+use results::text::counted;
+use std::time::Duration;
+use steps::{Coverage, Finding, UNCONFIRMED_NOTE};
+
+/// The most rounds that try to confirm a finding. The order of threads can make a round differ.
+const REPLAYS_MAX: usize = 12;
+/// The most rounds that try to show that a stall or a crash needs a single processor.
+const ONE_PROCESSOR_REPLAYS_MAX: usize = 4;
+
+/// Marks a round whose end the private view may have caused. A limit of the view explains a stall or a crash.
+pub fn examine(round: &mut PlayedRound, cluster: &Cluster) {
+    let has_failed =
+        round.found.is_some() || matches!(round.interruption, Some(FailedStart(_) | EarlyExit | Stuck(_)));
+    let Some(view) = cluster.view().filter(|_| has_failed) else {
+        return;
+    };
+    let held = cluster.check_view().err().map(Interruption::from);
+    let limit = held.or_else(|| {
+        view.is_full()
+            .then(|| DoubtfulView("the private view of the files is full".to_owned()))
+    });
+    let outside = || {
+        Some(DoubtfulView(format!(
+            "another program changed {}, which the nodes had read",
+            view.outside_change()?
+        )))
+    };
+    let is_explained = limit.is_some() && round.finding() < Some(Finding::Violation);
+    let Some(cause) = limit.or_else(outside) else {
+        return;
+    };
+    if is_explained || round.found.is_none() {
+        *round = PlayedRound {
+            has_begun: round.has_begun,
+            interruption: Some(cause),
+            ..PlayedRound::default()
+        };
+    } else {
+        round.interruption = Some(DoubtfulView(cause.to_string()));
+    }
+}
+
+/// Where a round was played.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    FirstCluster,
+    FurtherCluster,
+    /// Beside other clusters that have used the same socket or pipe.
+    ClustersThatMet,
+}
+
+/// A round with a finding that is not in the run's history.
+pub struct Suspicion {
+    pub round: PlayedRound,
+    pub setup: RoundSetup,
+    pub origin: Origin,
+    /// On the run's clock.
+    pub start: Duration,
+    /// False if the run has an equal or greater finding already. The caller then reports this one.
+    pub is_decisive: bool,
+}
+
+pub enum Settled<T> {
+    /// The round that has repeated the finding, and belongs into the history.
+    Confirmed(T, Box<PlayedRound>),
+    /// Parallel clusters have caused the finding, for this reason.
+    Explained(String),
+    /// The run cannot be valid.
+    Unconfirmed,
+}
+
+/// Plays a round again until its finding recurs. `replay` gets the number of the attempt.
+pub fn settle<'a, T>(
+    suspicion: Suspicion,
+    stepper: &mut ClusterStepper<'a>,
+    directory: Option<&RunDir>,
+    mut replay: impl FnMut(&mut ClusterStepper<'a>, usize) -> T,
+) -> Settled<T> {
+    let Suspicion {
+        round,
+        mut setup,
+        origin,
+        start,
+        is_decisive,
+    } = suspicion;
+    let (mut doubt, suspected) = (round.doubt().map(str::to_owned), round.finding());
+    let found = round.found.expect("a suspicion has a finding");
+    let saved = directory.filter(|_| is_decisive).and_then(|directory| {
+        let saved = stored::save_unconfirmed(found.trace(), round.lines, stepper, directory);
+        saved
+            .inspect_err(|error| tracing::warn!("cannot save a round with a finding: {error:#}"))
+            .ok()
+    });
+
+    // A correct program may stall or exit if it has only one processor, as on a further cluster.
+    let may_need_processors = origin != Origin::FirstCluster && !found.trace().is_violation;
+    let (time, wall_time_s) = (
+        REPETITION_TIME + 2 * (stepper.now() - start),
+        setup.rules.conditions.wall_time_s,
+    );
+    setup.rules.conditions.one_processor &= !may_need_processors;
+    (setup.purpose, setup.deadline) = (Purpose::Replay, Some(stepper.now() + time));
+    let mut passes = 0;
+    for attempt in 0..REPLAYS_MAX {
+        setup.rules.conditions.wall_time_s = (attempt % 4 == 2).then_some(found.wall_time_s).or(wall_time_s);
+        let (result, again) = stepper.play(setup.clone(), |stepper| replay(stepper, attempt));
+        if let Some(reason) = again.doubt() {
+            doubt = Some(reason.to_owned());
+        } else if again.finding() >= suspected {
+            saved.iter().for_each(stored::Unconfirmed::remove);
+            return Settled::Confirmed(result, Box::new(again));
+        }
+        passes += usize::from(again.interruption.is_none());
+    }
+    if !is_decisive {
+        return Settled::Unconfirmed;
+    }
+
+    let mut cause = match origin {
+        Origin::ClustersThatMet => Some("the clusters had met"),
+        Origin::FurtherCluster if is_oom_kill(&found) => Some("the clusters had run out of memory"),
+        _ => None,
+    };
+    if may_need_processors && cause.is_none() {
+        (setup.rules.conditions.one_processor, setup.deadline) = (true, Some(stepper.now() + time));
+        let mut replays = (0..ONE_PROCESSOR_REPLAYS_MAX)
+            .map(|attempt| stepper.play(setup.clone(), |it| replay(it, attempt)).1.finding());
+        cause = (replays.find(|again| *again >= suspected) == Some(suspected))
+            .then_some("its nodes had only one processor");
+    }
+    let noun = match suspected {
+        Some(Finding::Stall) => "stall",
+        Some(Finding::Crash) => "crash",
+        _ => "violation",
+    };
+    let files = saved.map_or("its steps were not saved".to_owned(), |it| {
+        format!("see {it} in the run")
+    });
+    if let Some(cause) = cause.filter(|_| passes > 0 && doubt.is_none()) {
+        let gap = Coverage::untested(&format!("a {noun} of a further cluster"), cause, &files);
+        stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
+        return Settled::Explained(format!("a further cluster had a {noun} only while {cause}"));
+    }
+    let doubt = doubt.unwrap_or_else(|| {
+        format!(
+            "it did not recur on a cluster that ran alone, in {}",
+            counted(passes, "replay")
+        )
+    });
+    let reason = format!("a stepped round had a {noun} that is not confirmed: {doubt} ({files})");
+    log::println(&format!("note: {reason}"));
+    stepper.recorder().note_extension(UNCONFIRMED_NOTE, &reason);
+    Settled::Unconfirmed
+}
+
+/// The OOM killer is the only circumstance that an exit names.
+fn is_oom_kill(found: &Found) -> bool {
+    let ending = found
+        .trace()
+        .exit
+        .as_ref()
+        .map(|exit| NodeExit::parse(&exit.status).ending);
+    !found.trace().is_violation
+        && matches!(ending, Some(Ending::Signal { circumstance, .. }) if !circumstance.is_empty())
+}
