@@ -4,7 +4,7 @@ use crate::error::{Error, failure};
 use crate::sandbox;
 use nix::sys::statfs::{FUSE_SUPER_MAGIC, statfs};
 use nix::unistd::{Whence, lseek};
-use sha2::{Digest, Sha256};
+use ring::digest::{Context, SHA256};
 use std::fs::{File, Metadata, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::fd::AsRawFd;
@@ -117,7 +117,8 @@ pub fn utf8(path: &Path) -> Result<String, Error> {
 /// If the file cannot be read.
 pub fn digest(mut file: File) -> io::Result<(u64, String)> {
     let mut chunk = vec![0; 1 << 20];
-    let (mut digest, mut bytes) = (Sha256::new(), 0);
+    // Without SHA instructions in the processor, `ring` is several times as fast as `sha2`.
+    let (mut digest, mut bytes) = (Context::new(&SHA256), 0);
     loop {
         let read = file.read(&mut chunk)?;
         if read == 0 {
@@ -127,7 +128,8 @@ pub fn digest(mut file: File) -> io::Result<(u64, String)> {
         bytes += read as u64;
     }
     let hexadecimal = digest
-        .finalize()
+        .finish()
+        .as_ref()
         .iter()
         .map(|byte| format!("{byte:02x}"))
         .collect();

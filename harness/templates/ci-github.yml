@@ -11,23 +11,28 @@ on:
 env:
   # The directory that the harness writes, and that the last step uploads.
   HARNESS_STORE: {store}
+  # Installs the harness. Only a change of this command discards the cached program.
+  INSTALL_HARNESS: {install}
 jobs:
   harness:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+      - name: Name the cache after the installation command
+        id: key
+        run: echo "hash=$(echo "$INSTALL_HARNESS" | sha256sum | cut -c -16)" >>"$GITHUB_OUTPUT"
       # With these files, `cargo install --git` does not compile the same revision again.
       - name: Restore the harness
         id: cache
         uses: actions/cache/restore@v5
         with:
-          key: harness-${{ runner.arch }}-${{ hashFiles('.github/workflows/*') }}
+          key: harness-${{ runner.arch }}-${{ steps.key.outputs.hash }}
           path: |
             ~/.cargo/bin/harness
             ~/.cargo/.crates*
       - name: Install the harness
-        run: {install}
+        run: eval "$INSTALL_HARNESS"
       # Comes before the test, so that a job that finds a bug fills the cache too.
       - name: Save the harness
         if: steps.cache.outputs.cache-hit != 'true'

@@ -9,7 +9,7 @@
     CARGO_INSTALL_ROOT: $CI_PROJECT_DIR/.harness-install
   # With this directory, `cargo install --git` does not compile the same revision again.
   cache:
-    key: {prefix: harness, files: [.gitlab-ci.yml]}
+    key: harness-program
     paths: [.harness-install/]
     when: always
   before_script:

@@ -469,3 +469,19 @@ fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
         "use `checker::Kind::of` or `ViolationRow::rule` instead"
     );
 }
+
+#[test]
+fn a_test_that_needs_luck_belongs_to_the_soak() {
+    let lucky = Regex::new(r#"luck"\]\s*fn (\w+)"#).unwrap();
+    let tests = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests"));
+    let names = Vec::from_iter(
+        tests
+            .iter()
+            .flat_map(|(_, text)| lucky.captures_iter(text))
+            .map(|it| it[1].to_owned()),
+    );
+    assert!(
+        !names.is_empty() && names.iter().all(|name| name.starts_with("soak_")),
+        "{names:?}"
+    );
+}

@@ -97,7 +97,8 @@ fn the_verdict_stays_if_aliases_are_exchanged() {
 }
 
 #[test]
-fn the_verdict_stays_in_every_format() {
+#[ignore = "needs a long run"]
+fn soak_the_verdict_stays_in_every_format() {
     let quoted = Notation {
         quotes_keys: true,
         quotes_values: true,

@@ -131,6 +131,7 @@ fn claims(analysis: &Analysis) -> Vec<&'static [Cause]> {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn a_finding_names_the_planted_cause_or_none() {
     use Model::*;
     let mut settings = Settings::default();

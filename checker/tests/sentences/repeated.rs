@@ -60,7 +60,8 @@ fn updates_that_contradict_each_other_are_explained_although_a_read_began_meanwh
 }
 
 #[test]
-fn a_stack_that_seems_empty_is_explained_by_its_elements() {
+#[ignore = "needs a long run"]
+fn soak_a_stack_that_seems_empty_is_explained_by_its_elements() {
     let round = |number: u32| {
         let (below, top) = (number * 2 % 3, (number * 2 + 1) % 3);
         format!(

@@ -93,6 +93,10 @@ pub struct InitOptions {
     #[arg(long, conflicts_with_all = ["ci", "compose", "start", "clients_do"])]
     pub own_model: bool,
 
+    /// Write the example programs of the tutorials to docs/examples
+    #[arg(long, conflicts_with_all = ["lang", "ci", "compose", "own_model", "print"])]
+    pub examples: bool,
+
     /// Do not run `harness doctor` on the new descriptor
     #[arg(long)]
     pub no_check: bool,

@@ -7,6 +7,7 @@
 mod check;
 mod ci;
 mod compose;
+mod examples;
 mod lang;
 mod own_model;
 mod protocol;
@@ -27,6 +28,10 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
     if options.clients_do.is_some() && options.start.is_none() && options.compose.is_none() {
         return Ok(refuse("--clients-do needs --start or --compose"));
     }
+    if options.examples {
+        print(&examples::write(&options.directory)?);
+        return Ok(ExitCode::SUCCESS);
+    }
     if options.own_model {
         print(&own_model::create(options)?);
         return Ok(ExitCode::SUCCESS);
@@ -39,8 +44,8 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
             return Ok(refuse(
                 "nothing to write: use --lang python, go, shell, rust or java for a descriptor and a client \
                  program, --lang http, resp, sql, text, command or terminal for a descriptor alone, \
-                 --compose FILE for one from a Compose file, or --ci github, gitlab or kubernetes for a CI \
-                 job",
+                 --compose FILE for one from a Compose file, --ci github, gitlab or kubernetes for a CI \
+                 job, or --examples for the files of the tutorials",
             ));
         }
     };

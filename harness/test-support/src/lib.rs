@@ -10,6 +10,7 @@ mod requirements;
 #[cfg(feature = "schema")]
 mod schema;
 mod snapshots;
+mod soak;
 mod watchdog;
 
 pub use http::http_client;
@@ -19,4 +20,5 @@ pub use requirements::*;
 #[cfg(feature = "schema")]
 pub use schema::Validator;
 pub use snapshots::snapshot_cases;
+pub use soak::{hunt, keep_if_failed, soak_seed};
 pub use watchdog::assert_no_command_hung;

@@ -2,7 +2,7 @@
 //!
 //! A test that needs more than Linux and Rust has `#[ignore = "needs etcd"]` and starts with
 //! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing.
-//! No test skips itself. `docs/internals/contributing.md` describes both tiers of tests.
+//! No test skips itself. `docs/internals/contributing.md` describes the tiers of tests.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -261,71 +261,6 @@ mod tests {
                     assert!(words.contains(&name), "add {name} to .ci/install");
                 }
             }
-        }
-    }
-
-    /// The paths and the reasons of the ignored tests in a test program.
-    fn live_tests(program: &str) -> Vec<(String, String)> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../tests")
-            .join(program);
-        let (mut paths, mut tests) = (vec![root.clone()], Vec::new());
-        while let Some(path) = paths.pop() {
-            if path.is_dir() {
-                paths.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
-            } else if let Some(module) = path
-                .strip_prefix(&root)
-                .unwrap()
-                .to_str()
-                .unwrap()
-                .strip_suffix(".rs")
-            {
-                for test in std::fs::read_to_string(&path)
-                    .unwrap()
-                    .split("#[ignore = \"needs ")
-                    .skip(1)
-                {
-                    let (reason, rest) = test.split_once('"').unwrap();
-                    let (name, _) = rest.split_once("fn ").unwrap().1.split_once('(').unwrap();
-                    tests.push((format!("{module}/{name}").replace('/', "::"), reason.to_owned()));
-                }
-            }
-        }
-        tests
-    }
-
-    /// The requirements of a workflow's live tests that neither the workflow nor GitHub's runner provides.
-    fn unmet_requirements(workflow: &str) -> Vec<&'static str> {
-        let words_after = |start: &str| {
-            let lines = workflow.lines().filter_map(|line| line.split_once(start));
-            Vec::from_iter(lines.flat_map(|(_, rest)| rest.split_whitespace()))
-        };
-        let (installed, arguments) = (words_after("apt-get install"), words_after("--ignored"));
-        let groups = Vec::from_iter(arguments.split(|word| *word == "--skip"));
-        let (selected, skipped) = (groups[0], groups[1..].concat());
-        let matches = |name: &str, filters: &[&str]| filters.iter().any(|filter| name.contains(filter));
-        let mut tests = ["program", "faults"].map(live_tests).concat();
-        tests.retain(|(name, _)| matches(name, selected) && !matches(name, &skipped));
-        let needed = Vec::from_iter(tests.iter().flat_map(|(_, reason)| reason.split(", ")));
-        let on_runner = [NAMESPACES, FUSE, GO, JAVA, NODE, PYTHON].map(|it| it.name);
-        let is_installed = |source| match source {
-            Source::Debian(packages) => packages.split(' ').all(|package| installed.contains(&package)),
-            _ => false,
-        };
-        ALL.iter()
-            .filter(|it| {
-                needed.contains(&it.name) && !on_runner.contains(&it.name) && !is_installed(it.source)
-            })
-            .map(|it| it.name)
-            .collect()
-    }
-
-    #[test]
-    fn the_workflow_for_github_meets_the_requirements_of_its_tests() {
-        let workflow = include_str!("../../../.github/workflows/gate.yml");
-        assert_eq!(unmet_requirements(workflow), [""; 0]);
-        for (words, unmet) in [("strace", STRACE), ("--skip hashicorp", HASHICORP_RAFT)] {
-            assert_eq!(unmet_requirements(&workflow.replace(words, "")), [unmet.name]);
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::place::{Place, Run};
 use serde_json::{Value, json};
-use test_support::{FUSE, NAMESPACES, PYTHON, require};
+use test_support::{FUSE, NAMESPACES, PYTHON, hunt, require};
 
 const SERVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/journal.toml");
 
@@ -65,7 +65,7 @@ fn the_power_can_fail_again_during_recovery() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, Python, luck"]
-fn a_run_finds_a_crash_point_and_stores_it_for_replays() {
+fn soak_a_run_finds_a_crash_point_and_stores_it_for_replays() {
     require(&[NAMESPACES, FUSE, PYTHON]);
     let (place, again) = (Place::new(), Place::new());
     let limit = ["--fail-fast", "--time-limit", "20"];
@@ -82,5 +82,5 @@ fn a_run_finds_a_crash_point_and_stores_it_for_replays() {
         found.code == Some(1)
             && run(&again, "truncate-first", &[&faults[..], &limit].concat()).code == Some(1)
     };
-    assert!(["1", "2", "3"].into_iter().any(is_replayed));
+    hunt("truncate-first", 5, |seed| is_replayed(&seed.to_string()));
 }

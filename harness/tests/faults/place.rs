@@ -4,37 +4,18 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
-use std::sync::{Condvar, Mutex};
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
-
-/// Maximum number of concurrent runs, each with a small load. More would slow each other down.
-const RUNS_MAX: usize = 3;
-static RUNS: Mutex<usize> = Mutex::new(0);
-static RUN_ENDED: Condvar = Condvar::new();
-
-/// A permit for one run, released on drop.
-struct RunPermit;
-
-impl RunPermit {
-    /// Waits until there are fewer runs than [`RUNS_MAX`].
-    fn wait() -> RunPermit {
-        let runs = RUNS.lock().unwrap();
-        *RUN_ENDED.wait_while(runs, |runs| *runs == RUNS_MAX).unwrap() += 1;
-        RunPermit
-    }
-}
-
-impl Drop for RunPermit {
-    fn drop(&mut self) {
-        *RUNS.lock().unwrap() -= 1;
-        RUN_ENDED.notify_one();
-    }
-}
 
 /// A temporary directory with a store in it.
 pub struct Place {
     directory: tempfile::TempDir,
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        test_support::keep_if_failed(self.directory.path());
+    }
 }
 
 impl Place {
@@ -64,7 +45,6 @@ impl Place {
 
     /// Runs `harness test` with these arguments to completion.
     pub fn output(&self, arguments: &[&str]) -> Output {
-        let _permit = RunPermit::wait();
         let mut command = Command::new(HARNESS);
         test_support::isolate(&mut command)
             .arg("test")

@@ -3,7 +3,7 @@
 
 use crate::place::{Place, Run};
 use serde_json::json;
-use test_support::{FUSE, NAMESPACES, require};
+use test_support::{FUSE, NAMESPACES, hunt, require};
 
 #[test]
 #[ignore = "needs namespaces, FUSE"]
@@ -41,13 +41,13 @@ const BUG: [&str; 2] = ["--bug", "answer-before-durable"];
 
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn answer_before_durable_is_found_by_power_failures() {
+fn soak_answer_before_durable_is_found_by_power_failures() {
     require(&[NAMESPACES, FUSE]);
     let place = Place::new();
-    let mut output_text = String::new();
-    // Try several seeds: the system's timing varies, and a power failure may also leave a log that the node
+
+    // The system's timing varies, and a power failure may also leave a log that the node
     // refuses to read.
-    for seed in ["1", "2", "3", "4", "5"] {
+    hunt("answer-before-durable", 8, |seed| {
         let faults = [
             "--nemesis",
             "kill:all,disk:slow",
@@ -56,14 +56,9 @@ fn answer_before_durable_is_found_by_power_failures() {
             "--recovery-time",
             "1",
         ];
-        let run = place.run(&[&faults[..], &BUG, &["--fail-fast", "--seed", seed]].concat());
-        if run.code == Some(1) {
-            assert_eq!(run.results["reason"]["kind"], "violation");
-            return;
-        }
-        output_text += &run.text;
-    }
-    panic!("not found by five runs:\n{output_text}");
+        let run = place.run(&[&faults[..], &BUG, &["--fail-fast", "--seed", &seed.to_string()]].concat());
+        run.code == Some(1) && run.results["reason"]["kind"] == "violation"
+    });
 }
 
 #[test]

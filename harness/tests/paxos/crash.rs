@@ -306,7 +306,7 @@ fn hundreds_of_kills_under_load_lose_no_acknowledged_decision() {
 
 #[test]
 #[ignore = "needs luck"]
-fn the_same_kills_detect_a_planted_durability_bug() {
+fn soak_the_same_kills_detect_a_planted_durability_bug() {
     let mut cluster = Cluster::of(3, &CHECKPOINTS_ALL_THE_TIME);
     cluster
         .arguments

@@ -1,12 +1,15 @@
 //! The commands besides `test` and `check`, their options, and the manual.
 
+mod bench;
 mod campaign;
+mod compose;
 mod config;
 mod conformance;
 mod init;
 mod manual;
 mod refusals;
 mod replay;
+mod scorecard;
 mod series;
 mod serve;
 mod shrink;

@@ -36,6 +36,20 @@ pub fn assert_valid_history(results: &Value, functions: &[&str]) {
     assert_functions_succeeded(results, functions);
 }
 
+/// Asserts the rate of a violation, as [`test_support::hunt`] does. `run` gets `options` with a new seed, and returns the
+/// exit code and the results. Returns the results of the last run, which is invalid.
+#[track_caller]
+pub fn hunt_violation(runs_max: u64, options: &str, run: impl Fn(&str) -> (Option<i32>, Value)) -> Value {
+    let mut last = Value::Null;
+    test_support::hunt(options, runs_max, |seed| {
+        let (code, results) = run(&format!("{options} --seed {seed}"));
+        assert!(matches!(code, Some(0..=2)), "{results}");
+        last = results;
+        code == Some(1)
+    });
+    last
+}
+
 /// Checks that each function succeeded at least once.
 pub fn assert_functions_succeeded(results: &Value, functions: &[&str]) {
     for f in functions {
@@ -61,6 +75,12 @@ static PATH: LazyLock<OsString> = LazyLock::new(|| {
 /// The directory of a test.
 pub struct Place {
     pub directory: tempfile::TempDir,
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        test_support::keep_if_failed(self.directory.path());
+    }
 }
 
 impl Place {
@@ -89,6 +109,14 @@ impl Place {
             (arguments.first() == Some(&"test") && arguments.contains(&"--steps"))
                 .then_some(("HARNESS_JOBS", "1")),
         );
+        // A search has to succeed with any seed.
+        if let Some(seed) = test_support::soak_seed()
+            && arguments.first() == Some(&"test")
+            && arguments.contains(&"--steps")
+            && arguments.contains(&"--seed")
+        {
+            command.args(["--seed", &seed.to_string()]);
+        }
         if !arguments.iter().any(|it| {
             [
                 "doctor",
@@ -171,6 +199,14 @@ impl Place {
         let output_text = format!("{}{}", out(&output), err(&output));
         assert!(matches!(output.status.code(), Some(0..=2)), "{output_text}");
         (output.status.code(), self.results())
+    }
+
+    /// [`hunt_violation`] for a whole command line.
+    #[track_caller]
+    pub fn hunt(&self, runs_max: u64, arguments: &str) -> Value {
+        hunt_violation(runs_max, arguments, |it| {
+            self.run_test(&Vec::from_iter(it.split_whitespace()))
+        })
     }
 
     pub fn latest(&self) -> PathBuf {

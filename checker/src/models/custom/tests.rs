@@ -193,7 +193,8 @@ fn accounts_with_wrong_result(seed: u64) -> (History, u32) {
 }
 
 #[test]
-fn the_operation_with_the_wrong_result_is_named_after_few_requests() {
+#[ignore = "needs a long run"]
+fn soak_the_operation_with_the_wrong_result_is_named_after_few_requests() {
     for seed in 0..10 {
         let (history, wrong) = accounts_with_wrong_result(seed);
         let (accounts, settings) = (Accounts::default(), Settings::default());

@@ -227,7 +227,8 @@ fn explore(scenario: &Scenario) -> usize {
 }
 
 #[test]
-fn the_correct_core_satisfies_all_properties_in_every_state() {
+#[ignore = "needs a long run"]
+fn soak_the_correct_core_satisfies_all_properties_in_every_state() {
     let states_max = states_max();
     let mut changed = Vec::new();
     for scenario in SCENARIOS.iter().filter(|scenario| scenario.states <= states_max) {

@@ -47,7 +47,7 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     );
     assert!(!field(&documents[0], &["on", "schedule"]).is_null());
     // This directory is not a clone of the harness, so the user has to name its repository.
-    let install = field(says("name", "Install the harness"), &["run"])
+    let install = field(&documents[0], &["env", "INSTALL_HARNESS"])
         .as_str()
         .unwrap();
     assert!(
@@ -57,6 +57,10 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     assert_eq!(
         install.contains("REVISION"),
         out(&output).contains("REVISION in the job")
+    );
+    assert!(
+        !text.contains("hashFiles"),
+        "an edit of the job must not discard the cache"
     );
     // GitHub finds a cache only under the same paths.
     let cached = |step| field(says("name", step), &["with", "path"]).as_str().unwrap();

@@ -172,7 +172,7 @@ fn run_script(page: &Page, script: &str) -> Result<(), String> {
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_commands_of_every_page_work() {
+fn soak_the_commands_of_every_page_work() {
     require(&[NAMESPACES, PYTHON]);
     let pages = pages();
     let scripts = pages
@@ -197,31 +197,31 @@ fn run_as_printed(path: &str) {
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_readme_works_as_printed() {
+fn soak_the_readme_works_as_printed() {
     run_as_printed("README.md");
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_first_tutorial_works_as_printed() {
+fn soak_the_first_tutorial_works_as_printed() {
     run_as_printed("docs/tutorials/first-run.md");
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_paxos_tutorial_works_as_printed() {
+fn soak_the_paxos_tutorial_works_as_printed() {
     run_as_printed("docs/tutorials/your-paxos.md");
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_raft_tutorial_works_as_printed() {
+fn soak_the_raft_tutorial_works_as_printed() {
     run_as_printed("docs/tutorials/your-raft.md");
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn the_store_tutorial_works_as_printed() {
+fn soak_the_store_tutorial_works_as_printed() {
     run_as_printed("docs/tutorials/plugging-in-a-system.md");
 }
 

@@ -17,7 +17,7 @@ fn faults(schedule: &Path) -> usize {
 
 #[test]
 #[ignore = "needs namespaces, luck"]
-fn shrinking_removes_unnecessary_faults() {
+fn soak_shrinking_removes_unnecessary_faults() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let options = "test --schedule q9-minority-killed --bug forget-accepted-on-restart --time-limit 5 --fail-fast --seed 7";

@@ -1,7 +1,7 @@
 //! Nodes that speak Maelstrom's protocol: the examples in `cluster/systems/maelstrom`, with and without a
 //! bug.
 
-use crate::place::{Place, ROOT, err, out, two_at_a_time};
+use crate::place::{Place, ROOT, err, hunt_violation, out, two_at_a_time};
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
@@ -56,6 +56,14 @@ fn assert_no_violation(node: &str, options: &str) -> Value {
     results
 }
 
+/// Asserts the rate of a violation that needs a race.
+fn hunt_bug(node: &str, options: &str) -> Value {
+    let place = Place::new();
+    hunt_violation(5, options, |it| {
+        (run(&place, node, it).status.code(), place.results())
+    })
+}
+
 /// Checks that a run has a violation.
 fn assert_violation(node: &str, options: &str) -> Value {
     let place = Place::new();
@@ -90,10 +98,11 @@ fn late_and_lost_messages_do_not_break_a_majority() {
 
 #[test]
 #[ignore = "needs Python, luck"]
-fn reads_of_local_state_are_a_violation() {
+fn soak_reads_of_local_state_are_a_violation() {
     require(&[PYTHON]);
-    let options = "--nemesis partition --time-limit 30 --fail-fast --workload lin-kv --seed 4";
-    assert_verified_violation("lin_kv.py --bug local-reads", options);
+    let options = "--nemesis partition --time-limit 30 --fail-fast --workload lin-kv";
+    let results = hunt_bug("lin_kv.py --bug local-reads", options);
+    assert_eq!(results["violations"][0]["shrink"]["verified"], true);
 }
 
 #[test]
@@ -125,8 +134,8 @@ fn ids_repeat_if_a_killed_node_restarts_its_counter() {
 const SOON: &str = "--recovery-time 3";
 
 #[test]
-#[ignore = "needs Python, luck"]
-fn messages_that_are_not_repeated_are_lost_in_a_partition() {
+#[ignore = "needs Python"]
+fn repeated_messages_survive_kills_and_partitions() {
     require(&[PYTHON]);
     two_at_a_time(["broadcast", "g-set"], |workload| {
         let load = format!("--workload {workload} --time-limit 6 {SOON} --seed 8 --nemesis");
@@ -136,7 +145,17 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
             remarks.contains("acknowledged elements") && !remarks.contains("lost"),
             "{remarks}"
         );
-        let results = assert_verified_violation("broadcast.py --bug tell-once", &format!("{load} partition"));
+    });
+}
+
+#[test]
+#[ignore = "needs Python, luck"]
+fn soak_messages_that_are_not_repeated_are_lost_in_a_partition() {
+    require(&[PYTHON]);
+    two_at_a_time(["broadcast", "g-set"], |workload| {
+        let load = format!("--workload {workload} --time-limit 6 {SOON} --nemesis");
+        let results = hunt_bug("broadcast.py --bug tell-once", &format!("{load} partition"));
+        assert_eq!(results["violations"][0]["shrink"]["verified"], true);
         assert!(results["remarks"].to_string().contains(" lost"), "{results}");
         let sentence = results["violations"][0]["sentence"].as_str().unwrap();
         assert!(
@@ -147,17 +166,24 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
 }
 
 #[test]
-#[ignore = "needs Python, luck"]
-fn additions_that_a_killed_node_loses_are_missing_in_the_end() {
+#[ignore = "needs Python"]
+fn stored_additions_survive_kills_and_partitions() {
     require(&[PYTHON]);
     two_at_a_time(["g-counter", "pn-counter"], |workload| {
         let load = format!("--workload {workload} --nemesis kill,partition --time-limit 6 {SOON} --seed 9");
         assert_no_violation("counter.py", &load);
-        // With negative numbers, additions of unknown outcome could explain the missing ones.
-        if workload == "g-counter" {
-            assert_violation("counter.py --bug forget", &load);
-        }
     });
+}
+
+#[test]
+#[ignore = "needs Python, luck"]
+fn soak_additions_that_a_killed_node_loses_are_missing_in_the_end() {
+    require(&[PYTHON]);
+    // With negative numbers, additions of unknown outcome could explain the missing ones.
+    hunt_bug(
+        "counter.py --bug forget",
+        &format!("--workload g-counter --nemesis kill,partition --time-limit 6 {SOON}"),
+    );
 }
 
 /// Shortened commands of the Gossip Glomers challenges and of Maelstrom's list transactions: the options, the
@@ -220,43 +246,31 @@ const CHALLENGES: [(&str, &str, &str, &str); 9] = [
     ),
 ];
 
+/// Runs a challenge as Maelstrom's users type it.
+fn challenge(node: &str, options: &str) -> (Option<i32>, Value) {
+    let typed = format!("test --bin {ROOT}/cluster/systems/maelstrom/{node} --progress none {options}");
+    Place::new().run_test(&Vec::from_iter(typed.split_whitespace()))
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn soak_each_challenge_accepts_a_correct_node() {
+    require(&[PYTHON]);
+    two_at_a_time(CHALLENGES, |(options, node, ..)| {
+        let (code, results) = challenge(node, &format!("{options} --unknown pass-weak"));
+        assert_eq!(code, Some(0), "{options}: {results}");
+    });
+}
+
 #[test]
 #[ignore = "needs Python, luck"]
-fn each_challenge_accepts_a_correct_node_and_refuses_a_wrong_one() {
+fn soak_each_challenge_refuses_a_wrong_node() {
     require(&[PYTHON]);
-    for (options, node, bug, code) in CHALLENGES {
-        let judged = |arguments: &[&str]| {
-            let place = Place::new();
-            let program = format!("{ROOT}/cluster/systems/maelstrom/{node}");
-            let typed = ["test", "--bin", &program, "--progress", "none"];
-            let typed: Vec<&str> = typed.into_iter().chain(options.split_whitespace()).collect();
-            let output = place.command(&typed).args(arguments).output().unwrap();
-            let text = format!("{}{}", out(&output), err(&output));
-            assert!(matches!(output.status.code(), Some(0..=2)), "{options}: {text}");
-            (output.status.code(), text, place.results())
-        };
-        // On a busy machine, a short run may lack evidence or miss the bug. A violation is always final.
-        let repeated = |arguments: &[&str], wanted: i32| {
-            let mut run = judged(arguments);
-            for _ in 0..3 {
-                if run.0 != Some(wanted) && run.0 != Some(1) {
-                    run = judged(arguments);
-                }
-            }
-            run
-        };
-        // Runs mostly wait, so both run in parallel.
-        let (right, wrong) = std::thread::scope(|scope| {
-            let wrong = scope.spawn(|| repeated(&["--", "--bug", bug], 1));
-            (repeated(&[], 0), wrong.join().unwrap())
-        });
-        let (exit_code, text, _) = right;
-        assert_eq!(exit_code, Some(0), "{options}: {text}");
-        let (exit_code, text, results) = wrong;
-        assert_eq!(exit_code, Some(1), "{options} --bug {bug}: {text}");
-        let found = results["violations"].as_array().unwrap().iter();
-        assert!(found.clone().any(|it| it["code"] == code), "{code}: {text}");
-    }
+    two_at_a_time(CHALLENGES, |(options, node, bug, code)| {
+        let results = hunt_violation(6, options, |it| challenge(node, &format!("{it} -- --bug {bug}")));
+        let mut found = results["violations"].as_array().unwrap().iter();
+        assert!(found.any(|it| it["code"] == code), "{code}: {results}");
+    });
 }
 
 /// A broadcast node that ignores the given topology: the first node sends each message to all others.

@@ -3,7 +3,7 @@
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
 use serde_json::Value;
 use std::process::Output;
-use test_support::{NAMESPACES, PYTHON, require};
+use test_support::{NAMESPACES, PYTHON, hunt, require};
 
 /// Each workload with its object on the server, its functions without a result, and its functions with a
 /// result.
@@ -94,7 +94,7 @@ fn every_workload_accepts_a_correct_server() {
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn every_workload_finds_the_bugs_of_a_server() {
+fn soak_every_workload_finds_the_bugs_of_a_server() {
     require(&[NAMESPACES, PYTHON]);
     let wrong = [
         ("register", "lost", ""),
@@ -120,16 +120,11 @@ fn every_workload_finds_the_bugs_of_a_server() {
         ("unique-ids", "repeated", ""),
     ];
     two_at_a_time(wrong, |(workload, bug, counted)| {
-        // The bug depends on timing, so a run on a busy machine may miss it.
-        let runs = (0..3).map(|_| {
-            let place = Place::new();
-            let output = run(&place, workload, bug);
-            (place, output)
+        let (place, mut last) = (Place::new(), None);
+        hunt(&format!("{workload} {bug}"), 5, |_| {
+            last.insert(run(&place, workload, bug)).status.code() == Some(1)
         });
-        let mut runs = runs.skip_while(|(_, output)| matches!(output.status.code(), Some(0 | 2)));
-        let Some((place, output)) = runs.next() else {
-            panic!("{workload} {bug}: three runs had no violation")
-        };
+        let output = last.unwrap();
         let text = format!("{workload} {bug}: {}{}", out(&output), err(&output));
         assert_eq!(output.status.code(), Some(1), "{text}");
         let results = place.results();

@@ -132,15 +132,13 @@ fn jobs_under_a_broken_lock_lose_additions_unless_they_are_fenced() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, Python, luck"]
-fn a_paused_client_outlives_the_lease_of_its_lock() {
+fn soak_a_paused_client_outlives_the_lease_of_its_lock() {
     require(&[NAMESPACES, ETCD, PYTHON]);
     let place = Place::new();
     let load =
         "--key-count 1 --ops-per-key 100000 --rate 10 --hold 300ms --concurrency 6 --client-timeout 2s";
-    let what = "test etcd --node-count 1 --workload jobs/lease --nemesis client-pause:holder --time-limit 15 --seed 5";
-    let command = format!("{what} {load} --fail-fast --test-count 3 --progress none");
-    let (code, results) = place.run_test(&command.split(' ').collect::<Vec<_>>());
-    assert_eq!(code, Some(1), "{results}");
+    let what = "test etcd --node-count 1 --workload jobs/lease --nemesis client-pause:holder --time-limit 15";
+    place.hunt(5, &format!("{what} {load} --fail-fast"));
     assert!(place.read("system/locks/client.py").contains("class Etcd"));
 }
 

@@ -1,7 +1,7 @@
 //! Transactions on the built-in minidb: valid at its isolation level, and invalid at a stronger level or with
 //! a bug.
 
-use crate::place::{Place, assert_valid_history, err};
+use crate::place::{Place, assert_valid_history, err, hunt_violation};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, require};
 
@@ -58,14 +58,14 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn bugs_are_reported_with_the_broken_invariant() {
+fn soak_bugs_are_reported_with_the_broken_invariant() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let (code, results) = run_test(&place, "--set bug=lost-update --time-limit 20 --fail-fast");
-    assert_eq!(code, Some(1), "{results}");
+    hunt_violation(4, "--set bug=lost-update --time-limit 20 --fail-fast", |it| {
+        run_test(&place, it)
+    });
     let bank = "--workload bank --set isolation=read-committed --time-limit 20 --fail-fast";
-    let (code, results) = run_test(&place, bank);
-    assert_eq!(code, Some(1), "{results}");
+    let results = hunt_violation(4, bank, |it| run_test(&place, it));
     let violation = &results["violations"][0];
     assert_eq!(violation["code"], "bank.wrong-total", "{violation}");
     let sentence = violation["sentence"].as_str().unwrap();

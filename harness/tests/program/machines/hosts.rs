@@ -18,7 +18,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
-use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
+use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, hunt, require};
 
 /// Runs a test on the hosts of a lab until its verdict, and returns its results.
 fn run_test(lab: &Lab, arguments: &str) -> Value {
@@ -74,14 +74,13 @@ fn a_remote_cluster_is_tested_like_a_local_one_and_cleaned_up() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft, luck"]
-fn a_planted_bug_is_found_on_other_machines() {
+fn soak_a_planted_bug_is_found_on_other_machines() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
-    let results = run_test(
-        &lab,
-        "--bug accept-below-promise --nemesis partition,kill --time-limit 60 --fail-fast --seed 1",
-    );
-    assert_eq!(results["verdict"], "invalid", "{results}");
+    let bug = "--bug accept-below-promise --nemesis partition,kill --time-limit 60 --fail-fast";
+    hunt(bug, 4, |seed| {
+        run_test(&lab, &format!("{bug} --seed {seed}"))["verdict"] == "invalid"
+    });
     assert_eq!(lab.left(), Vec::<String>::new());
 }
 

@@ -4,7 +4,7 @@
 mod layout;
 mod official;
 
-use crate::place::{HARNESS, Place, assert_valid_history, err, out};
+use crate::place::{HARNESS, Place, assert_valid_history, err, hunt_violation, out};
 use images::testing::{Layer, TestImage};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -209,7 +209,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
 
 #[test]
 #[ignore = "needs namespaces, Redis, luck"]
-fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
+fn soak_redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let archive = place.directory.path().join("redis.tar");
@@ -224,25 +224,10 @@ fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
         config,
     );
     let image = archive.display().to_string();
-    let (code, results) = run_test(
-        &place,
-        &[
-            "test",
-            "redis",
-            "--image",
-            &image,
-            "--nemesis",
-            "partition:primary",
-            "--time-limit",
-            "20",
-            "--rate",
-            "300",
-            "--fail-fast",
-            "--test-count",
-            "4",
-        ],
+    let test = format!(
+        "test redis --image {image} --nemesis partition:primary --time-limit 20 --rate 300 --fail-fast"
     );
-    assert_eq!(code, Some(1), "{results}");
+    hunt_violation(6, &test, |it| run_test(&place, &Vec::from_iter(it.split(' '))));
 }
 
 /// A Redis Cluster. Its nodes do not know each other until `setup` creates the cluster. Each serves a third

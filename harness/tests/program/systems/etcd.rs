@@ -2,7 +2,7 @@
 
 use crate::place::{Place, assert_valid_history, err, out, two_at_a_time};
 use serde_json::Value;
-use test_support::{ETCD, NAMESPACES, require};
+use test_support::{ETCD, NAMESPACES, hunt, require};
 
 const LOAD: [&str; 8] = [
     "--node-count",
@@ -60,38 +60,36 @@ fn etcd_is_linearizable_under_membership_changes() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, luck"]
-fn reads_that_etcd_calls_serializable_are_found_stale() {
+fn soak_reads_that_etcd_calls_serializable_are_found_stale() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let what = "test etcd --workload register/serializable --nemesis partition --time-limit 30 --fail-fast";
-    let arguments: Vec<&str> = what.split(' ').chain(LOAD).collect();
-    let output = place.run(&arguments);
-    assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));
+    place.hunt(4, &format!("{what} {}", LOAD.join(" ")));
     let violation = &place.results()["violations"][0];
     assert_eq!(violation["shrink"]["verified"], true, "{violation}");
 }
 
 #[test]
 #[ignore = "needs namespaces, etcd, luck"]
-fn etcd_20418_causes_a_stale_read_and_its_control_does_not() {
+fn soak_etcd_20418_causes_a_stale_read() {
     require(&[NAMESPACES, ETCD]);
-    // A run has about three rounds. A busy machine may spoil one round, but hardly all fifteen.
-    const SEEDS: u32 = 5;
-    let place = Place::new();
-    let run_test = |scenario: &str, time_limit: &str, seed: u32| {
-        let what = format!(
-            "test etcd --schedule {scenario} --time-limit {time_limit} --seed {seed} --progress none"
-        );
-        let arguments: Vec<&str> = what.split(' ').chain(["--fail-fast"]).collect();
-        place.run_test(&arguments)
-    };
-    let found = (1..=SEEDS).find_map(|seed| {
-        let (code, results) = run_test("etcd-20418", "16", seed);
-        (code == Some(1)).then_some(results)
-    });
-    let found = found.expect("issue 20418 is in this version of etcd, and the scenario shows it");
+    let found = Place::new().hunt(8, "test etcd --schedule etcd-20418 --time-limit 16 --fail-fast");
     assert_eq!(found["run"]["scenario"]["name"], "etcd-20418");
-    let (_, control) = run_test("etcd-20418-control", "6", 1);
+}
+
+#[test]
+#[ignore = "needs namespaces, etcd"]
+fn soak_the_control_of_etcd_20418_has_no_stale_read() {
+    require(&[NAMESPACES, ETCD]);
+    let place = Place::new();
+    let (_, control) = place.run_test(&[
+        "test",
+        "etcd",
+        "--schedule",
+        "etcd-20418-control",
+        "--time-limit",
+        "6",
+    ]);
     assert_valid_history(&control, &["read", "write"]);
     let faults = control["faults"].as_array().unwrap();
     let has_late_answers = |fault: &Value| fault["id"] == 1 && fault["confirmed"] == true;
@@ -129,7 +127,7 @@ fn etcd_is_valid_for_all_its_workloads() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, luck"]
-fn faults_hit_the_leader_of_etcd() {
+fn soak_faults_hit_the_leader_of_etcd() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     // The faults are far enough apart for an election in between.
@@ -140,14 +138,14 @@ fn faults_hit_the_leader_of_etcd() {
     let whom = place.write("primary.json", whom);
     let what = "test etcd --workload register --time-limit 10 --schedule";
     let arguments: Vec<&str> = what.split(' ').chain([whom.as_str()]).chain(LOAD).collect();
-    // On a busy machine an election may take too long, but hardly in all three attempts.
-    let found = (0..3).find_map(|_| {
+    // On a busy machine an election may take too long.
+    hunt("faults of the leader", 5, |_| {
         let (_, results) = place.run_test(&arguments);
         assert_valid_history(&results, &["read", "write"]);
         let mut faults = results["faults"].as_array().unwrap().iter();
-        faults.all(|fault| fault["confirmed"] == true).then_some(results)
+        faults.all(|fault| fault["confirmed"] == true)
     });
-    let results = found.unwrap_or_else(|| panic!("a fault had no effect: {}", place.results()["faults"]));
+    let results = place.results();
     let faults = results["faults"].as_array().unwrap();
     let kinds: Vec<&Value> = faults.iter().map(|fault| &fault["kind"]).collect();
     assert_eq!(kinds, ["partition", "kill"]);

@@ -2,7 +2,7 @@
 //! all statements wait for the cluster. Transactions are checked at the level that MariaDB promises with its
 //! settings.
 
-use crate::place::{Place, assert_valid_history};
+use crate::place::{Place, assert_valid_history, hunt_violation};
 use serde_json::Value;
 use test_support::{MARIADB, NAMESPACES, require};
 
@@ -14,16 +14,22 @@ fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, MariaDB, luck"]
-fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
+fn soak_reads_of_mariadb_are_stale() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let cluster = "--node-count 2 --concurrency 4n";
     // A read has to arrive during the short time that its node lags.
-    let until_found = "--rate 1000 --time-limit 20 --fail-fast --test-count 4";
-    let (code, results) = run_test(&place, &format!("{cluster} {until_found}"));
-    assert_eq!(code, Some(1), "{results}");
+    let until_found = "--rate 1000 --time-limit 20 --fail-fast";
+    let results = hunt_violation(6, &format!("{cluster} {until_found}"), |it| run_test(&place, it));
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.contains("MariaDB"), "{version}");
+}
+
+#[test]
+#[ignore = "needs namespaces, MariaDB"]
+fn soak_reads_of_mariadb_that_wait_for_the_cluster_are_not_stale() {
+    require(&[NAMESPACES, MARIADB]);
+    let (place, cluster) = (Place::new(), "--node-count 2 --concurrency 4n");
     let waiting = format!("{cluster} --set wsrep_sync_wait=7 --workload set --time-limit 3");
     let (_, results) = run_test(&place, &waiting);
     assert_valid_history(&results, &["read", "add", "remove"]);

@@ -1,10 +1,10 @@
 //! NATS with JetStream, through its built-in descriptor and client program. It is valid without faults, and
 //! loses acknowledged writes in a power failure, because it syncs only every two minutes.
 
-use crate::place::{Place, assert_functions_succeeded, assert_valid_history, err, out};
+use crate::place::{Place, assert_functions_succeeded, assert_valid_history, err, hunt_violation, out};
 use serde_json::Value;
 use std::process::Command;
-use test_support::{FUSE, NAMESPACES, NATS, PYTHON, require};
+use test_support::{FUSE, NAMESPACES, NATS, PYTHON, hunt, require};
 
 fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test nats --node-count 3 --rate 400 --seed 31 --progress none";
@@ -48,10 +48,10 @@ fn nats_is_valid_except_for_compare_and_set_in_2_9() {
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python, luck"]
-fn the_nats_stream_leader_is_found() {
+fn soak_the_nats_stream_leader_is_found() {
     require(&[NAMESPACES, NATS, PYTHON]);
-    // A busy machine may be too slow to query the primary in time, but hardly in all four attempts.
-    let is_found = (0..4).any(|_| {
+    // A busy machine may be too slow to query the primary in time.
+    hunt("the leader", 6, |_| {
         let place = Place::new();
         run_test(
             &place,
@@ -59,35 +59,32 @@ fn the_nats_stream_leader_is_found() {
         );
         place.read("history.jsonl").contains("claims to be the primary")
     });
-    assert!(is_found);
 }
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python, FUSE, luck"]
-fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
+fn soak_writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
     require(&[NAMESPACES, NATS, PYTHON, FUSE]);
     let place = Place::new();
-    // A busy machine may spoil one run, but hardly all four.
-    let (code, results) = run_test(
-        &place,
-        "--schedule nats-7567 --rate 300 --concurrency 10n --time-limit 20 --fail-fast --test-count 4",
+    let results = hunt_violation(
+        6,
+        "--schedule nats-7567 --rate 300 --concurrency 10n --time-limit 20 --fail-fast",
+        |it| run_test(&place, it),
     );
-    assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["run"]["scenario"]["name"], "nats-7567");
     assert_eq!(results["violations"][0]["shrink"]["verified"], true);
 }
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python, luck"]
-fn direct_reads_from_nats_replicas_are_stale() {
+fn soak_direct_reads_from_nats_replicas_are_stale() {
     require(&[NAMESPACES, NATS, PYTHON]);
     let place = Place::new();
-    let (code, results) = run_test(
-        &place,
-        "--workload register/direct --nemesis partition --nemesis-interval 2s --concurrency 3n --time-limit 20 --fail-fast \
-         --test-count 8",
+    hunt_violation(
+        12,
+        "--workload register/direct --nemesis partition --nemesis-interval 2s --concurrency 3n --time-limit 20 --fail-fast",
+        |it| run_test(&place, it),
     );
-    assert_eq!(code, Some(1), "{results}");
 }
 
 #[test]

@@ -10,15 +10,13 @@ const CUT: &str = r#"{"faults": [{"start_ms": 1000, "end_ms": 31000, "fault": {"
 
 #[test]
 #[ignore = "needs namespaces, etcd, PostgreSQL, Patroni, luck"]
-fn a_leader_that_is_cut_off_loses_acknowledged_writes_and_leaves_nothing_behind() {
+fn soak_a_leader_that_is_cut_off_loses_acknowledged_writes_and_leaves_nothing_behind() {
     require(&[NAMESPACES, ETCD, POSTGRES, PATRONI]);
     let place = Place::new();
     let schedule = place.write("cut.json", CUT);
     let arguments = "test patroni --node-count 3 --workload set --rate 50 --concurrency 3n --time-limit 32 \
                      --progress none --schedule";
-    let arguments: Vec<&str> = arguments.split(' ').chain([schedule.as_str()]).collect();
-    let (code, results) = place.run_test(&arguments);
-    assert_eq!(code, Some(1), "{results}");
+    let results = place.hunt(4, &format!("{arguments} {schedule}"));
     let lost = results["elements"]["lost"]["count"].as_u64();
     assert!(lost > Some(0), "{results}");
     assert!(results["primary"]["changes"].as_u64() > Some(0), "{results}");

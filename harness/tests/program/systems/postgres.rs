@@ -1,7 +1,7 @@
 //! Debian's PostgreSQL through its built-in SQL descriptor: the primary is linearizable, and a hot standby is
 //! stale.
 
-use crate::place::{Place, assert_valid_history, err};
+use crate::place::{Place, assert_valid_history, err, hunt_violation};
 use serde_json::Value;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -15,22 +15,29 @@ fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
-#[ignore = "needs namespaces, PostgreSQL, luck"]
-fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
+#[ignore = "needs namespaces, PostgreSQL"]
+fn the_primary_of_postgres_is_linearizable() {
     require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
-    let (_, results) = run_test(&place, "--workload cas-register --time-limit 4");
+    let (_, results) = run_test(&place, "--workload cas-register --op-limit 600");
     assert_valid_history(&results, &["read", "write", "cas"]);
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.starts_with("postgres (PostgreSQL) "), "{version}");
     // The standby refuses writes, with an error code.
     let history = place.read("history.jsonl");
     assert!(history.contains("25006: cannot execute"), "{results}");
-    let (code, results) = run_test(
-        &place,
-        "--workload register/standby --rate 1000 --time-limit 20 --fail-fast --test-count 4",
+}
+
+#[test]
+#[ignore = "needs namespaces, PostgreSQL, luck"]
+fn soak_the_standby_of_postgres_is_behind() {
+    require(&[NAMESPACES, POSTGRES]);
+    let place = Place::new();
+    hunt_violation(
+        6,
+        "--workload register/standby --rate 1000 --time-limit 20 --fail-fast",
+        |it| run_test(&place, it),
     );
-    assert_eq!(code, Some(1), "{results}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Redis with Sentinel through its built-in descriptor: two processes on each node, commands over RESP, and
 //! acknowledged writes that are lost in a partition.
 
-use crate::place::{Place, assert_valid_history, err};
+use crate::place::{Place, assert_valid_history, err, hunt_violation};
 use serde_json::Value;
 use test_support::{FAKETIME, NAMESPACES, REDIS, STRACE, require};
 
@@ -56,25 +56,24 @@ fn clock_faults_fall_back_to_libfaketime_where_ptrace_is_unavailable() {
 
 #[test]
 #[ignore = "needs namespaces, Redis, luck"]
-fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
+fn soak_writes_that_redis_acknowledged_are_lost_behind_a_partition() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     // On a busy machine the sentinels may need longer than the partition lasts.
-    let is_found = (0..3).any(|_| {
-        let (code, results) = run_test(&place, "--nemesis partition --time-limit 40 --fail-fast");
-        code == Some(1) && results["violations"][0]["shrink"]["verified"] == true
+    let results = hunt_violation(5, "--nemesis partition --time-limit 40 --fail-fast", |it| {
+        run_test(&place, it)
     });
-    assert!(is_found, "no acknowledged write was lost in three runs");
+    assert_eq!(results["violations"][0]["shrink"]["verified"], true);
 }
 
 #[test]
 #[ignore = "needs namespaces, Redis, luck"]
-fn replica_reads_are_stale() {
+fn soak_replica_reads_are_stale() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let (code, results) = run_test(
-        &place,
+    hunt_violation(
+        4,
         "--workload register/replica --nemesis partition --time-limit 30 --fail-fast",
+        |it| run_test(&place, it),
     );
-    assert_eq!(code, Some(1), "{results}");
 }

@@ -1,7 +1,7 @@
 //! Tarantool with synchronous replication, through its Lua client program: valid without faults, but plain
 //! reads return values that the master rolls back.
 
-use crate::place::{Place, assert_valid_history};
+use crate::place::{Place, assert_valid_history, hunt_violation};
 use serde_json::Value;
 use test_support::{NAMESPACES, TARANTOOL, require};
 
@@ -24,10 +24,12 @@ fn tarantool_is_valid_without_faults() {
 
 #[test]
 #[ignore = "needs namespaces, Tarantool, luck"]
-fn tarantool_without_a_quorum_returns_rolled_back_writes() {
+fn soak_tarantool_without_a_quorum_returns_rolled_back_writes() {
     require(&[NAMESPACES, TARANTOOL]);
-    let (code, results) =
-        run_test("--workload register/plain --schedule tarantool-5229 --time-limit 120 --fail-fast");
-    assert_eq!(code, Some(1), "{results}");
+    let results = hunt_violation(
+        4,
+        "--workload register/plain --schedule tarantool-5229 --time-limit 120 --fail-fast",
+        run_test,
+    );
     assert_eq!(results["violations"][0]["shrink"]["verified"], true, "{results}");
 }

@@ -1,7 +1,7 @@
 //! Valkey with Sentinel and as a cluster: both are valid without faults, and return stale values when a
 //! primary hands over its keys. Failure detection is slowed down, so that a busy machine causes no failover.
 
-use crate::place::{Place, assert_valid_history};
+use crate::place::{Place, assert_valid_history, hunt_violation};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, VALKEY, require};
 
@@ -35,11 +35,10 @@ fn valkey_is_valid_without_faults() {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python, luck"]
-fn a_forced_failover_leaves_valkey_with_two_primaries() {
+fn soak_a_forced_failover_leaves_valkey_with_two_primaries() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--set switchover=forced --nemesis none --time-limit 120 --fail-fast";
-    let (code, results) = run_test(&Place::new(), SENTINEL, more);
-    assert_eq!(code, Some(1), "{results}");
+    hunt_violation(4, more, |it| run_test(&Place::new(), SENTINEL, it));
 }
 
 #[test]
@@ -71,13 +70,12 @@ fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python, luck"]
-fn the_source_of_a_slot_migration_returns_stale_values() {
+fn soak_the_source_of_a_slot_migration_returns_stale_values() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let schedule = place.write("schedule.json", UNHEARD_TAKEOVER);
     let more =
         format!("--node-count 3 --set admin=migrate --schedule {schedule} --time-limit 120 --fail-fast");
-    let (code, results) = run_test(&place, CLUSTER, &more);
-    assert_eq!(code, Some(1), "{results}");
+    let results = hunt_violation(4, &more, |it| run_test(&place, CLUSTER, it));
     assert_eq!(results["violations"][0]["shrink"]["verified"], true, "{results}");
 }

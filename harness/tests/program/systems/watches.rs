@@ -3,7 +3,7 @@
 
 use crate::place::{Place, assert_valid_history, err, out, two_at_a_time};
 use serde_json::Value;
-use test_support::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
+use test_support::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, hunt, require};
 
 fn run_test(arguments: &str) -> (Place, Option<i32>, Value) {
     let place = Place::new();
@@ -40,43 +40,61 @@ fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
 }
 
 #[test]
-#[ignore = "needs namespaces, etcd, luck"]
-fn only_requested_progress_notifications_of_old_etcd_overtake_events() {
+#[ignore = "needs namespaces, etcd"]
+fn soak_the_control_of_etcd_15220_has_its_events_in_order() {
     require(&[NAMESPACES, ETCD]);
     let (_, _, control) =
         run_test("test etcd --schedule etcd-15220-control --time-limit 4 --seed 5 --progress none");
     assert_valid_history(&control, &["write", "read"]);
+}
+
+#[test]
+#[ignore = "needs namespaces, etcd, luck"]
+fn soak_requested_progress_notifications_of_old_etcd_overtake_events() {
+    require(&[NAMESPACES, ETCD]);
     let version = std::process::Command::new("etcd")
         .arg("--version")
         .output()
         .unwrap();
-    if out(&version).contains(" 3.4.23\n") {
-        // Each run triggers the bug only with some probability.
-        let (_, code, results) =
-            run_test("test etcd --schedule etcd-15220 --time-limit 8 --test-count 6 --progress none");
-        assert_eq!(code, Some(1), "{results}");
-        let found = results["violations"][0]["code"].as_str().unwrap();
-        assert!(found.starts_with("watch."), "{results}");
-    }
+    assert!(
+        out(&version).contains(" 3.4.23\n"),
+        "this test needs the etcd of Debian 12"
+    );
+    let results = Place::new().hunt(10, "test etcd --schedule etcd-15220 --time-limit 8");
+    assert!(
+        results["violations"][0]["code"]
+            .as_str()
+            .unwrap()
+            .starts_with("watch."),
+        "{results}"
+    );
+}
+
+fn run_minidb(bug: &str, seed: u64) -> (Place, Option<i32>, Value) {
+    // These bugs need two hundred revisions, or a subscriber that resumes.
+    let operations = if ["none", "stuck", "resume-gap"].contains(&bug) {
+        800
+    } else {
+        400
+    };
+    run_test(&format!(
+        "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --op-limit {operations} --seed {seed} \
+             --set bug={bug} --progress none"
+    ))
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_watches_of_a_correct_server_are_valid() {
+    require(&[NAMESPACES, PYTHON]);
+
+    assert_valid_history(&run_minidb("none", 7).2, &["write", "read"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn every_planted_watch_bug_is_found_and_explained() {
+fn soak_every_planted_watch_bug_is_found_and_explained() {
     require(&[NAMESPACES, PYTHON]);
-    let run = |bug: &str| {
-        // These bugs need two hundred revisions, or a subscriber that resumes.
-        let operations = if ["none", "stuck", "resume-gap"].contains(&bug) {
-            800
-        } else {
-            400
-        };
-        run_test(&format!(
-            "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --op-limit {operations} --seed 7 \
-             --set bug={bug} --progress none"
-        ))
-    };
-    assert_valid_history(&run("none").2, &["write", "read"]);
     let mistakes = [
         ("lost-event", "watch.missing-event"),
         ("repeated-event", "watch.repeated-event"),
@@ -92,10 +110,9 @@ fn every_planted_watch_bug_is_found_and_explained() {
             let violations = results["violations"].as_array().unwrap();
             violations.iter().any(|violation| violation["code"] == code)
         };
-        // On a busy machine, a run may be too short to trigger the bug.
-        let runs = std::iter::repeat_with(|| run(bug)).take(4);
-        let mut runs = runs.skip_while(|(_, _, results)| !is_found(results));
-        let (place, exit, results) = runs.next().unwrap_or_else(|| panic!("{bug} was never found"));
+        let mut last = None;
+        hunt(bug, 6, |seed| is_found(&last.insert(run_minidb(bug, seed)).2));
+        let (place, exit, results) = last.unwrap();
         assert_eq!(exit, Some(1), "{bug}: {results}");
         let violations = results["violations"].as_array().unwrap();
         let found = violations

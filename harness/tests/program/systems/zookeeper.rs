@@ -1,7 +1,7 @@
 //! Debian's ZooKeeper through its built-in descriptor and client program: reads after `sync` are
 //! linearizable, and local reads are stale.
 
-use crate::place::{Place, assert_valid_history, err};
+use crate::place::{Place, assert_valid_history, err, hunt_violation};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 
@@ -43,15 +43,15 @@ fn zookeeper_is_linearizable_with_sync_before_reads() {
 
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python, luck"]
-fn local_reads_of_zookeeper_are_stale() {
+fn soak_local_reads_of_zookeeper_are_stale() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let place = Place::new();
     // Followers receive writes late.
-    let (code, results) = run_test(
-        &place,
+    let results = hunt_violation(
+        4,
         "--workload register/local --nemesis packet:delay --time-limit 120 --fail-fast",
+        |it| run_test(&place, it),
     );
-    assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["violations"][0]["shrink"]["verified"], true);
 }
 

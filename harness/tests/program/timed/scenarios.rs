@@ -3,7 +3,7 @@
 
 use crate::place::{DENSE, Place, err, isolated_nodes, out, two_at_a_time};
 use serde_json::Value;
-use test_support::{FUSE, NAMESPACES, require};
+use test_support::{FUSE, NAMESPACES, hunt, require};
 
 /// The scenarios that are step files, each with its bug.
 const STEP_FILES: [(&str, &str); 3] = [
@@ -49,12 +49,11 @@ fn passes_with_confirmed_faults(name: &str) -> bool {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn the_correct_system_passes_every_scenario_with_confirmed_faults() {
+fn soak_the_correct_system_passes_every_scenario_with_confirmed_faults() {
     require(&[NAMESPACES, FUSE]);
     let names = names(&Place::new());
     two_at_a_time(names, |name| {
-        let is_felt = (0..4).any(|_| passes_with_confirmed_faults(&name));
-        assert!(is_felt, "{name}: in four runs, most faults had no effect");
+        hunt(&name, 6, |_| passes_with_confirmed_faults(&name));
     });
 }
 

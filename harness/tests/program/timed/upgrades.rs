@@ -65,28 +65,28 @@ fn every_node_is_upgraded_and_rolled_back_during_other_faults() {
     assert_eq!(self::changes(&place.results()).len(), 3, "{output_text}");
 }
 
+const MIXED_BUG: &str = "test --bug renamed-field --nemesis partition --fail-fast --rate 1500";
+
 #[test]
 #[ignore = "needs namespaces, luck"]
-fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
+fn soak_a_bug_of_mixed_versions_is_found_during_an_upgrade() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    let planted = [
-        "test",
-        "--bug",
-        "renamed-field",
-        "--nemesis",
-        "partition",
-        "--fail-fast",
-        "--rate",
-        "1500",
-    ];
-    let run = |more: &[&str]| place.command(&planted).args(more).output().unwrap();
-    let found = run(&["--upgrade-to", "2", "--time-limit", "15", "--test-count", "8"]);
-    assert_eq!(found.status.code(), Some(1), "{}{}", out(&found), err(&found));
-    assert!(out(&found).contains("At the violation, "), "{}", out(&found));
+    place.hunt(12, &format!("{MIXED_BUG} --upgrade-to 2 --time-limit 15"));
+    let summary = place.read("summary.md");
+    assert!(summary.contains("At the violation, "), "{summary}");
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_bug_of_mixed_versions_is_harmless_in_each_version() {
+    require(&[NAMESPACES]);
+    let place = Place::new();
     for version in ["1", "2"] {
-        let alone = run(&["--from-version", version, "--op-limit", "1000", "--evidence=off"]);
-        assert_eq!(alone.status.code(), Some(0), "{}", out(&alone));
+        place.expect(
+            0,
+            &format!("{MIXED_BUG} --from-version {version} --op-limit 1000 --evidence off"),
+        );
     }
 }
 

@@ -43,6 +43,7 @@ const MISSES: [(&str, &str); 4] = [
 ];
 
 #[test]
+#[ignore = "needs a long run"]
 fn each_bug_is_found_with_most_seeds() {
     let is_too_rare = |setup: &Setup| {
         let seeds = 1..=if RARE.contains(&setup.bug) {
@@ -64,7 +65,8 @@ fn each_bug_is_found_with_most_seeds() {
 }
 
 #[test]
-fn most_bugs_are_found_although_elections_are_hard_to_steer() {
+#[ignore = "needs a long run"]
+fn soak_most_bugs_are_found_although_elections_are_hard_to_steer() {
     for (style, percent) in [(DEADLINES, 85), (SINGLE_PRE_VOTE, 75), (SERVES_LATE, 78)] {
         let correct = run(style, 1, false);
         assert!(
@@ -85,7 +87,8 @@ fn most_bugs_are_found_although_elections_are_hard_to_steer() {
 }
 
 #[test]
-fn walks_find_each_deep_bug_with_some_seeds() {
+#[ignore = "needs a long run"]
+fn soak_walks_find_each_deep_bug_with_some_seeds() {
     for setup in OPERATED.with_bugs() {
         let mut finds = (1..=DEEP_SEEDS).filter(|&seed| run(setup, seed, false).cost.is_some());
         assert!(finds.nth(DEEP_FINDS - 1).is_some(), "{}", setup.bug);
@@ -93,6 +96,7 @@ fn walks_find_each_deep_bug_with_some_seeds() {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn an_operator_causes_no_finding_in_a_correct_raft() {
     for (nodes, seed) in [(3, 1), (3, 2), (3, 3), (4, 4), (5, 5)] {
         let run = run(Setup { nodes, ..OPERATED }, seed, false);

@@ -6,6 +6,7 @@ use crate::cluster::Cluster;
 use crate::style::{Bug, Gathering, Habit, STYLES, Style};
 
 #[test]
+#[ignore = "needs a long run"]
 fn no_correct_style_stalls() {
     let seeds = std::env::var("SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
     for (style, seed) in STYLES

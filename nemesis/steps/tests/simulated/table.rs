@@ -117,6 +117,7 @@ fn each_bug_is_found_at_its_minimum_rate() {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn each_style_reaches_every_possible_plan() {
     for style in STYLES {
         let mut cluster = Cluster::new(style, None, 10);

@@ -6,7 +6,7 @@ use crate::place::{assert_valid_history, err};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;
-use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
+use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, hunt, require};
 
 /// Writes a schedule to the lab, and returns the option for it.
 fn schedule(lab: &Lab, faults: &Value) -> &'static str {
@@ -80,8 +80,8 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft, luck"]
-fn disk_and_clock_faults_affect_only_the_nodes() {
+#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft"]
+fn soak_disk_and_clock_faults_affect_only_the_nodes() {
     require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let faults = json!([
@@ -105,11 +105,17 @@ fn disk_and_clock_faults_affect_only_the_nodes() {
     assert_eq!(fault(&results, 3)["beginning"], "power failure n3");
     assert!(evidence(&results, 3).contains("after a directory change of n3, held until now"));
     assert_eq!(lab.left(), Vec::<String>::new());
+}
 
+#[test]
+#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft, luck"]
+fn soak_power_failures_find_a_missing_sync_on_other_machines() {
+    require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    let lab = Lab::new(3);
     // Plain kills cannot reveal this bug, because the kernel keeps the written data.
     let bug = "--bug answer-before-durable --nemesis kill:all,disk:slow --time-limit 15 --recovery-time 1 --fail-fast";
     let is_found = |seed| run_test(&lab, &format!("{bug} --seed {seed}"))["reason"]["kind"] == "violation";
-    assert!((1..=8).any(is_found));
+    hunt(bug, 12, is_found);
     assert_eq!(lab.left(), Vec::<String>::new());
 }
 

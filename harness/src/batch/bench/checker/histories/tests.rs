@@ -33,6 +33,7 @@ fn is_quick(case: &Case) -> bool {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn the_checker_finds_the_planned_verdict() {
     for case in all(1000, 1).iter().filter(|case| is_quick(case)) {
         for seed in 1..=2 {

@@ -254,7 +254,7 @@ proptest! {
 
     #[test]
     fn damaged_logs_cause_no_panic(index: prop::sample::Index, byte: u8) {
-        let mut bytes = include_bytes!("histories/porcupine/etcd-late-cas.log").to_vec();
+        let mut bytes = include_bytes!("../histories/porcupine/etcd-late-cas.log").to_vec();
         let index = index.index(bytes.len());
         bytes[index] = byte;
         check_error(&read_bytes(&bytes), &bytes)?;

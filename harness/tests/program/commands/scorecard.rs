@@ -1,7 +1,5 @@
 //! `harness scorecard`: small real scorecards, the scenarios of its bugs, and cleanup after an early exit.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -10,7 +8,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
-use test_support::{FUSE, NAMESPACES, require};
+use test_support::{FUSE, NAMESPACES, hunt, require};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
@@ -174,10 +172,8 @@ fn each_bug_gets_its_scenario_and_the_correct_system_gets_all_in_turn() {
 /// itself. It looks for the first bug of each scenario, or for all bugs with `SCENARIO_BUGS=9`.
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn every_scenario_finds_its_bug() {
+fn soak_every_scenario_finds_its_bug() {
     require(&[NAMESPACES, FUSE]);
-    /// Maximum number of runs to find a bug.
-    const RUNS_MAX: usize = 12;
     let bugs_max = std::env::var("SCENARIO_BUGS").map_or(1, |count| count.parse().unwrap());
     let harness = |arguments: &str| {
         let (mut command, place) = (Command::new(HARNESS), tempfile::tempdir().unwrap());
@@ -192,11 +188,11 @@ fn every_scenario_finds_its_bug() {
             // This bug is safe but makes no progress, which the evidence rules report as unknown.
             let expected = if bug == "need-all-acceptors" { 2 } else { 1 };
             let test = format!("test --schedule {name} --bug {bug} --fail-fast --time-limit 30 --rate 1500");
-            let mut runs = std::iter::repeat_with(|| harness(&test)).take(RUNS_MAX);
-            let found = runs.find(|output| output.status.code() == Some(expected));
-            let found = found.unwrap_or_else(|| panic!("not found by {RUNS_MAX} runs: harness {test}"));
-            let told = String::from_utf8_lossy(&found.stdout);
-            assert!(expected == 1 || told.contains("up and connected"), "{told}");
+            hunt(&test, 12, |seed| {
+                let output = harness(&format!("{test} --seed {seed}"));
+                output.status.code() == Some(expected)
+                    && (expected == 1 || String::from_utf8_lossy(&output.stdout).contains("up and connected"))
+            });
         }
     }
 }

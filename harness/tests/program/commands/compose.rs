@@ -1,7 +1,5 @@
 //! `harness init --compose`. The tests of the conversion itself are in the crate `descriptor`.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use descriptor::System;
 use std::fs;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Recorded histories with known verdicts, and their counterexamples.
 //!
 //! The project's histories are in `checker/history/tests/histories`. `HARNESS_HISTORIES=DIRECTORY cargo test
-//! -p checker --test recorded` checks another directory. It needs a `verdicts.tsv` with a heading and one
+//! -p checker --test public_api recorded` checks another directory. It needs a `verdicts.tsv` with a heading and one
 //! line per history: file, model, verdict.
 
 use checker::{Model, Verdict, check, fitting};

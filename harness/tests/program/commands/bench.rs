@@ -1,8 +1,6 @@
 //! `harness bench`: short real benchmarks of nodes and of the checker, invalid arguments, and cleanup after
 //! an early exit.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
