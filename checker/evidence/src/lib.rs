@@ -108,7 +108,7 @@ pub fn rules(
     } else {
         rules.push(faults::took_effect(requested, coverage));
         rules.push(faults::confirmed(history, coverage));
-        rules.extend(upgrades::succeeded(history, &coverage.faults));
+        rules.extend(upgrades::succeeded(&coverage.faults));
         if !history.setup.rounds {
             rules.push(faults::worked_under_faults(requested, coverage));
             rules.extend(

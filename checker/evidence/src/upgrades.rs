@@ -8,22 +8,19 @@ use history::timeline::FaultSpan;
 const REASON_CHARS_MAX: usize = 300;
 
 /// Every node started with its next version. `None` if no node was upgraded.
-pub fn succeeded(history: &history::History, faults: &[FaultSpan]) -> Option<Rule> {
+pub fn succeeded(faults: &[FaultSpan]) -> Option<Rule> {
     let begun = faults
         .iter()
         .filter(|span| span.fault.kind() == "upgrade" && span.installed_ns.is_some());
-    let failed = begun.clone().find(|span| span.trouble.is_some());
-    let failure = failed.map_or(Failure::Suspected, |span| {
-        crate::failed_restarts::failure(history, faults, span)
-    });
-    let trouble = failed.and_then(|span| span.trouble.as_deref());
+    let trouble = begun.clone().find_map(|span| span.trouble.as_deref());
     let value = match trouble {
         Some(reason) => visible(reason, REASON_CHARS_MAX),
         None if begun.clone().next().is_none() => return None,
         None => "every node started with its next version".to_owned(),
     };
+    // A version may refuse the data of another version on purpose.
     Some(Rule::of_system(
-        failure,
+        Failure::Suspected,
         "upgrades-succeeded",
         trouble.is_none(),
         value,

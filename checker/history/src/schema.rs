@@ -63,6 +63,9 @@ enum Line<'a> {
     /// that completed between `since` and this line have unknown outcomes.
     #[schemars(transform = note("harness", "extra-answer"))]
     ExtraAnswer(NoteLine<'a, ExtraAnswer>),
+    /// Any other note of the harness, such as `exit-record`. Readers may ignore the kinds that they do not know.
+    #[schemars(transform = other_note)]
+    Other(NoteLine<'a, serde_json::Value>),
 }
 
 /// Requires the fields that identify a kind of note.
@@ -71,6 +74,21 @@ fn note(process: &'static str, f: &'static str) -> impl FnMut(&mut Schema) {
         require(line, "process", process);
         require(line, "f", f);
     }
+}
+
+/// Excludes the kinds that have their own variant.
+fn other_note(line: &mut Schema) {
+    require(line, "process", "harness");
+    let known = [
+        "phase",
+        "stop",
+        FaultName::NOTE,
+        "search",
+        "client-end",
+        "extra-answer",
+    ];
+    let properties = line.get_mut("properties").expect("a line is an object");
+    properties["f"]["not"] = serde_json::json!({ "enum": known });
 }
 
 /// Requires the process of a note. A closure in the attribute would need a feature of `syn` that `schemars` does not

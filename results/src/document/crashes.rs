@@ -80,6 +80,7 @@ impl CrashRow {
         let mut rows = Vec::from_iter(crashes.iter().take(CRASHES_MAX).map(CrashRow::new));
         for (at_ns, exit) in faults
             .iter()
+            .filter(|span| span.fault.kind() != "upgrade")
             .filter_map(|span| evidence::failed_restart(history, span))
         {
             let is_new = rows.len() < CRASHES_MAX && rows.iter().all(|row| row.node != exit.node);

@@ -155,3 +155,12 @@ fn maelstrom_bugs() -> Vec<String> {
     }
     names
 }
+
+#[test]
+fn no_recorded_failure_to_recover_passes_as_a_weak_test() {
+    let place = Place::new();
+    for finding in findings().iter().filter(|it| it.verdict == "unknown") {
+        let text = place.expect(2, &format!("check {}", finding.history().display()));
+        assert!(text.contains(" STALL ") || text.contains(" CRASH "), "{text}");
+    }
+}
