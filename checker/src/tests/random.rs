@@ -74,7 +74,7 @@ macro_rules! compare {
 
             #[test]
             #[ignore = "needs a long run"]
-            fn counterexamples_of_longer_histories_are_minimal_if_marked_so() {
+            fn soak_counterexamples_of_longer_histories_are_minimal_if_marked_so() {
                 counterexamples::of_longer_histories(stringify!($name), &$spec);
             }
         }
@@ -128,7 +128,7 @@ fn history(events: &[Event]) -> History {
 
 #[test]
 #[ignore = "needs a long run"]
-fn all_comparisons_hold_for_a_thousand_histories() {
+fn soak_all_comparisons_hold_for_a_thousand_histories() {
     // Use a new process, because all tests share this process's environment.
     let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
     tests

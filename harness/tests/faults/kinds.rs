@@ -148,7 +148,7 @@ fn clock_faults_take_effect_and_heal() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, Chromium"]
-fn all_faults_together_give_a_valid_run_and_a_working_report() {
+fn soak_all_faults_together_give_a_valid_run_and_a_working_report() {
     require(&[NAMESPACES, FUSE, CHROMIUM]);
     let place = Place::new();
     // Among so many faults, a short pause may get no operation while a quorum is up, which strict evidence requires.

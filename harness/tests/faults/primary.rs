@@ -27,7 +27,7 @@ pub fn only(node: &str) -> String {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
+fn soak_faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n3"));
@@ -201,7 +201,7 @@ fn several_claimed_primaries_are_hit_in_turn() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn without_a_primary_faults_are_skipped_and_the_run_is_not_valid() {
+fn soak_without_a_primary_faults_are_skipped_and_the_run_is_not_valid() {
     require(&[NAMESPACES]);
     let place = Place::new();
     // Negative responses are tested in cluster/descriptor/tests/descriptor/primary.rs.

@@ -283,7 +283,7 @@ fn read_back(cluster: &Cluster, node: usize, observed: &Observed, decrees: impl 
 
 #[test]
 #[ignore = "needs a long run"]
-fn hundreds_of_kills_under_load_lose_no_acknowledged_decision() {
+fn soak_hundreds_of_kills_under_load_lose_no_acknowledged_decision() {
     let count = kills();
     let cluster = Cluster::of(3, &CHECKPOINTS_ALL_THE_TIME);
     let report = kill_under_load(

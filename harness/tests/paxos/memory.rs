@@ -77,7 +77,7 @@ fn growth(checkpoint_bytes: u64) -> (u64, f64) {
 
 #[test]
 #[ignore = "needs a long run"]
-fn memory_does_not_grow_with_the_number_of_decrees_and_without_checkpoints_it_would() {
+fn soak_memory_does_not_grow_with_the_number_of_decrees_and_without_checkpoints_it_would() {
     let (with, in_memory) = growth(1 << 20);
     assert!(with < 20_000, "{with} KiB");
     assert!(in_memory < 20_000.0, "{in_memory}");
@@ -88,7 +88,7 @@ fn memory_does_not_grow_with_the_number_of_decrees_and_without_checkpoints_it_wo
 
 #[test]
 #[ignore = "needs a long run"]
-fn every_decree_of_a_long_run_is_readable_after_a_restart() {
+fn soak_every_decree_of_a_long_run_is_readable_after_a_restart() {
     // With `--nocapture`, this is also the measurement of memory.
     let all: u64 = std::env::var("PAXOS_DECREES").map_or(10_000, |count| count.parse().unwrap());
     let cluster = Cluster::of(1, &[]);

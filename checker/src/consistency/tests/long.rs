@@ -40,7 +40,7 @@ fn regular_by_definition(register: &Register<'_>, calls: &[CallOf<Register<'_>>]
 
 #[test]
 #[ignore = "needs a long run"]
-fn parts_agree_with_the_whole() {
+fn soak_parts_agree_with_the_whole() {
     let mut rng = ChaCha8Rng::seed_from_u64(17);
     let budget = Budget::new(&Limits::default());
     let (mut equal, mut from_parts) = (0, 0);

@@ -127,7 +127,7 @@ fn an_age_of_zero_keeps_real_time() {
 
 #[test]
 #[ignore = "needs a long run"]
-fn a_model_that_a_part_violates_is_violated_by_the_whole() {
+fn soak_a_model_that_a_part_violates_is_violated_by_the_whole() {
     let mut rng = ChaCha8Rng::seed_from_u64(11);
     let budget = Budget::new(&Limits::default());
     let (mut violated, mut only_by_whole) = (0, 0);

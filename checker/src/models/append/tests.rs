@@ -126,7 +126,7 @@ fn elements_keep_the_order_of_their_appends() {
 
 #[test]
 #[ignore = "needs a long run"]
-fn thousands_of_unknown_outcomes_and_a_long_list_are_checked_quickly() {
+fn soak_thousands_of_unknown_outcomes_and_a_long_list_are_checked_quickly() {
     let mut text = String::new();
     let mut line = |process: u64, kind: &str, f: &str, value: &str| {
         text += &format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value}}}"#);

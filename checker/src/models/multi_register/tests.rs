@@ -112,7 +112,7 @@ fn overlapping(count: usize) -> String {
 
 #[test]
 #[ignore = "needs a long run"]
-fn many_overlapping_transactions_are_decided_by_their_dependencies() {
+fn soak_many_overlapping_transactions_are_decided_by_their_dependencies() {
     let lines = overlapping(40);
     let analysis = |lines: &str| {
         check(

@@ -285,7 +285,7 @@ fn concurrent_history(count: u64) -> history::History {
 
 #[test]
 #[ignore = "needs a long run"]
-fn the_memory_limit_holds_while_many_pending_calls_are_tried() {
+fn soak_the_memory_limit_holds_while_many_pending_calls_are_tried() {
     const MEMORY_BYTES: usize = 8 << 20;
     let limits = Limits {
         time: None,

@@ -151,7 +151,7 @@ fn no_node_outlives_a_bench_that_is_stopped_or_killed() {
 
 #[test]
 #[ignore = "needs etcd"]
-fn etcd_and_paxos_are_measured_in_turn() {
+fn soak_etcd_and_paxos_are_measured_in_turn() {
     require(&[ETCD]);
     let place = tempfile::tempdir().unwrap();
     let arguments = "--node-count 3 --clients 8 --time-limit 500ms --warm-up 200ms --rounds 1 --against etcd --format json";
@@ -193,7 +193,7 @@ fn a_quick_bench_has_short_histories() {
 
 #[test]
 #[ignore = "needs a long run"]
-fn the_checker_finds_the_known_verdict_of_every_case() {
+fn soak_the_checker_finds_the_known_verdict_of_every_case() {
     // A benchmark uses one processor, so the cases are split by their number of clients.
     std::thread::scope(|scope| {
         for clients in ["-5p-", "-20p-", "-50p-"] {

@@ -186,7 +186,7 @@ answers = [{ status = 200, outcome = "ok" }RULE]
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_checks_begin_when_the_first_election_is_over() {
+fn soak_the_checks_begin_when_the_first_election_is_over() {
     require(&[NAMESPACES, PYTHON]);
     let rules = [
         "",
@@ -208,7 +208,7 @@ fn the_checks_begin_when_the_first_election_is_over() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, Redis"]
-fn etcd_and_redis_pass_all_checks() {
+fn soak_etcd_and_redis_pass_all_checks() {
     require(&[NAMESPACES, ETCD, REDIS]);
     let place = Place::new();
     let text = assert_passes(&place, "etcd", &["--node-count", "3"]);
@@ -325,7 +325,7 @@ fn the_python_example_passes_all_checks() {
 
 #[test]
 #[ignore = "needs namespaces, Python, curl"]
-fn the_shell_example_passes_all_checks() {
+fn soak_the_shell_example_passes_all_checks() {
     require(&[NAMESPACES, PYTHON, CURL]);
     assert_example_passes("shell");
 }

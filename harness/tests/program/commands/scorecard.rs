@@ -25,7 +25,7 @@ fn err(output: &Output) -> String {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
+fn soak_a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
@@ -125,7 +125,7 @@ fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn each_bug_gets_its_scenario_and_the_correct_system_gets_all_in_turn() {
+fn soak_each_bug_gets_its_scenario_and_the_correct_system_gets_all_in_turn() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");

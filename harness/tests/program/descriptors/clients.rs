@@ -45,7 +45,7 @@ fn assert_example_is_valid(place: &Place, descriptor: &str) {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_python_example_works_and_kills_reveal_missing_persistence() {
+fn soak_the_python_example_works_and_kills_reveal_missing_persistence() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
@@ -111,7 +111,7 @@ fn example_works(language: &str, commands: &[&[&str]]) {
 
 #[test]
 #[ignore = "needs namespaces, Python, curl"]
-fn the_example_in_shell_works() {
+fn soak_the_example_in_shell_works() {
     require(&[NAMESPACES, PYTHON, CURL]);
     example_works("shell", &[]);
 }
@@ -153,7 +153,7 @@ fn the_example_in_java_compiles_and_works() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
+fn soak_a_client_in_rust_is_built_outside_the_workspace_and_works() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let example = format!("{ROOT}/harness/client/examples/rust-client");
@@ -272,7 +272,7 @@ for line in sys.stdin:
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_misbehaving_client_program_is_restarted_and_causes_no_violation() {
+fn soak_a_misbehaving_client_program_is_restarted_and_causes_no_violation() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");

@@ -244,7 +244,7 @@ fn placeholders_work_in_pointers_and_commands_and_a_proposal_may_only_begin() {
 /// `HARNESS_INTERFACE_SECONDS` sets the length of a run of the correct program, and adds two descriptors.
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn each_interface_of_paxos_reveals_a_bug() {
+fn soak_each_interface_of_paxos_reveals_a_bug() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let seconds = std::env::var("HARNESS_INTERFACE_SECONDS").ok();
     let cases = [

@@ -81,7 +81,7 @@ fn assert_verified_violation(node: &str, options: &str) -> Value {
 
 #[test]
 #[ignore = "needs Python"]
-fn a_majority_of_acceptors_is_linearizable_while_nodes_are_cut_off_killed_and_paused() {
+fn soak_a_majority_of_acceptors_is_linearizable_while_nodes_are_cut_off_killed_and_paused() {
     require(&[PYTHON]);
     let faults = "--nemesis partition,kill,pause --time-limit 6 --workload lin-kv";
     let results = assert_no_violation("lin_kv.py", &format!("{faults} --seed 1"));
@@ -135,7 +135,7 @@ const SOON: &str = "--recovery-time 3";
 
 #[test]
 #[ignore = "needs Python"]
-fn repeated_messages_survive_kills_and_partitions() {
+fn soak_repeated_messages_survive_kills_and_partitions() {
     require(&[PYTHON]);
     two_at_a_time(["broadcast", "g-set"], |workload| {
         let load = format!("--workload {workload} --time-limit 6 {SOON} --seed 8 --nemesis");
@@ -167,7 +167,7 @@ fn soak_messages_that_are_not_repeated_are_lost_in_a_partition() {
 
 #[test]
 #[ignore = "needs Python"]
-fn stored_additions_survive_kills_and_partitions() {
+fn soak_stored_additions_survive_kills_and_partitions() {
     require(&[PYTHON]);
     two_at_a_time(["g-counter", "pn-counter"], |workload| {
         let load = format!("--workload {workload} --nemesis kill,partition --time-limit 6 {SOON} --seed 9");

@@ -78,7 +78,7 @@ fn a_cluster_that_does_not_recover_is_reported() {
 
 #[test]
 #[ignore = "needs namespaces, Python, Mosquitto"]
-fn the_report_of_a_scenario_has_the_version_the_settings_and_the_purpose_of_each_fault() {
+fn soak_the_report_of_a_scenario_has_the_version_the_settings_and_the_purpose_of_each_fault() {
     require(&[NAMESPACES, PYTHON, MOSQUITTO]);
     let place = Place::new();
     place.expect(1, "test mosquitto --schedule mosquitto-twice");

@@ -86,7 +86,7 @@ fn soak_a_planted_bug_is_found_on_other_machines() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft"]
-fn an_attached_cluster_is_tested_repeatedly_without_a_restart() {
+fn soak_an_attached_cluster_is_tested_repeatedly_without_a_restart() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let services = Services::start(&lab);

@@ -127,7 +127,7 @@ fn run_test(place: &Place, arguments: &[&str]) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, etcd"]
-fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
+fn soak_etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
     require(&[NAMESPACES, FUSE, ETCD]);
     let place = Place::new();
     let archive = place.directory.path().join("etcd.tar");
@@ -170,7 +170,7 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn a_node_changes_to_another_image_on_its_old_data() {
+fn soak_a_node_changes_to_another_image_on_its_old_data() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let [old, new] = ["old", "new"].map(|name| {
@@ -297,7 +297,7 @@ fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it()
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
+fn soak_a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let archive = place.directory.path().join("redis.tar");
@@ -379,7 +379,7 @@ fn an_entrypoint_that_always_changes_its_user_gets_a_hint() {
 
 #[test]
 #[ignore = "needs namespaces, MariaDB"]
-fn mariadb_in_an_image_forms_a_cluster() {
+fn soak_mariadb_in_an_image_forms_a_cluster() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let archive = place.directory.path().join("mariadb.tar");

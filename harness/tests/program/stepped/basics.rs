@@ -108,7 +108,7 @@ fn a_default_run_finds_a_bug_tells_its_story_and_leaves_a_regression_test() {
 
 #[test]
 #[ignore = "needs namespaces, Go, Node, Python"]
-fn programs_in_other_languages_are_stepped() {
+fn soak_programs_in_other_languages_are_stepped() {
     test_support::require(&[NAMESPACES, GO, NODE, PYTHON]);
     let cases = [
         ("go/paxos.toml", "vote-not-stored"),
@@ -128,7 +128,7 @@ fn programs_in_other_languages_are_stepped() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, Java"]
-fn the_power_fails_between_a_response_and_its_sync() {
+fn soak_the_power_fails_between_a_response_and_its_sync() {
     test_support::require(&[NAMESPACES, FUSE, JAVA]);
     let place = Place::new();
     // Its acceptors sync a file before their response, and a directory after it.
@@ -165,7 +165,7 @@ fn the_built_in_paxos_is_stepped_or_the_error_names_what_the_machine_lacks() {
 
 #[test]
 #[ignore = "needs Python"]
-fn maelstrom_nodes_are_stepped() {
+fn soak_maelstrom_nodes_are_stepped() {
     test_support::require(&[PYTHON]);
     let place = Place::new();
     let test = format!(
@@ -222,7 +222,7 @@ fn a_list_of_faults_gets_only_these_faults() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn shrink_converts_a_timed_round_to_steps() {
+fn soak_shrink_converts_a_timed_round_to_steps() {
     test_support::require(&[NAMESPACES]);
     let place = Place::new();
     let test = subject(&place, "c/paxos.toml");
@@ -244,7 +244,7 @@ fn shrink_converts_a_timed_round_to_steps() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_program_that_is_never_idle_is_paused_between_its_steps() {
+fn soak_a_program_that_is_never_idle_is_paused_between_its_steps() {
     test_support::require(&[NAMESPACES]);
     let place = Place::new();
     let test = subject(&place, "c/paxos.toml");
@@ -307,7 +307,7 @@ fn mistakes_in_the_options_and_in_a_step_file_are_named() {
 
 #[test]
 #[ignore = "needs namespaces, Node"]
-fn a_renewal_that_the_acceptor_does_not_honour_is_found() {
+fn soak_a_renewal_that_the_acceptor_does_not_honour_is_found() {
     test_support::require(&[NAMESPACES, NODE]);
     let place = Place::new();
     let test = subject(&place, "lease/paxos.toml");

@@ -87,7 +87,7 @@ fn a_finding_that_does_not_recur_alone_is_unknown() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_program_that_needs_two_processors_stays_valid() {
+fn soak_a_program_that_needs_two_processors_stays_valid() {
     let place = Place::new();
     let text = search(&place, 0, "[ $(env -i nproc) -gt 1 ]");
     assert!(
@@ -98,7 +98,7 @@ fn a_program_that_needs_two_processors_stays_valid() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_finding_of_clusters_that_have_met_leaves_the_run_valid() {
+fn soak_a_finding_of_clusters_that_have_met_leaves_the_run_valid() {
     require(&[PYTHON]);
     let place = Place::new();
     let _service = UnixDatagram::bind(place.directory.path().join("service")).unwrap();

@@ -19,7 +19,7 @@ fn raft(place: &Place, program: String, changes: &[(&str, &str)], keys: &[(&str,
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn timed_faults_follow_slow_timeouts_unless_the_user_has_set_them() {
+fn soak_timed_faults_follow_slow_timeouts_unless_the_user_has_set_them() {
     let place = Place::new();
     let test = raft(&place, fixed_program(), &[("(0.3, 0.6)", "(1.5, 2)")], &[]);
     let options = "--nemesis partition --nemesis-interval 1s --steps on --time-limit 8 --rate 40 --evidence off --seed 1";
@@ -71,7 +71,7 @@ const BLOCKING: [(&str, &str); 2] = [
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_node_that_blocks_on_one_peer_is_steered() {
+fn soak_a_node_that_blocks_on_one_peer_is_steered() {
     let place = Place::new();
     let test = raft(&place, example("raft.py"), &[(MAIN, CALLS_IN_TURN)], &BLOCKING);
     place.expect(1, &format!("{test} {SEARCH}"));
@@ -105,7 +105,7 @@ const AWAITS_ALL: [(&str, &str); 4] = [
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_node_that_awaits_the_responses_of_all_peers_is_steered() {
+fn soak_a_node_that_awaits_the_responses_of_all_peers_is_steered() {
     let place = Place::new();
     let program = changed(example("raft.py"), &[(MAIN, CALLS_IN_TURN)]);
     let test = raft(&place, program, &AWAITS_ALL, &BLOCKING);
@@ -144,7 +144,7 @@ fn the_doctor_names_the_key_for_a_slow_first_election() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_console_at_the_end_of_its_input_is_stepped_or_gets_advice() {
+fn soak_a_console_at_the_end_of_its_input_is_stepped_or_gets_advice() {
     let place = Place::new();
     let spins = format!(
         "{MAIN}    import _thread; _thread.start_new_thread(any, (iter(sys.stdin.readline, None),))\n"
@@ -164,7 +164,7 @@ fn a_console_at_the_end_of_its_input_is_stepped_or_gets_advice() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn reads_that_may_lag_do_not_hide_a_lost_write() {
+fn soak_reads_that_may_lag_do_not_hide_a_lost_write() {
     let place = Place::new();
     let request = "command: str) -> None:\n";
     let local = format!(
@@ -197,7 +197,7 @@ fn reads_that_may_lag_do_not_hide_a_lost_write() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_fail_rule_for_a_write_that_may_still_take_effect_is_named() {
+fn soak_a_fail_rule_for_a_write_that_may_still_take_effect_is_named() {
     let place = Place::new();
     let test = raft(
         &place,
@@ -228,7 +228,7 @@ fn one_state_file_for_all_nodes_is_named_but_a_common_log_is_not() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_search_that_has_reached_few_plans_is_unknown() {
+fn soak_a_search_that_has_reached_few_plans_is_unknown() {
     let place = Place::new();
     // Each round waits for this hook in true time.
     let hook = "[[node.hook]]\non = 'setup'\ncommand = ['sleep', '8']\n[workload.register]\n";

@@ -21,14 +21,14 @@ fn assert_valid_unless_reads_are_local(system: &str) {
 
 #[test]
 #[ignore = "needs namespaces, the openraft example"]
-fn the_service_on_openraft_is_valid_unless_it_reads_locally() {
+fn soak_the_service_on_openraft_is_valid_unless_it_reads_locally() {
     require(&[NAMESPACES, OPENRAFT]);
     assert_valid_unless_reads_are_local("openraft");
 }
 
 #[test]
 #[ignore = "needs namespaces, the OmniPaxos example"]
-fn doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
+fn soak_doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
     require(&[NAMESPACES, OMNIPAXOS]);
     let output = Place::new().run(&["doctor", "omnipaxos", "--workload", "register"]);
     assert!(out(&output).contains("✓ n3 is ready"), "{}", out(&output));
@@ -36,7 +36,7 @@ fn doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
 
 #[test]
 #[ignore = "needs namespaces, the OmniPaxos example"]
-fn the_service_on_omnipaxos_is_valid_unless_it_reads_locally() {
+fn soak_the_service_on_omnipaxos_is_valid_unless_it_reads_locally() {
     require(&[NAMESPACES, OMNIPAXOS]);
     assert_valid_unless_reads_are_local("omnipaxos");
 }
@@ -76,7 +76,7 @@ fn assert_replays(name: &str, cases: &[(&str, i32, &str)]) {
 
 #[test]
 #[ignore = "needs namespaces, Go, hashicorp/raft"]
-fn the_findings_in_hashicorp_raft_replay() {
+fn soak_the_findings_in_hashicorp_raft_replay() {
     require(&[NAMESPACES, GO, HASHICORP_RAFT]);
     let lost_write = "lost-write.json --node-count 5 --set append_entries=1 --set trailing_entries=3";
     assert_replays(
@@ -91,7 +91,7 @@ fn the_findings_in_hashicorp_raft_replay() {
 
 #[test]
 #[ignore = "needs namespaces, Go, etcd's raft"]
-fn a_transfer_in_the_raft_of_etcd_breaks_only_reads_under_a_lease() {
+fn soak_a_transfer_in_the_raft_of_etcd_breaks_only_reads_under_a_lease() {
     require(&[NAMESPACES, GO, ETCD_RAFT]);
     assert_replays(
         "etcd-raft",
@@ -104,7 +104,7 @@ fn a_transfer_in_the_raft_of_etcd_breaks_only_reads_under_a_lease() {
 
 #[test]
 #[ignore = "needs namespaces, Canonical's raft"]
-fn the_findings_in_canonical_raft_replay() {
+fn soak_the_findings_in_canonical_raft_replay() {
     require(&[NAMESPACES, CANONICAL_RAFT]);
     assert_replays(
         "canonical-raft",

@@ -103,7 +103,7 @@ fn a_default_run_of_a_store_finds_a_lost_write_and_tells_its_story() {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn figure_8_is_found_and_the_correct_subjects_are_valid() {
+fn soak_figure_8_is_found_and_the_correct_subjects_are_valid() {
     require(&[NAMESPACES, GO]);
     let place = Place::new();
     let (raft, paxos) = (subject(&place, "raft"), subject(&place, "multipaxos"));
@@ -118,7 +118,7 @@ fn figure_8_is_found_and_the_correct_subjects_are_valid() {
 
 #[test]
 #[ignore = "needs namespaces, Go, hashicorp/raft"]
-fn reads_from_the_memory_of_a_leader_of_hashicorp_raft_are_found() {
+fn soak_reads_from_the_memory_of_a_leader_of_hashicorp_raft_are_found() {
     require(&[NAMESPACES, GO, HASHICORP_RAFT]);
     let place = Place::new();
     let test = subject(&place, "hashicorp");
@@ -218,7 +218,7 @@ fn a_step_file_has_several_keys_and_compare_and_set() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn an_own_workload_is_stepped_with_the_read_of_its_model() {
+fn soak_an_own_workload_is_stepped_with_the_read_of_its_model() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     place.write("model.py", &example("cas_model.py"));
@@ -244,7 +244,7 @@ fn an_own_workload_is_stepped_with_the_read_of_its_model() {
 
 #[test]
 #[ignore = "needs Python"]
-fn maelstrom_nodes_of_lin_kv_are_stepped() {
+fn soak_maelstrom_nodes_of_lin_kv_are_stepped() {
     require(&[PYTHON]);
     let place = Place::new();
     let test = "test -w lin-kv --node-count 3 --nemesis partition --seed 1 --bin";
@@ -261,7 +261,7 @@ fn maelstrom_nodes_of_lin_kv_are_stepped() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn timed_faults_get_the_time_back_if_the_leader_cannot_change_and_no_probe_is_a_step() {
+fn soak_timed_faults_get_the_time_back_if_the_leader_cannot_change_and_no_probe_is_a_step() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // Only the first node campaigns, and every node logs the probe for the primary.

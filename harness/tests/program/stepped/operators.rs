@@ -26,7 +26,7 @@ fn step_file(place: &Place, steps: &[Value]) -> String {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_program_passes() {
+fn soak_bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_program_passes() {
     let place = Place::new();
     let test = operated(&place);
     for (bug, parts) in [
@@ -55,7 +55,7 @@ fn bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_program_p
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn a_removed_leader_that_stays_in_office_is_a_stall() {
+fn soak_a_removed_leader_that_stays_in_office_is_a_stall() {
     let place = Place::new();
     let check = json!({"do": "serve", "nodes": ["n1", "n2", "n3"], "limit_ms": 3000});
     let mut steps = vec![json!({"do": "wait", "node": "n1"}), check.clone()];
@@ -74,7 +74,7 @@ fn a_removed_leader_that_stays_in_office_is_a_stall() {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
+fn soak_a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
     require(&[NAMESPACES, GO]);
     let place = Place::new();
     let test = subject(&place, "raft") + " --set snapshot_every=100 --set max_entries=64";
@@ -85,7 +85,7 @@ fn a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn the_correct_program_is_valid_with_and_without_steps() {
+fn soak_the_correct_program_is_valid_with_and_without_steps() {
     let place = Place::new();
     let test = operated(&place) + " --workload cas-register --seed 1";
     place.expect(

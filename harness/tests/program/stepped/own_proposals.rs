@@ -16,7 +16,7 @@ const WORKLOAD: &str = "[workload.decree]\nown_values = true\nread.log = 'chose 
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_steps_include_proposals_that_nodes_make_at_their_start() {
+fn soak_the_steps_include_proposals_that_nodes_make_at_their_start() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let correct = changed(example("paxos.py"), &[(LISTENS, PROPOSES)]);

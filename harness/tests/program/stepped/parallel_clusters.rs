@@ -15,7 +15,7 @@ const ONE_CLUSTER: &str = "the stepped rounds use one cluster, because";
 
 #[test]
 #[ignore = "needs namespaces"]
-fn several_clusters_write_one_history_and_their_step_file_replays_on_one() {
+fn soak_several_clusters_write_one_history_and_their_step_file_replays_on_one() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let test = subject(&place, "multipaxos");

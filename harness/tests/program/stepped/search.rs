@@ -36,7 +36,7 @@ fn unwrapped(text: &str) -> String {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn bugs_are_found_behind_an_extra_phase_and_a_unanimous_quorum() {
+fn soak_bugs_are_found_behind_an_extra_phase_and_a_unanimous_quorum() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let cases = [
         ("chatty", ON_STDIN, 2),
@@ -62,7 +62,7 @@ fn bugs_are_found_behind_an_extra_phase_and_a_unanimous_quorum() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_restart_without_stored_data_is_named_with_the_command_without_kills() {
+fn soak_a_restart_without_stored_data_is_named_with_the_command_without_kills() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let system = descriptor(&place, "plain", ON_STDIN);
@@ -78,7 +78,7 @@ fn a_restart_without_stored_data_is_named_with_the_command_without_kills() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_search_that_holds_no_message_gives_up_its_time() {
+fn soak_a_search_that_holds_no_message_gives_up_its_time() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let system = descriptor(&place, "unix", ON_STDIN);

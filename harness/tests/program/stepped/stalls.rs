@@ -19,7 +19,7 @@ fn paxos(place: &Place, changes: &[(&str, &str)], keys: &str) -> String {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_stall_replays_until_it_is_fixed_or_declared() {
+fn soak_a_stall_replays_until_it_is_fixed_or_declared() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let is_stall = || place.results()["steps"]["progress_check"]["is_stall"] == true;
@@ -53,7 +53,7 @@ fn a_stall_keeps_its_step_file_if_a_wrong_answer_takes_the_headline() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
+fn soak_the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let text = place.expect(2, &format!("{} {SEARCH}", paxos(&place, &[EXITS], "")));
@@ -73,7 +73,7 @@ fn the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_stall_is_a_finding_for_junit_shrink_and_campaigns_unless_evidence_is_relaxed() {
+fn soak_a_stall_is_a_finding_for_junit_shrink_and_campaigns_unless_evidence_is_relaxed() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let (test, junit) = (
@@ -101,7 +101,7 @@ fn a_stall_is_a_finding_for_junit_shrink_and_campaigns_unless_evidence_is_relaxe
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
+fn soak_a_raft_that_ignores_one_node_or_cannot_restart_gets_a_story() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let parses = "message = json.loads(datagram)\n";
@@ -151,7 +151,7 @@ fn a_node_that_timed_faults_leave_down_is_named_with_or_without_a_stall() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_hook_that_sleeps_causes_neither_a_leap_of_the_clocks_nor_endless_elections() {
+fn soak_a_hook_that_sleeps_causes_neither_a_leap_of_the_clocks_nor_endless_elections() {
     require(&[NAMESPACES, PYTHON]);
     let hook = "\n[[node.hook]]\non = 'ready'\ncommand = ['sleep', '4']\n";
     // The nodes of the Paxos are silent during the hook, and the leader of the Raft sends heartbeats.

@@ -87,7 +87,7 @@ fn edit(place: &Place, file: &str, changes: &[(&str, &str)]) {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn nodes_with_a_start_order_hooks_files_and_companions_are_valid_either_way() {
+fn soak_nodes_with_a_start_order_hooks_files_and_companions_are_valid_either_way() {
     let place = Place::new();
     // A node exits unless its start is as the descriptor says. The arguments after the seventh are for this script.
     let script = r#"grep -q $NODE $DATA/name; [ "$COLOUR" = red ] && [ -t 0 ] || exit 3
@@ -118,7 +118,7 @@ fn nodes_with_a_start_order_hooks_files_and_companions_are_valid_either_way() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn nodes_without_disks_are_valid_either_way_if_only_another_node_is_killed() {
+fn soak_nodes_without_disks_are_valid_either_way_if_only_another_node_is_killed() {
     let place = Place::new();
     let test = system(&place, "[ $NODE = n1 ] || mkdir $DATA/started", "");
     assert_valid_with_and_without_steps(
@@ -133,7 +133,7 @@ fn nodes_without_disks_are_valid_either_way_if_only_another_node_is_killed() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn supervised_nodes_that_are_upgraded_are_valid_either_way() {
+fn soak_supervised_nodes_that_are_upgraded_are_valid_either_way() {
     let place = Place::new();
     // The first try of each start fails.
     let test = system(
@@ -186,7 +186,7 @@ fn client_programs_with_sessions_are_valid_either_way() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn an_own_model_sees_the_same_clients_in_steps_and_in_the_doctor() {
+fn soak_an_own_model_sees_the_same_clients_in_steps_and_in_the_doctor() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // A write stores its client.
@@ -212,7 +212,7 @@ fn an_own_model_sees_the_same_clients_in_steps_and_in_the_doctor() {
 
 #[test]
 #[ignore = "needs Python"]
-fn calls_that_the_steps_have_starved_do_not_count_against_availability() {
+fn soak_calls_that_the_steps_have_starved_do_not_count_against_availability() {
     require(&[PYTHON]);
     let program = format!("--bin {ROOT}/cluster/systems/maelstrom/lin_kv.py -w lin-kv --node-count 3");
     let options = "--nemesis partition --latency 5 --availability total --steps only --time-limit 3 --seed 1";

@@ -5,7 +5,7 @@ use test_support::{GO, NAMESPACES};
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_shrunk_story_has_no_needless_crash_and_one_mark() {
+fn soak_a_shrunk_story_has_no_needless_crash_and_one_mark() {
     test_support::require(&[NAMESPACES]);
     let place = Place::new();
     let steps = format!("{ROOT}/harness/tests/program/stepped/stories/needless-crash.json");

@@ -17,7 +17,7 @@ const LOAD: [&str; 8] = [
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_is_linearizable_under_partitions_and_kills() {
+fn soak_etcd_is_linearizable_under_partitions_and_kills() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     // Elections take longer than the default fault duration.
@@ -30,7 +30,7 @@ fn etcd_is_linearizable_under_partitions_and_kills() {
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_is_linearizable_under_membership_changes() {
+fn soak_etcd_is_linearizable_under_membership_changes() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let what =
@@ -112,7 +112,7 @@ const OBJECTS: [(&str, &[&str]); 10] = [
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_is_valid_for_all_its_workloads() {
+fn soak_etcd_is_valid_for_all_its_workloads() {
     require(&[NAMESPACES, ETCD]);
     two_at_a_time(OBJECTS, |(workload, functions)| {
         let place = Place::new();

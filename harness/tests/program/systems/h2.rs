@@ -11,7 +11,7 @@ const KILLS: &str = r#"{"every_ms": 4000, "faults": [
 
 #[test]
 #[ignore = "needs namespaces, H2, Java"]
-fn a_short_descriptor_tests_h2() {
+fn soak_a_short_descriptor_tests_h2() {
     require(&[NAMESPACES, H2, JAVA]);
     let place = Place::new();
     let descriptor = format!("{ROOT}/docs/examples/h2.toml");

@@ -37,7 +37,7 @@ fn soak_reads_of_mariadb_that_wait_for_the_cluster_are_not_stale() {
 
 #[test]
 #[ignore = "needs namespaces, MariaDB"]
-fn lost_updates_of_mariadb_are_found_unless_its_settings_prevent_them() {
+fn soak_lost_updates_of_mariadb_are_found_unless_its_settings_prevent_them() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let alone = "--node-count 1 --concurrency 12 --set wsrep_on=OFF";

@@ -15,7 +15,7 @@ fn run_test(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, Mosquitto, Python"]
-fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
+fn soak_bridges_of_mosquitto_deliver_every_message_with_either_qos() {
     require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     for workload in ["queue", "queue/qos1"] {
         // A bridge that connects late would exceed the default limit.
@@ -37,7 +37,7 @@ fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
 
 #[test]
 #[ignore = "needs namespaces, Mosquitto, Python"]
-fn a_mosquitto_that_is_killed_loses_the_messages_that_wait_for_its_bridge() {
+fn soak_a_mosquitto_that_is_killed_loses_the_messages_that_wait_for_its_bridge() {
     require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     let place = Place::new();
     // The built-in descriptor waits 20 seconds for missing messages.

@@ -21,7 +21,7 @@ fn is_2_9() -> bool {
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python"]
-fn nats_is_valid_except_for_compare_and_set_in_2_9() {
+fn soak_nats_is_valid_except_for_compare_and_set_in_2_9() {
     require(&[NAMESPACES, NATS, PYTHON]);
     for (workload, functions, nemesis, time_limit) in [
         ("register", &["read", "write"][..], "none", 3),

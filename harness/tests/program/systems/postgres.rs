@@ -42,7 +42,7 @@ fn soak_the_standby_of_postgres_is_behind() {
 
 #[test]
 #[ignore = "needs namespaces, PostgreSQL"]
-fn write_skew_is_found_in_postgres_unless_transactions_are_serializable() {
+fn soak_write_skew_is_found_in_postgres_unless_transactions_are_serializable() {
     require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
     let options = "test postgres --node-count 1 --concurrency 12 --rate 1000 --nemesis none --seed 31 --progress none \
@@ -72,7 +72,7 @@ fn an_unknown_setting_is_refused_with_the_known_settings() {
 
 #[test]
 #[ignore = "needs namespaces, PostgreSQL"]
-fn the_first_postgres_on_the_path_is_tested() {
+fn soak_the_first_postgres_on_the_path_is_tested() {
     require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
     for program in ["postgres", "initdb"] {

@@ -6,7 +6,7 @@ use test_support::{NAMESPACES, RABBITMQ, require};
 
 #[test]
 #[ignore = "needs namespaces, RabbitMQ"]
-fn quorum_queues_of_rabbitmq_deliver_all_confirmed_messages() {
+fn soak_quorum_queues_of_rabbitmq_deliver_all_confirmed_messages() {
     require(&[NAMESPACES, RABBITMQ]);
     let place = Place::new();
     // Each queue is a new Raft group, so use few queues.

@@ -32,7 +32,7 @@ fn redis_is_valid_without_faults() {
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn clock_faults_take_effect_on_redis() {
+fn soak_clock_faults_take_effect_on_redis() {
     require(&[NAMESPACES, REDIS]);
     let (_, results) = run_test(&Place::new(), "--nemesis clock --time-limit 3");
     let faults = results["faults"].as_array().unwrap();
@@ -42,7 +42,7 @@ fn clock_faults_take_effect_on_redis() {
 /// Debian's Redis links jemalloc, which would call libfaketime before it is initialised.
 #[test]
 #[ignore = "needs namespaces, faketime, strace, Redis"]
-fn clock_faults_fall_back_to_libfaketime_where_ptrace_is_unavailable() {
+fn soak_clock_faults_fall_back_to_libfaketime_where_ptrace_is_unavailable() {
     require(&[NAMESPACES, FAKETIME, STRACE, REDIS]);
     let place = Place::new();
     let arguments = "test redis --node-count 3 --rate 100 --seed 31 --nemesis clock --time-limit 3";

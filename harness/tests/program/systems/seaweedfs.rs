@@ -8,7 +8,7 @@ use test_support::{ETCD, NAMESPACES, PYTHON, SEAWEEDFS, require};
 /// one filer, because several disagree about their locks while they join.
 #[test]
 #[ignore = "needs namespaces, etcd, SeaweedFS, Python"]
-fn one_gateway_of_seaweedfs_creates_an_object_once() {
+fn soak_one_gateway_of_seaweedfs_creates_an_object_once() {
     require(&[NAMESPACES, ETCD, SEAWEEDFS, PYTHON]);
     let place = Place::new();
     let load = "--rate 100 --op-limit 60 --concurrency 3 --client-timeout 10s --seed 31";

@@ -12,7 +12,7 @@ fn run_test(more: &str) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, Tarantool"]
-fn tarantool_is_valid_without_faults() {
+fn soak_tarantool_is_valid_without_faults() {
     require(&[NAMESPACES, TARANTOOL]);
     for (workload, functions) in [("cas-register", &["read", "write"][..]), ("txn", &["txn"])] {
         // The master has a single client, because 2.6.0 fails concurrent commits when its disk is slow.

@@ -39,7 +39,7 @@ fn assert_rejected(place: &Place, arguments: &str, reason: &str) {
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_has_operations_watches_probes_and_membership_calls_with_certificates_and_tokens() {
+fn soak_etcd_has_operations_watches_probes_and_membership_calls_with_certificates_and_tokens() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let results = run_test(
@@ -87,7 +87,7 @@ fn redis_is_valid_with_tls_and_an_acl_user_and_wrong_certificates_end_the_start(
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn a_wrong_or_missing_password_is_named_even_if_the_readiness_probe_does_not_log_in() {
+fn soak_a_wrong_or_missing_password_is_named_even_if_the_readiness_probe_does_not_log_in() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let descriptor = r#"
@@ -122,7 +122,7 @@ write = { port = 6379, command = ["SET", "{key}", "{value}"], answers = [{ reply
 
 #[test]
 #[ignore = "needs namespaces, PostgreSQL"]
-fn postgres_has_statements_and_notifications_with_tls_and_scram() {
+fn soak_postgres_has_statements_and_notifications_with_tls_and_scram() {
     require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
     let results = run_test(
@@ -148,7 +148,7 @@ fn mariadb_is_valid_with_tls_and_a_password() {
 /// RSA, and the clients use the cache.
 #[test]
 #[ignore = "needs namespaces, MySQL"]
-fn the_default_account_of_mysql_works() {
+fn soak_the_default_account_of_mysql_works() {
     require(&[NAMESPACES, MYSQL]);
     let place = Place::new();
     let descriptor = r#"
@@ -182,7 +182,7 @@ answers = [{ rows = "*", outcome = "ok", value = { at = "/0/content", missing = 
 
 #[test]
 #[ignore = "needs namespaces, openssl, Redis"]
-fn a_server_that_verifies_clients_gets_a_certificate_of_version_1() {
+fn soak_a_server_that_verifies_clients_gets_a_certificate_of_version_1() {
     require(&[NAMESPACES, OPENSSL, REDIS]);
     let place = Place::new();
     // Before OpenSSL 3.2, a request without extensions becomes a certificate of X.509 version 1.

@@ -22,7 +22,7 @@ fn run_test(place: &Place, system: &str, more: &str) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn valkey_is_valid_without_faults() {
+fn soak_valkey_is_valid_without_faults() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload cas-register --nemesis none --time-limit 2";
@@ -43,7 +43,7 @@ fn soak_a_forced_failover_leaves_valkey_with_two_primaries() {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn a_valkey_cluster_is_valid_without_faults() {
+fn soak_a_valkey_cluster_is_valid_without_faults() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload append --nemesis none --time-limit 2 --concurrency 1n";
@@ -55,7 +55,7 @@ fn a_valkey_cluster_is_valid_without_faults() {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
+fn soak_a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--schedule valkey-unsynced-import-control --time-limit 1 --concurrency 1n";
     let place = Place::new();

@@ -14,7 +14,7 @@ fn run_test(arguments: &str) -> (Place, Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
+fn soak_no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
     require(&[NAMESPACES, ETCD]);
     let (place, _, results) = run_test(
         "test etcd --workload watch --nemesis partition,kill --node-count 3 --rate 300 --time-limit 8 --seed 31 \
@@ -171,7 +171,7 @@ fn events(place: &Place, f: &str) -> usize {
 /// arrived by then.
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python"]
-fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
+fn soak_a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let (place, _, results) = run_test(
         "test zookeeper --workload watch --nemesis none --node-count 3 --concurrency 2n --rate 300 --time-limit 4 \
@@ -183,7 +183,7 @@ fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
 
 #[test]
 #[ignore = "needs namespaces, PostgreSQL"]
-fn notifications_of_postgres_come_in_the_order_of_the_commits() {
+fn soak_notifications_of_postgres_come_in_the_order_of_the_commits() {
     require(&[NAMESPACES, POSTGRES]);
     // With shorter intervals, the primary may be down for most of the run.
     let (place, _, results) = run_test(
@@ -242,7 +242,7 @@ events = [
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn a_descriptor_can_subscribe_over_resp() {
+fn soak_a_descriptor_can_subscribe_over_resp() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let file = place.write("published.toml", PUBLISHED);

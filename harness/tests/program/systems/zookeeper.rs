@@ -13,7 +13,7 @@ fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
 
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python"]
-fn zookeeper_is_linearizable_with_sync_before_reads() {
+fn soak_zookeeper_is_linearizable_with_sync_before_reads() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     for (workload, functions, nemesis) in [
         ("cas-register", &["read", "write", "cas"][..], "partition"),

@@ -7,7 +7,7 @@ use test_support::{ETCD, FAKETIME, GO, NAMESPACES, STRACE, require};
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn a_lease_is_broken_only_by_faults_of_the_clock_that_it_trusts() {
+fn soak_a_lease_is_broken_only_by_faults_of_the_clock_that_it_trusts() {
     require(&[NAMESPACES, GO]);
     let place = Place::new();
     let descriptor = place.write("lease.toml", include_str!("../../../../docs/examples/lease.toml"));

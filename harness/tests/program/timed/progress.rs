@@ -19,7 +19,7 @@ answers = [{ match = '^(\d+)', outcome = "ok" }, { exit = 1, outcome = "fail" }]
 
 #[test]
 #[ignore = "needs a run that outlasts a failover"]
-fn a_system_that_needs_every_node_fails_the_rule_of_progress() {
+fn soak_a_system_that_needs_every_node_fails_the_rule_of_progress() {
     two_at_a_time([(2, "valid"), (3, "unknown")], |(quorum, verdict)| {
         let place = Place::new();
         let path = place.write("system.toml", SYSTEM);

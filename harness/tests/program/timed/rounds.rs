@@ -176,7 +176,7 @@ fn a_run_of_only_stepped_rounds_needs_one_decided_round() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_example_of_the_tutorial_is_correct_unless_a_bug_is_planted() {
+fn soak_the_example_of_the_tutorial_is_correct_unless_a_bug_is_planted() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let (place, path) = (Place::new(), format!("{ROOT}/docs/examples/paxos.toml"));
     let (_, results) = place.run_test(&["test", &path, "--op-limit", "150", "--seed", "1"]);

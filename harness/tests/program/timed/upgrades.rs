@@ -18,7 +18,7 @@ pub fn changes(results: &Value) -> BTreeMap<String, Vec<String>> {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn every_node_is_upgraded_and_rolled_back_during_other_faults() {
+fn soak_every_node_is_upgraded_and_rolled_back_during_other_faults() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let arguments = [
@@ -204,7 +204,7 @@ fn an_upgrade_runs_the_hooks_and_writes_the_files_of_its_version() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
+fn soak_each_way_to_upgrade_leaves_every_node_with_the_new_version() {
     require(&[NAMESPACES]);
     two_at_a_time(["retreat", "killed", "at-once"], |rollout| {
         let place = Place::new();

@@ -338,7 +338,7 @@ fn a_single_object_can_be_checked_by_its_name() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn many_reads_follow_an_update_of_another_client() {
+fn soak_many_reads_follow_an_update_of_another_client() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let output = place.run(&[

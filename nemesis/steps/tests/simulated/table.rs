@@ -85,7 +85,7 @@ fn expected_miss(style: &Style, bug: Bug) -> Option<&'static str> {
 
 #[test]
 #[ignore = "needs a minute"]
-fn each_bug_is_found_at_its_minimum_rate() {
+fn soak_each_bug_is_found_at_its_minimum_rate() {
     let seed: usize = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let (mut finds, mut rounds, mut rare) = (0, 0, Vec::new());
     for (number, bug) in BUGS.into_iter().enumerate() {

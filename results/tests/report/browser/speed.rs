@@ -68,7 +68,7 @@ fn print_frames(chrome: &mut Chrome) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_hundred_thousand_operations_are_less_than_three_megabytes() {
+fn soak_a_hundred_thousand_operations_are_less_than_three_megabytes() {
     let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",
@@ -135,7 +135,7 @@ fn assert_matches_are_drawn_in_place(chrome: &mut Chrome, history: &History) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_million_operations_fit_in_fifteen_megabytes_and_are_drawn_in_place() {
+fn soak_a_million_operations_fit_in_fifteen_megabytes_and_are_drawn_in_place() {
     let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",

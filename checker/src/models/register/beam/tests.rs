@@ -42,7 +42,7 @@ fn efforts() -> impl Iterator<Item = Effort> {
 
 #[test]
 #[ignore = "needs a long run"]
-fn every_result_is_right_and_exhaustive_attempts_always_decide() {
+fn soak_every_result_is_right_and_exhaustive_attempts_always_decide() {
     let history = History::default();
     let register = Register::new(&history, &Settings::default()).unwrap();
     let budget = Budget::new(&Limits::default());

@@ -121,7 +121,7 @@ fn soak_power_failures_find_a_missing_sync_on_other_machines() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, root, sshd, ip, nft"]
-fn crash_points_are_learned_and_hit_on_hosts() {
+fn soak_crash_points_are_learned_and_hit_on_hosts() {
     require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let results = run_test(&lab, "--nemesis kill:crash-point --time-limit 6 --rate 100");

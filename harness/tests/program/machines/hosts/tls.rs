@@ -70,7 +70,7 @@ fn check_attached(system: &str, port: u16, script: &str) {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft, etcd"]
-fn an_attached_etcd_is_tested_with_a_client_certificate_and_a_token() {
+fn soak_an_attached_etcd_is_tested_with_a_client_certificate_and_a_token() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES, ETCD]);
     let script = r#"
         export ETCDCTL_ENDPOINTS=https://10.99.0.1:2379 ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=node.pem ETCDCTL_KEY=node.key
@@ -84,7 +84,7 @@ fn an_attached_etcd_is_tested_with_a_client_certificate_and_a_token() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft, Redis"]
-fn an_attached_redis_is_tested_with_tls_and_an_acl_user() {
+fn soak_an_attached_redis_is_tested_with_tls_and_an_acl_user() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES, REDIS]);
     let script = r#"
         redis-server --port 0 --tls-port 6379 --tls-cert-file node.pem --tls-key-file node.key --tls-ca-cert-file ca.pem \
@@ -95,7 +95,7 @@ fn an_attached_redis_is_tested_with_tls_and_an_acl_user() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft, PostgreSQL"]
-fn an_attached_postgres_is_tested_with_hostssl() {
+fn soak_an_attached_postgres_is_tested_with_hostssl() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES, POSTGRES]);
     let script = r#"
         for programs in /usr/lib/postgresql/*/bin; do :; done

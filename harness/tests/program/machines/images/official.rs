@@ -27,7 +27,7 @@ fn volume(path: &str) -> Value {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, BusyBox, PostgreSQL"]
-fn postgresql_for_alpine_is_valid_under_disk_faults_and_kills() {
+fn soak_postgresql_for_alpine_is_valid_under_disk_faults_and_kills() {
     require(&[NAMESPACES, FUSE, BUSYBOX, POSTGRES]);
     let (server, shared) = (
         newest("/usr/lib/postgresql", ""),
@@ -53,7 +53,7 @@ fn postgresql_for_alpine_is_valid_under_disk_faults_and_kills() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, RabbitMQ"]
-fn rabbitmq_runs_from_opt() {
+fn soak_rabbitmq_runs_from_opt() {
     require(&[NAMESPACES, BUSYBOX, RABBITMQ]);
     let config = json!({
         "Env": ["PATH=/opt/rabbitmq/sbin:/opt/erlang/bin:/bin", "RUNNING_UNDER_SYSTEMD=true", "LANG=C.UTF-8"],
@@ -77,7 +77,7 @@ fn rabbitmq_runs_from_opt() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, Java, ZooKeeper, Python"]
-fn zookeeper_runs_from_the_distribution_of_apache() {
+fn soak_zookeeper_runs_from_the_distribution_of_apache() {
     require(&[NAMESPACES, BUSYBOX, JAVA, ZOOKEEPER, PYTHON]);
     let home = "/apache-zookeeper-3.8.0-bin";
     let config = json!({
@@ -110,7 +110,7 @@ fn zookeeper_runs_from_the_distribution_of_apache() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, Valkey, Python"]
-fn valkey_needs_no_python_in_the_image() {
+fn soak_valkey_needs_no_python_in_the_image() {
     require(&[NAMESPACES, BUSYBOX, VALKEY, PYTHON]);
     for system in [
         "valkey --set down-after-milliseconds=600000",
@@ -125,7 +125,7 @@ fn valkey_needs_no_python_in_the_image() {
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python"]
-fn nats_runs_without_a_shell_or_users() {
+fn soak_nats_runs_without_a_shell_or_users() {
     require(&[NAMESPACES, NATS, PYTHON]);
     let image = Layout::scratch(json!({ "Env": ["PATH=/usr/bin:/"] })).program("nats-server", "/");
     test_in(image, &format!("nats --node-count 3 {SHORT}"), &["read", "write"]);
@@ -133,7 +133,7 @@ fn nats_runs_without_a_shell_or_users() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, Mosquitto, Python"]
-fn mosquitto_runs_as_the_owner_of_its_volumes() {
+fn soak_mosquitto_runs_as_the_owner_of_its_volumes() {
     require(&[NAMESPACES, BUSYBOX, MOSQUITTO, PYTHON]);
     let config = json!({ "Volumes": { "/mosquitto/data": {}, "/mosquitto/log": {} } });
     let image = Layout::alpine("mosquitto", 1883, config).program("/usr/sbin/mosquitto", "/usr/sbin");
@@ -144,7 +144,7 @@ fn mosquitto_runs_as_the_owner_of_its_volumes() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, Tarantool"]
-fn tarantool_runs_with_the_client_of_this_machine() {
+fn soak_tarantool_runs_with_the_client_of_this_machine() {
     require(&[NAMESPACES, BUSYBOX, TARANTOOL]);
     let config = json!({ "Volumes": { "/var/lib/tarantool": {} }, "WorkingDir": "/opt/tarantool" });
     let image = Layout::alpine("tarantool", 100, config).program("tarantool", "/usr/local/bin");
@@ -157,7 +157,7 @@ fn tarantool_runs_with_the_client_of_this_machine() {
 
 #[test]
 #[ignore = "needs namespaces, BusyBox, SeaweedFS, Python"]
-fn seaweedfs_runs_without_etcd_only_with_another_store() {
+fn soak_seaweedfs_runs_without_etcd_only_with_another_store() {
     require(&[NAMESPACES, BUSYBOX, SEAWEEDFS, PYTHON]);
     let image = Layout::alpine("seaweed", 1000, volume("/data")).program("weed", "/usr/bin");
     let options = format!("seaweedfs --node-count 1 --workload decree/empty --set store=leveldb2 {SHORT}");

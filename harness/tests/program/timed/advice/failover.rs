@@ -8,7 +8,7 @@ const RULE: &str = r#"[workload.register.write]: { status = 307, outcome = "fail
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_successor_is_timed_and_a_rule_is_suggested_unless_it_is_false() {
+fn soak_the_successor_is_timed_and_a_rule_is_suggested_unless_it_is_false() {
     require(&[NAMESPACES, PYTHON]);
     // Only writes lack a rule, and the other checks send none to a follower.
     let changes = [

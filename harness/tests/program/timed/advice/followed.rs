@@ -185,7 +185,7 @@ fn follow(case: &Case) {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn following_the_advice_leads_to_a_verdict() {
+fn soak_following_the_advice_leads_to_a_verdict() {
     require(&[NAMESPACES, PYTHON]);
     let all = || QUICK.iter().chain(SLOW);
     let cases: Vec<&Case> = match std::env::var("ADVICE_CASES").as_deref() {
