@@ -183,7 +183,7 @@ fn a_closed_pipe_does_not_end_a_run() {
     let place = Place::new();
     let code = place.directory.path().join("code");
     let line = format!(
-        "({HARNESS} test --nemesis none --time-limit 1 --rate 100 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
+        "({HARNESS} test --nemesis none --op-limit 100 --rate 100 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
         place.store().display(),
         code.display()
     );

@@ -111,7 +111,7 @@ fn reports_of_a_violation_are_redacted() {
     // Every node decides alone. The word "decree" is redacted too.
     let descriptor = descriptor_with_secret(&place, r#"exec \"$@\""#);
     let run = |redact: &[&str]| {
-        let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
+        let load = ["--nemesis", "none", "--op-limit", "100", "--rate", LIGHT];
         let output = place.run(&[&["test", descriptor.as_str()][..], &load, redact].concat());
         assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));
         out(&output)

@@ -16,7 +16,7 @@ fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
 fn redis_is_valid_without_faults() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let (_, results) = run_test(&place, "--nemesis none --time-limit 3");
+    let (_, results) = run_test(&place, "--nemesis none --op-limit 300");
     assert_valid_history(&results, &[]);
     for f in ["read", "write"] {
         let ok = results["ops"]["by_f"][f]["ok"].as_u64().unwrap();

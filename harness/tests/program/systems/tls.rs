@@ -69,7 +69,7 @@ fn redis_is_valid_with_tls_and_an_acl_user_and_wrong_certificates_end_the_start(
     let place = Place::new();
     let results = run_test(
         &place,
-        &format!("redis {SECURED} --node-count 2 --nemesis none --time-limit 2"),
+        &format!("redis {SECURED} --node-count 2 --nemesis none --op-limit 200"),
     );
     assert_valid_history(&results, &["read", "write"]);
     place.write("other.pem", &Authority::generate().unwrap().certificate);
@@ -137,7 +137,7 @@ fn soak_postgres_has_statements_and_notifications_with_tls_and_scram() {
 #[ignore = "needs namespaces, MariaDB"]
 fn mariadb_is_valid_with_tls_and_a_password() {
     require(&[NAMESPACES, MARIADB]);
-    let options = "--set wsrep_on=OFF --node-count 1 --nemesis none --time-limit 1";
+    let options = "--set wsrep_on=OFF --node-count 1 --nemesis none --op-limit 100";
     assert_valid_history(
         &run_test(&Place::new(), &format!("mariadb {SECURED} {options}")),
         &["read", "write"],

@@ -21,7 +21,7 @@ pub fn in_80_columns(place: &Place, code: i32, arguments: &str) -> String {
 #[test]
 fn the_output_of_every_verdict_fits_80_columns() {
     let place = Place::new();
-    let test = format!("test --nemesis none --node-count 3 --time-limit 1 --rate {LIGHT} --evidence off");
+    let test = format!("test --nemesis none --node-count 3 --op-limit 100 --rate {LIGHT} --evidence off");
     let valid = in_80_columns(&place, 0, &format!("{test} --concurrency 1"));
     let version = place.results()["system"]["version"].as_str().unwrap().to_owned();
     assert!(valid.contains(&format!(" system   paxos ({version})")), "{valid}");

@@ -81,8 +81,8 @@ fn a_planted_bug_is_found_and_its_counterexample_can_be_checked_alone() {
         "test",
         "--nemesis",
         "none",
-        "--time-limit",
-        "2",
+        "--op-limit",
+        "200",
         "--rate",
         LIGHT,
         "--bug",
@@ -120,8 +120,8 @@ fn the_verdict_mentions_missing_faults() {
         "test",
         "--nemesis",
         "none",
-        "--time-limit",
-        "1",
+        "--op-limit",
+        "100",
         "--node-count",
         "3",
         "--rate",
@@ -250,7 +250,7 @@ fn hostile_output_of_a_node_is_escaped() {
     );
     // Every node decides alone. This is a violation, so the report shows the logs.
     let descriptor = place.write("hostile.toml", &hostile);
-    let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
+    let load = ["--nemesis", "none", "--op-limit", "100", "--rate", LIGHT];
     let output = place.run(&[&["test", descriptor.as_str()][..], &load].concat());
     assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));
     assert!(!out(&output).contains('\u{1b}'));

@@ -9,7 +9,7 @@ use std::process::Stdio;
 use test_support::{ETCD, IPROUTE2, NFTABLES, POSTGRES, REDIS, ROOT_USER, SSHD, require};
 
 const TEST: &str =
-    "--hosts hosts.toml --yes --nemesis none --rate 100 --concurrency 2 --time-limit 1 --evidence off";
+    "--hosts hosts.toml --yes --nemesis none --rate 100 --concurrency 2 --op-limit 100 --evidence off";
 const LOGIN: &str = "--set login.user=app --set login.password={env.DB_PASSWORD}";
 const CERTIFICATES: &str = "--set tls.ca=ca.pem --set tls.server_name={node}.test --set tls.cert=client.pem \
                             --set tls.key=client.key";
