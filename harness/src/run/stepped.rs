@@ -150,6 +150,15 @@ impl SteppedRounds<'_> {
             story = Some(self.explain(&mut stepper, &mut workers, found, played.search.as_ref()));
         }
         // 4. Record the results.
+        if stepper.rebuilds {
+            let remedy = "if that is a build, move it to the descriptor's key `build`";
+            let gap = Coverage::untested(
+                "further rounds",
+                "each start is slow, and writes its files again",
+                remedy,
+            );
+            self.spec.recorder.note_extension(Coverage::NOTE, &[gap]);
+        }
         *clients = stepper.into_clients()?;
         let own = self.cluster.view().and_then(|view| view.meeting_point());
         Ok(SteppedResult {

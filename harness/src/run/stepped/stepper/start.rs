@@ -87,6 +87,7 @@ impl ClusterStepper<'_> {
     /// A slow start that writes a sizeable file may be a build. This guess affects only advice and the time of the search.
     fn notice_build(&mut self) {
         if self.rounds == 0
+            && !self.rebuilds
             && self.start_time > BUILD_TIME_MIN
             && self.plan.system.build.is_none()
             && let Some((file, BUILD_BYTES_MIN..)) =
