@@ -239,7 +239,8 @@ fn no_process_outlives_a_lab() {
             .unwrap()
             .success()
     );
-    assert!(!pids(&mark).is_empty());
+    // A process has no command line during an exec.
+    wait_until("the process runs", || !pids(&mark).is_empty());
     drop(lab);
     wait_until("the process is gone", || pids(&mark).is_empty());
 }
