@@ -1,11 +1,13 @@
-//! System calls without a safe wrapper. This module and [`trace`] contain all `unsafe` code of the crate.
+//! System calls without a safe wrapper. This module and its submodules contain all `unsafe` code of the crate.
 //!
 //! Each function wraps one call, documents its contract and contains no policy. Callers are
 //! [`crate::sandbox`] (clone, signal dispositions), [`crate::process::reaper`] (clone, file descriptors),
 //! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between fork and
 //! exec).
 
+pub mod arch;
 pub mod trace;
+mod tracing;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
@@ -413,9 +415,16 @@ pub fn close_all() {
     close_range(0, 0);
 }
 
-/// Kernels before 5.11 reject the call. Even then, only descriptors that the harness inherited leak into a
+/// Kernels before 5.11 reject the flag. Even then, only descriptors that the harness inherited leak into a
 /// child, because the harness opens all others with close-on-exec.
 fn close_range(first: libc::c_uint, flags: libc::c_uint) {
     // SAFETY: the call takes three integers.
-    unsafe { libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, flags) };
+    let result = unsafe { libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, flags) };
+    // Before Linux 5.9, a clone would otherwise keep the sockets of the proxies open.
+    if result != 0 && flags == 0 {
+        for descriptor in first as RawFd..1 << 14 {
+            // SAFETY: as above. The callers have given up all these descriptors.
+            unsafe { libc::close(descriptor) };
+        }
+    }
 }

@@ -7,12 +7,14 @@
 //! gives an exit status to the real parent once the tracer has seen it. The tracer is not a process of the node,
 //! so pauses and kills do not reach it. It exits with the harness, and the kernel then kills its tracees.
 //!
-//! Read next: `handler` for a stop, `calls` for the system calls that cause one, `page` for the state that the harness
-//! shares, `redirect` and `code.s` for the changes to a program, `translate` for timed waits, `emulation` for a clock
+//! Read next: `handler` for a stop, `syscalls` and `calls` for the system calls that cause one, `page` for the state that the harness
+//! shares, `redirect` and `kernel::arch` for the changes to a program, `translate` for timed waits, `emulation` for a clock
 //! that stands still, `file_calls` and `caller` for the calls that name a file.
 
 pub mod caller;
 pub mod calls;
+mod clock_calls;
+mod descriptors;
 pub mod emulation;
 pub mod file_calls;
 mod filters;
@@ -22,8 +24,10 @@ pub mod page;
 mod processes;
 mod random;
 mod redirect;
+pub mod seccomp;
 mod signals;
 pub mod sources;
+pub mod syscalls;
 mod table;
 pub mod timeouts;
 mod translate;
@@ -33,6 +37,7 @@ pub use redirect::Redirection;
 use crate::kernel::trace::{self, Tracee, Tracing};
 use crate::{kernel, procfs};
 use calls::Call;
+use clock_calls::ClockCalls;
 use emulation::Emulation;
 use handler::StopHandler;
 use nix::errno::Errno;
@@ -122,7 +127,7 @@ impl Tracer {
     ) -> io::Result<Tracer> {
         let tracing = Tracing {
             socket: socket.clone(),
-            filter: calls::filter(calls).into(),
+            filter: seccomp::filter(calls).into(),
             traps_counter: emulation.is_some(),
             has_one_processor: false,
             pid_per_mille: None,
@@ -130,13 +135,21 @@ impl Tracer {
             mounts: None,
         };
         let (title, arguments) = (format!("harness: {title}"), procfs::own_arguments());
+        let mut handler = StopHandler::new();
         let (lifeline, tracer_end) = trace::request_channel()?;
         let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
             if let Some(arguments) = arguments {
                 kernel::set_title(arguments, title.as_bytes());
             }
             let lifeline = UnixStream::from(kernel::close_all_but(tracer_end.into()));
-            if let Err(error) = run(&lifeline, socket, redirection, calls, emulation.as_mut()) {
+            if let Err(error) = run(
+                &lifeline,
+                &mut handler,
+                socket,
+                redirection,
+                calls,
+                emulation.as_mut(),
+            ) {
                 let _ = (&lifeline).write_all(&[error.raw_os_error().unwrap_or(libc::EIO) as u8]);
             }
             kernel::exit_now(0)
@@ -198,13 +211,16 @@ impl Drop for Tracer {
 }
 
 /// The main function of the tracer. It writes a zero byte to the lifeline when it is ready.
-fn run(
+fn run<'a>(
     mut lifeline: &UnixStream,
+    handler: &mut StopHandler<'a>,
     socket: &SocketAddr,
-    redirection: Option<&Redirection>,
-    calls: &[Call],
-    mut emulation: Option<&mut Emulation>,
+    redirection: Option<&'a Redirection>,
+    calls: &'a [Call],
+    mut emulation: Option<&'a mut Emulation>,
 ) -> io::Result<()> {
+    // The clone has inherited the flag from the harness.
+    trace::take_refusal();
     SigSet::all().thread_block()?;
     kernel::reset_signal(Signal::SIGCHLD)?;
     prctl::set_name(c"harness-clock")?;
@@ -213,8 +229,6 @@ fn run(
     let signals = SignalFd::with_flags(&Signal::SIGCHLD.into(), SfdFlags::SFD_NONBLOCK)?;
     let listener = UnixListener::bind_addr(socket)?;
     lifeline.write_all(&[0])?;
-    // A tracer with a clock gets its page before the first program starts.
-    let (mut clock, mut reports): (Option<StopHandler<'_>>, _) = (None, None);
     let (mut timeout, mut published) = (PollTimeout::NONE, None);
     loop {
         let sources = [lifeline.as_fd(), listener.as_fd(), signals.as_fd()];
@@ -231,16 +245,16 @@ fn run(
             };
             request = Expiry::ALL.into_iter().find(|it| *it as u8 == byte);
             if byte == USE_REPORTS {
-                reports = file.map(UnixStream::from);
+                handler.reports = file.map(UnixStream::from);
             } else if let (Some(page), Some(redirection)) = (file, redirection) {
                 let page = PageReader(page.into());
-                if let Some(clock) = &mut clock {
+                if let Some(clock) = &mut handler.clock {
                     clock.page = page;
                     if let Some(emulation) = &mut clock.emulation {
                         emulation.note_start(&clock.page);
                     }
                 } else {
-                    clock = Some(StopHandler {
+                    handler.clock = Some(ClockCalls {
                         page,
                         redirection,
                         calls,
@@ -259,20 +273,12 @@ fn run(
         timeout = PollTimeout::NONE;
         for (count, (tracee, status)) in (1..=STOPS_MAX).zip(std::iter::from_fn(Tracee::next_event)) {
             // Fails if the thread was killed meanwhile.
-            let _ = match &mut clock {
-                Some(clock) => clock.handle(tracee, status, reports.as_ref()),
-                None => handler::observe(tracee, status, reports.as_ref()),
-            };
+            let _ = handler.handle(tracee, status);
             if count == STOPS_MAX {
                 timeout = PollTimeout::ZERO;
             }
         }
-        if let Some(StopHandler {
-            emulation: Some(emulation),
-            page,
-            ..
-        }) = &mut clock
-        {
+        handler.emulate(|emulation, page| {
             if let Some(expiry) = request {
                 emulation.expire(expiry, page);
             }
@@ -280,7 +286,8 @@ fn run(
             if published.replace(deadlines) != Some(deadlines) || has_request {
                 page.publish(deadlines);
             }
-        }
+        });
+        handler.report_refusal();
         if has_request {
             lifeline.write_all(&[0])?;
         }

@@ -74,6 +74,7 @@ struct State {
     /// The most memory that a layer has taken.
     memory_bytes: u64,
     meeting_point: Option<PathBuf>,
+    unsupported_call: Option<String>,
     is_enforced: bool,
 }
 
@@ -119,6 +120,7 @@ impl View {
             memory_bytes: 0,
 
             meeting_point: None,
+            unsupported_call: None,
             is_enforced: true,
         };
         state.mount(run, &emptied);
@@ -227,7 +229,8 @@ impl View {
         Err(match covered {
             Ok(()) => ViewError::Incomplete(path.clone()),
             Err(reason) => ViewError::Impossible(format!(
-                "a program changes {}, which is outside {{data}} and can have no private view ({reason})",
+                "a program changes {}, which is outside {{data}} and can have no private view ({reason}); move the file to \
+                 {{data}} or $TMPDIR, or create it with the key `build`",
                 shown(path)
             )),
         })
@@ -265,6 +268,15 @@ impl View {
     /// The first socket or pipe that the programs of another cluster would use too.
     pub fn meeting_point(&self) -> Option<PathBuf> {
         lock(&self.state).meeting_point.clone()
+    }
+
+    pub(crate) fn note_unsupported_call(&self, name: String) {
+        lock(&self.state).unsupported_call = Some(name);
+    }
+
+    /// The last system call since the previous query that has failed only because the tracer does not support it.
+    pub fn take_unsupported_call(&self) -> Option<String> {
+        lock(&self.state).unsupported_call.take()
     }
 
     /// Whether a write may have failed only in the view.

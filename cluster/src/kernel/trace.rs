@@ -1,126 +1,38 @@
-//! The system calls of a tracer (ptrace(2), seccomp(2)), and the machine code that it writes into programs.
+//! The system calls of a tracer (ptrace(2), seccomp(2)). No function allocates, so all of them work in a clone.
 //!
-//! This file compiles everywhere, but the registers and the code are for x86-64: on other architectures
-//! [`clock_code`] returns `None`, and nothing is traced. No function allocates, so all of them work in a
-//! clone. The caller is `tracer`.
+//! The caller is `tracer`. [`super::arch`] has all that depends on the processor.
 
+pub use super::arch::Registers;
+pub use super::tracing::Tracing;
+
+use super::arch;
 use nix::errno::Errno;
 use nix::libc::{self, c_long};
-use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
-use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
-use nix::sys::uio::{RemoteIoVec, process_vm_writev};
+use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
-use std::io::{self, IoSlice, Read};
+use std::ffi::CStr;
+use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
-use std::os::unix::net::{SocketAddr, UnixStream};
-use std::os::unix::process::CommandExt;
-use std::process::Command;
-use std::sync::Arc;
+use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-#[cfg(target_arch = "x86_64")]
-std::arch::global_asm!(include_str!("../tracer/code.s"));
+/// Whether the kernel has refused this process access to a tracee.
+static HAS_REFUSAL: AtomicBool = AtomicBool::new(false);
 
-/// The machine code in `tracer/code.s`.
-#[cfg(target_arch = "x86_64")]
-pub fn clock_code() -> Option<&'static [u8]> {
-    // SAFETY: the assembly defines this symbol as read-only data, and pads it to this size.
-    unsafe extern "C" {
-        safe static harness_clock_code: [u8; 512];
-    }
-    Some(&harness_clock_code)
+/// Whether the kernel has refused access to a tracee since the last call. Callers treat most errors as a bad pointer of
+/// the program, or as the death of a thread, so the tracer asks this after each stop.
+pub fn take_refusal() -> bool {
+    HAS_REFUSAL.swap(false, Ordering::Relaxed)
 }
 
-#[cfg(not(target_arch = "x86_64"))]
-pub fn clock_code() -> Option<&'static [u8]> {
-    None
+pub fn note_error(error: &Errno) {
+    HAS_REFUSAL.fetch_or(is_refusal(*error), Ordering::Relaxed);
 }
 
-/// The processor's time stamp counter.
-#[cfg(target_arch = "x86_64")]
-pub fn time_stamp_counter() -> u64 {
-    // SAFETY: every x86-64 processor has the instruction.
-    unsafe { std::arch::x86_64::_rdtsc() }
-}
-
-#[cfg(not(target_arch = "x86_64"))]
-pub fn time_stamp_counter() -> u64 {
-    0
-}
-
-/// The registers `eax`, `ebx`, `ecx` and `edx` after a `cpuid` instruction.
-#[cfg(target_arch = "x86_64")]
-pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
-    let result = std::arch::x86_64::__cpuid_count(leaf, subleaf);
-    [result.eax, result.ebx, result.ecx, result.edx]
-}
-
-#[cfg(not(target_arch = "x86_64"))]
-pub fn cpuid(_: u32, _: u32) -> [u32; 4] {
-    [0; 4]
-}
-
-/// `struct user_regs_struct` of x86-64.
-#[repr(C)]
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Registers {
-    r15_r14_r13: [u64; 3],
-    pub r12: u64,
-    rbp: u64,
-    rbx: u64,
-    r11: u64,
-    r10: u64,
-    r9: u64,
-    r8: u64,
-    pub result: u64,
-    rcx: u64,
-    rdx: u64,
-    rsi: u64,
-    rdi: u64,
-    /// The number of the system call. The kernel skips a call with the number -1.
-    pub call: u64,
-    pub instruction: u64,
-    cs_flags: [u64; 2],
-    pub stack: u64,
-    segments: [u64; 7],
-}
-
-impl Registers {
-    /// The six arguments of a system call.
-    pub fn arguments(&self) -> [u64; 6] {
-        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9]
-    }
-
-    /// Makes a thread at the end of a system call execute the call `self.call` again.
-    pub fn repeat_call(&mut self) {
-        const SYSCALL_BYTES: u64 = 2;
-        self.instruction = self.instruction.wrapping_sub(SYSCALL_BYTES);
-        self.result = self.call;
-    }
-
-    /// Completes an `rdtsc` or `rdtscp` instruction of this length.
-    pub fn finish_counter_read(&mut self, counter: u64, instruction_bytes: u64) {
-        (self.result, self.rdx) = (counter & u64::from(u32::MAX), counter >> 32);
-        if instruction_bytes == 3 {
-            // The number of the processor.
-            self.rcx = 0;
-        }
-        self.instruction += instruction_bytes;
-    }
-
-    /// Completes a `cpuid` instruction with the result of a function like [`cpuid`].
-    pub fn finish_cpuid(&mut self, execute: impl FnOnce(u32, u32) -> [u32; 4]) {
-        [self.result, self.rbx, self.rcx, self.rdx] =
-            execute(self.result as u32, self.rcx as u32).map(u64::from);
-        self.instruction += 2;
-    }
-
-    pub fn set_argument(&mut self, index: usize, value: u64) {
-        let mut arguments = self.arguments();
-        arguments[index] = value;
-        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9] = arguments;
-    }
+pub fn is_refusal(error: Errno) -> bool {
+    matches!(error, Errno::EPERM | Errno::EACCES | Errno::ENOSYS)
 }
 
 /// A traced thread. Access to its registers and memory fails with `ESRCH` unless the thread is stopped.
@@ -187,7 +99,7 @@ impl Tracee {
 
     /// Sends a signal to the process with this main thread.
     pub fn signal(self, signal: Signal) -> Result<(), Errno> {
-        kill(self.0, signal)
+        kill(self.0, signal).inspect_err(note_error)
     }
 
     /// Sends the signal of a POSIX timer to the process with this main thread, or to one of its threads.
@@ -219,6 +131,7 @@ impl Tracee {
                 None => libc::syscall(libc::SYS_rt_sigqueueinfo, process, number, &raw const info),
             }
         })
+        .inspect_err(note_error)
         .map(drop)
     }
 
@@ -240,10 +153,34 @@ impl Tracee {
         open_pidfd(self.0, PIDFD_THREAD)
     }
 
+    /// Also works in a process that is not the tracer.
+    pub fn read_bytes<const COUNT: usize>(self, address: u64) -> Result<[u8; COUNT], Errno> {
+        let (mut bytes, remote) = (
+            [0; COUNT],
+            [RemoteIoVec {
+                base: address as usize,
+                len: COUNT,
+            }],
+        );
+        let read =
+            process_vm_readv(self.0, &mut [IoSliceMut::new(&mut bytes)], &remote).inspect_err(note_error)?;
+        if read == COUNT {
+            Ok(bytes)
+        } else {
+            Err(Errno::EFAULT)
+        }
+    }
+
+    /// Ptrace has one error for a bad address and for a refusal. [`Tracee::read_bytes`] tells them apart.
+    fn note_memory_error(self, address: u64) {
+        let _ = self.read_bytes::<1>(address);
+    }
+
     /// Writes into writable memory.
     pub fn write_bytes(self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
         let (base, len) = (address as usize, bytes.len());
-        let written = process_vm_writev(self.0, &[IoSlice::new(bytes)], &[RemoteIoVec { base, len }])?;
+        let written = process_vm_writev(self.0, &[IoSlice::new(bytes)], &[RemoteIoVec { base, len }])
+            .inspect_err(note_error)?;
         if written == len {
             Ok(())
         } else {
@@ -254,25 +191,31 @@ impl Tracee {
     /// Writes a word, even into read-only memory.
     pub fn write(self, address: u64, word: u64) -> Result<(), Errno> {
         self.request(libc::PTRACE_POKEDATA as c_long, address, word)
+            .inspect_err(|_| self.note_memory_error(address))
     }
 
     pub fn read(self, address: u64) -> Result<u64, Errno> {
         let (request, mut word) = (libc::PTRACE_PEEKDATA as c_long, 0_u64);
         let pid = c_long::from(self.0.as_raw());
         // SAFETY: the raw call stores one word at the pointer, which is to a live word.
-        Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request, pid, address, &raw mut word) })?;
+        Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request, pid, address, &raw mut word) })
+            .inspect_err(|_| self.note_memory_error(address))?;
         Ok(word)
     }
 
     /// Fails with `ENOEXEC` for a 32-bit program.
     pub fn registers(self) -> Result<Registers, Errno> {
-        let mut registers = Registers::default();
-        self.transfer(libc::PTRACE_GETREGSET as c_long, &mut registers)?;
-        Ok(registers)
+        arch::load(self)
     }
 
-    pub fn set_registers(self, mut registers: Registers) -> Result<(), Errno> {
-        self.transfer(libc::PTRACE_SETREGSET as c_long, &mut registers)
+    pub fn set_registers(self, registers: Registers) -> Result<(), Errno> {
+        arch::store(self, registers)
+    }
+
+    /// Lets the call at whose start the thread is stopped return a result without any effect.
+    pub fn skip_call(self, mut registers: Registers, result: i64) -> Result<(), Errno> {
+        (registers.call, registers.result) = (u64::MAX, result as u64);
+        self.set_registers(registers)
     }
 
     /// The set of blocked signals. Signal 1 is the lowest bit.
@@ -293,18 +236,26 @@ impl Tracee {
         Ok(mask)
     }
 
-    fn transfer(self, request: c_long, registers: &mut Registers) -> Result<(), Errno> {
-        const NT_PRSTATUS: c_long = 1;
+    /// Reads or writes one of the kernel's register sets, which has the layout of a range of bytes in `registers`.
+    pub(super) fn transfer(
+        self,
+        request: c_long,
+        set: c_long,
+        registers: &mut Registers,
+        bytes: std::ops::Range<usize>,
+    ) -> Result<(), Errno> {
+        assert!(bytes.end <= size_of::<Registers>());
         let mut buffer = libc::iovec {
-            iov_base: std::ptr::from_mut(registers).cast(),
-            iov_len: size_of::<Registers>(),
+            iov_base: std::ptr::from_mut(registers)
+                .wrapping_byte_add(bytes.start)
+                .cast(),
+            iov_len: bytes.len(),
         };
         let pid = c_long::from(self.0.as_raw());
-        // SAFETY: the kernel accesses at most `iov_len` bytes of the registers, which are plain integers.
-        Errno::result(unsafe {
-            libc::syscall(libc::SYS_ptrace, request, pid, NT_PRSTATUS, &raw mut buffer)
-        })?;
-        if buffer.iov_len == size_of::<Registers>() {
+        // SAFETY: the kernel accesses at most `iov_len` bytes within the registers, which are plain integers.
+        Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request, pid, set, &raw mut buffer) })
+            .inspect_err(note_error)?;
+        if buffer.iov_len == bytes.len() {
             Ok(())
         } else {
             Err(Errno::ENOEXEC)
@@ -414,109 +365,28 @@ impl TimerFile {
     }
 }
 
-/// The steps with which a child process gets traced, between fork and exec.
-#[derive(Debug, Clone)]
-pub struct Tracing {
-    /// The tracer's socket. The tracer seizes each process that connects, and responds with one byte: 0, or
-    /// the number of the error.
-    pub socket: SocketAddr,
-    /// The seccomp filter that selects the system calls for the tracer.
-    pub filter: Arc<[libc::sock_filter]>,
-    /// Whether reading the processor's time stamp counter raises SIGSEGV, so that the tracer can serve it. The
-    /// tracer then also chooses the program's addresses.
-    pub traps_counter: bool,
-    /// Whether the program stays on the processor on which it starts.
-    pub has_one_processor: bool,
-    /// The place of the program's process ID in the range of its node.
-    pub pid_per_mille: Option<u32>,
-    /// A descriptor that the program must inherit.
-    pub descriptor: Option<RawFd>,
-    /// The mount namespace of a private view, for a program that does not enter the namespaces of a node.
-    pub mounts: Option<Arc<OwnedFd>>,
-}
-
-impl Tracing {
-    /// Makes the command's process a tracee. Call it before [`super::isolate`], because the socket is not
-    /// visible in a node's mount namespace.
-    pub fn apply_to(&self, command: &mut Command) {
-        // LeakSanitizer traces its own process at the exit, and fails if the process has a tracer already.
-        let options = command.get_envs().find(|(name, _)| *name == "LSAN_OPTIONS");
-        let mut options = options
-            .and_then(|(_, value)| value)
-            .unwrap_or_default()
-            .to_owned();
-        options.push(":detect_leaks=0");
-        command.env("LSAN_OPTIONS", options);
-        if let Some(mounts) = &self.mounts {
-            super::enter_mounts(command, Arc::clone(mounts));
-        }
-        let tracing = self.clone();
-        // SAFETY: between fork and exec the closure only makes system calls; it neither allocates nor locks.
-        unsafe { command.pre_exec(move || tracing.enter()) };
-    }
-
-    fn enter(&self) -> io::Result<()> {
-        // With Yama, only an ancestor may trace this process otherwise.
-        allow_tracer(libc::PR_SET_PTRACER_ANY);
-        let mut response = [0];
-        UnixStream::connect_addr(&self.socket)?.read_exact(&mut response)?;
-        allow_tracer(0);
-        if response != [0] {
-            return Err(io::Error::from_raw_os_error(response[0].into()));
-        }
-        let program = libc::sock_fprog {
-            len: self.filter.len() as u16,
-            filter: self.filter.as_ptr().cast_mut(),
-        };
-        // Without this flag, kernels before 5.16 slow the program down with mitigations against Spectre.
-        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-        let mode = libc::SECCOMP_SET_MODE_FILTER as c_long;
-        // SAFETY: the program points to `len` instructions, which the kernel only reads.
-        let add =
-            || Errno::result(unsafe { libc::syscall(libc::SYS_seccomp, mode, flags, &raw const program) });
-        match add() {
-            // Outside the sandbox, an ordinary user must first give up the effect of setuid programs.
-            Err(Errno::EACCES) => nix::sys::prctl::set_no_new_privs().and_then(|()| add()),
-            added => added,
-        }?;
-        if self.traps_counter {
-            let (mode, unused) = (libc::PR_TSC_SIGSEGV as libc::c_ulong, 0 as libc::c_ulong);
-            // SAFETY: the call takes only integers.
-            Errno::result(unsafe { libc::prctl(libc::PR_SET_TSC, mode, unused, unused, unused) })?;
-            // Some containers refuse this. A replay then has other addresses.
-            let _ = personality::get().and_then(|own| personality::set(own | Persona::ADDR_NO_RANDOMIZE));
-        }
-        if self.has_one_processor {
-            let mut own = CpuSet::new();
-            // After a failure, a replay is only less exact.
-            let _ = sched_getcpu()
-                .and_then(|cpu| own.set(cpu))
-                .and_then(|()| sched_setaffinity(Pid::from_raw(0), &own));
-            // A thread that wakes up then lets the running thread finish its work.
-            let priority: libc::c_int = 0;
-            // SAFETY: the kernel's `struct sched_param` is one integer, which it only reads.
-            unsafe {
-                libc::syscall(
-                    libc::SYS_sched_setscheduler,
-                    0,
-                    libc::SCHED_BATCH,
-                    &raw const priority,
-                )
-            };
-        }
-        Ok(())
-    }
-}
-
-/// Does nothing on kernels without Yama.
-fn allow_tracer(tracer: libc::c_ulong) {
-    let unused: libc::c_ulong = 0;
-    // SAFETY: the call takes only integers.
-    unsafe { libc::prctl(libc::PR_SET_PTRACER, tracer, unused, unused, unused) };
-}
-
 /// The address of this process's vDSO, or 0 if it has none.
 pub fn vdso_address() -> u64 {
     // SAFETY: the call has no preconditions.
     unsafe { libc::getauxval(libc::AT_SYSINFO_EHDR) as u64 }
+}
+
+pub fn page_bytes() -> u64 {
+    // SAFETY: the call has no preconditions.
+    unsafe { libc::getauxval(libc::AT_PAGESZ) as u64 }
+}
+
+/// The start of the name of a socket's protocol, such as `TCP`. `path` is an entry of `/proc/PID/fd`.
+pub fn socket_protocol(path: &CStr) -> Result<[u8; 3], Errno> {
+    let (attribute, mut name) = (c"system.sockprotoname", [0_u8; 32]);
+    // SAFETY: both strings end with a zero byte, and the buffer has the given size.
+    Errno::result(unsafe {
+        libc::getxattr(
+            path.as_ptr(),
+            attribute.as_ptr(),
+            name.as_mut_ptr().cast(),
+            name.len(),
+        )
+    })?;
+    Ok([name[0], name[1], name[2]])
 }

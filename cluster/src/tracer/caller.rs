@@ -16,7 +16,7 @@ use std::sync::LazyLock;
 const LINKS_MAX: usize = 8;
 
 /// In many containers, `/proc` shows an outer PID namespace.
-static HAS_OWN_PROC: LazyLock<bool> =
+pub static HAS_OWN_PROC: LazyLock<bool> =
     LazyLock::new(|| fs::read_link("/proc/self").is_ok_and(|pid| pid == Path::new(&Pid::this().to_string())));
 
 /// A thread, by its directory in `/proc`. All functions return `None` once the thread has been killed.
@@ -52,14 +52,34 @@ impl Caller {
     }
 
     /// Does not touch the file system of the path.
-    pub fn absolute(&self, name: &Name) -> Option<PathBuf> {
-        name.path.file_name()?;
+    pub fn absolute(&self, name: &Name, effect: Effect) -> Option<PathBuf> {
+        // `chmod` and its relatives also take `.`, or a descriptor alone.
+        if !effect.modifies() {
+            name.path.file_name()?;
+        }
         let start = match name.directory {
             _ if name.path.is_absolute() => PathBuf::new(),
             libc::AT_FDCWD => fs::read_link(self.0.join("cwd")).ok()?,
             directory => fs::read_link(self.0.join(format!("fd/{directory}"))).ok()?,
         };
-        Some(start.join(&name.path))
+        let path = start.join(&name.path);
+        // These links lead to a file that the program may have opened only for reading.
+        let mut links = ["/proc/self/fd", "/proc/thread-self/fd", "/dev/fd"].into_iter();
+        let linked = links.find_map(|links| {
+            let mut rest = path.strip_prefix(links).ok()?.components();
+            Some(
+                fs::read_link(self.0.join("fd").join(rest.next()?))
+                    .ok()?
+                    .join(rest),
+            )
+        });
+        // The kernel marks a file without a name, which is no file of the user.
+        let has_name = |path: &PathBuf| {
+            !path
+                .file_name()
+                .is_some_and(|name| name.as_encoded_bytes().ends_with(b" (deleted)"))
+        };
+        Some(linked.unwrap_or(path)).filter(|path| path.is_absolute() && has_name(path))
     }
 
     pub fn root(&self) -> Option<RootDir> {
@@ -102,6 +122,9 @@ impl RootDir {
             if is_virtual(&path) {
                 return None;
             }
+            if path.ends_with("..") {
+                path = fs::read_link(path_of(&self.open(&path, OFlag::O_PATH)?)).ok()?;
+            }
             let parent = self.open(path.parent()?, OFlag::O_PATH | OFlag::O_DIRECTORY)?;
             let (name, dir) = (path.file_name()?, fs::read_link(path_of(&parent)).ok()?);
             let entry = path_of(&parent).join(name);
@@ -127,7 +150,7 @@ impl Target {
             (effect, None) => effect.may_create(),
             (Effect::Read | Effect::Connect | Effect::Create, Some(_)) => false,
             (Effect::Open(_), Some(file)) => file.is_file(),
-            (Effect::Modify | Effect::Remove | Effect::Replace, Some(_)) => true,
+            (Effect::Modify | Effect::ModifyEntry | Effect::Remove | Effect::Replace, Some(_)) => true,
         }
     }
 }

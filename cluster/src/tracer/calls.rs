@@ -1,13 +1,14 @@
-//! The system calls of x86-64 that take or return a time, and the seccomp filter that stops a program at them.
+//! The arguments with which a system call stops a program, and the place of its time. `seccomp` compiles them into a filter.
 //!
 //! All other calls run at full speed. So do waits without a timeout, and all calls on the monotonic clock in
 //! runs that do not change it.
 
-use super::file_calls::{CONNECT, FILE_CALLS, OPEN, OPENAT};
+use super::file_calls::CHANGING_IOCTLS;
 use super::page::{self, MONOTONIC, WALL};
 use super::sources::{Report, TimeSource};
+use super::syscalls::{self, FILES, NETWORK, sys};
 use crate::clock_setting::ClockScope;
-use nix::libc::{self, sock_filter};
+use nix::libc;
 
 /// The representation of a time in a system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +82,7 @@ type Condition = (usize, u32, u32);
 #[derive(Debug, Clone)]
 pub struct Call {
     pub number: u32,
-    conditions: Vec<Condition>,
+    pub conditions: Vec<Condition>,
     /// The index of the argument with the time. If it is zero, there is no time; but see [`Call::needs_argument`].
     pub argument: usize,
     pub format: Format,
@@ -89,7 +90,17 @@ pub struct Call {
 }
 
 impl Call {
-    /// The same test as in [`filter`].
+    fn work(number: u32, conditions: &[Condition]) -> Call {
+        Call {
+            number,
+            conditions: conditions.to_vec(),
+            argument: 0,
+            format: Format::Absent,
+            meaning: Meaning::Work,
+        }
+    }
+
+    /// The same test as in [`super::seccomp::filter`].
     pub fn matches(&self, number: u64, arguments: &[u64; 6]) -> bool {
         let holds = |(index, mask, value): &Condition| arguments[*index] as u32 & mask == *value;
         number == u64::from(self.number)
@@ -97,7 +108,7 @@ impl Call {
             && (arguments[self.argument] != 0 || !self.needs_argument())
     }
 
-    fn needs_argument(&self) -> bool {
+    pub fn needs_argument(&self) -> bool {
         !matches!(self.format, Format::Seconds | Format::Absent)
     }
 }
@@ -125,51 +136,81 @@ pub fn calls(scope: ClockScope) -> Vec<Call> {
     let (absolute, relative) = ((1, 1, 1), (1, 1, 0));
     let on_wall_clock = Deadline(Some(WALL));
 
-    add(96, &[], 0, Timeval, Reading(WALL)); // gettimeofday
-    add(201, &[], 0, Seconds, Reading(WALL)); // time
-    add(202, &futex(libc::FUTEX_LOCK_PI), 3, Timespec, on_wall_clock);
+    add(sys::gettimeofday, &[], 0, Timeval, Reading(WALL));
+    add(sys::time, &[], 0, Seconds, Reading(WALL));
+    add(
+        sys::futex,
+        &futex(libc::FUTEX_LOCK_PI),
+        3,
+        Timespec,
+        on_wall_clock,
+    );
     for operation in futex_deadlines {
         add(
-            202,
+            sys::futex,
             &futex(operation | libc::FUTEX_CLOCK_REALTIME),
             3,
             Timespec,
             on_wall_clock,
         );
     }
-    add(TIMER_SETTIME, &[absolute], 2, Itimerspec, Deadline(None));
-    add(242, &[], 4, Timespec, on_wall_clock); // mq_timedsend
-    add(243, &[], 4, Timespec, on_wall_clock); // mq_timedreceive
-    add(286, &[absolute], 2, Itimerspec, Deadline(None)); // timerfd_settime
+    add(sys::timer_settime, &[absolute], 2, Itimerspec, Deadline(None));
+    add(sys::mq_timedsend, &[], 4, Timespec, on_wall_clock);
+    add(sys::mq_timedreceive, &[], 4, Timespec, on_wall_clock);
+    add(sys::timerfd_settime, &[absolute], 2, Itimerspec, Deadline(None));
     for clock in page::clocks_in(scope) {
         let (clock_at, deadline) = (|index| (index, u32::MAX, clock as u32), Deadline(Some(clock)));
-        add(228, &[clock_at(0)], 1, Timespec, Reading(clock)); // clock_gettime
-        add(230, &[clock_at(0), absolute], 2, Timespec, deadline); // clock_nanosleep
+        add(sys::clock_gettime, &[clock_at(0)], 1, Timespec, Reading(clock));
+        add(
+            sys::clock_nanosleep,
+            &[clock_at(0), absolute],
+            2,
+            Timespec,
+            deadline,
+        );
         if matches!(clock, WALL | MONOTONIC) {
-            add(449, &[clock_at(4)], 3, Timespec, deadline); // futex_waitv
-            add(455, &[clock_at(5)], 4, Timespec, deadline); // futex_wait
+            add(sys::futex_waitv, &[clock_at(4)], 3, Timespec, deadline);
+            add(sys::futex_wait, &[clock_at(5)], 4, Timespec, deadline);
         }
     }
     if scope == ClockScope::WallAndMonotonic {
         let timeout = |remainder| Meaning::Timeout { remainder };
         let not_negative = |index| [(index, 1 << 31, 0)];
         for operation in futex_deadlines {
-            add(202, &futex(operation), 3, Timespec, Deadline(Some(MONOTONIC)));
+            add(
+                sys::futex,
+                &futex(operation),
+                3,
+                Timespec,
+                Deadline(Some(MONOTONIC)),
+            );
         }
-        add(202, &futex(libc::FUTEX_WAIT), 3, Timespec, timeout(None));
-        add(7, &not_negative(2), 2, Milliseconds, timeout(None)); // poll
-        add(23, &[], 4, Timeval, timeout(Some(4))); // select
-        add(35, &[], 0, Timespec, timeout(Some(1))); // nanosleep
-        add(128, &[], 2, Timespec, timeout(None)); // rt_sigtimedwait
-        add(220, &[], 3, Timespec, timeout(None)); // semtimedop
-        add(230, &[(0, !1, 0), relative], 2, Timespec, timeout(Some(3))); // clock_nanosleep, clocks 0 and 1
-        add(230, &[(0, u32::MAX, 7), relative], 2, Timespec, timeout(Some(3))); // CLOCK_BOOTTIME
-        add(232, &not_negative(3), 3, Milliseconds, timeout(None)); // epoll_wait
-        add(270, &[], 4, Timespec, timeout(Some(4))); // pselect6
-        add(271, &[], 2, Timespec, timeout(Some(2))); // ppoll
-        add(281, &not_negative(3), 3, Milliseconds, timeout(None)); // epoll_pwait
-        add(286, &[relative], 2, Itimerspec, timeout(None)); // timerfd_settime
-        add(441, &[], 3, Timespec, timeout(None)); // epoll_pwait2
+        add(sys::futex, &futex(libc::FUTEX_WAIT), 3, Timespec, timeout(None));
+        add(sys::poll, &not_negative(2), 2, Milliseconds, timeout(None));
+        add(sys::select, &[], 4, Timeval, timeout(Some(4)));
+        add(sys::nanosleep, &[], 0, Timespec, timeout(Some(1)));
+        add(sys::rt_sigtimedwait, &[], 2, Timespec, timeout(None));
+        add(sys::semtimedop, &[], 3, Timespec, timeout(None));
+        add(
+            sys::clock_nanosleep,
+            &[(0, !1, 0), relative],
+            2,
+            Timespec,
+            timeout(Some(3)),
+        ); // clock_nanosleep, clocks 0 and 1
+        add(
+            sys::clock_nanosleep,
+            &[(0, u32::MAX, 7), relative],
+            2,
+            Timespec,
+            timeout(Some(3)),
+        ); // CLOCK_BOOTTIME
+        add(sys::epoll_wait, &not_negative(3), 3, Milliseconds, timeout(None));
+        add(sys::pselect6, &[], 4, Timespec, timeout(Some(4)));
+        add(sys::ppoll, &[], 2, Timespec, timeout(Some(2)));
+        add(sys::epoll_pwait, &not_negative(3), 3, Milliseconds, timeout(None));
+        add(sys::timerfd_settime, &[relative], 2, Itimerspec, timeout(None));
+        add(sys::epoll_pwait2, &[], 3, Timespec, timeout(None));
     }
     calls.sort_by_key(|call| call.number);
     calls
@@ -179,7 +220,7 @@ pub fn calls(scope: ClockScope) -> Vec<Call> {
 pub fn calls_when_stopped() -> Vec<Call> {
     use Format::{Absent, Itimerspec, Timespec, Timeval};
     let mut calls = calls(ClockScope::WallAndMonotonic);
-    calls.retain(|call| call.number != TIMER_SETTIME);
+    calls.retain(|call| call.number != sys::timer_settime);
     let mut add = |number, conditions: &[Condition], argument, format, meaning| {
         calls.push(Call {
             number,
@@ -189,10 +230,10 @@ pub fn calls_when_stopped() -> Vec<Call> {
             meaning,
         });
     };
-    add(219, &[], 0, Absent, Meaning::Restart); // restart_syscall
-    add(287, &[], 1, Itimerspec, Meaning::TimerReading); // timerfd_gettime
-    add(ALARM, &[], 0, Absent, Meaning::Alarm);
-    for number in [GETITIMER, SETITIMER] {
+    add(sys::restart_syscall, &[], 0, Absent, Meaning::Restart);
+    add(sys::timerfd_gettime, &[], 1, Itimerspec, Meaning::TimerReading);
+    add(sys::alarm, &[], 0, Absent, Meaning::Alarm);
+    for number in [sys::getitimer, sys::setitimer] {
         add(
             number,
             &[(0, u32::MAX, libc::ITIMER_REAL as u32)],
@@ -204,7 +245,7 @@ pub fn calls_when_stopped() -> Vec<Call> {
     // setsockopt, with SO_RCVTIMEO_OLD or SO_RCVTIMEO_NEW
     for option in [20, 66] {
         let conditions = [(1, u32::MAX, libc::SOL_SOCKET as u32), (2, u32::MAX, option)];
-        add(SETSOCKOPT, &conditions, 3, Timeval, Meaning::SocketTimeout);
+        add(sys::setsockopt, &conditions, 3, Timeval, Meaning::SocketTimeout);
     }
     let never_waits = (libc::MSG_DONTWAIT | libc::MSG_ERRQUEUE | libc::MSG_OOB) as u32;
     for (number, flags) in RECEIVING_CALLS {
@@ -212,207 +253,144 @@ pub fn calls_when_stopped() -> Vec<Call> {
         add(number, may_wait.as_slice(), 0, Absent, Meaning::Receive);
     }
     let equals = |index, value| (index, u32::MAX, value);
-    for number in [208, 333] {
-        add(number, &[], 4, Timespec, Meaning::Timeout { remainder: None }); // io_getevents, io_pgetevents
+    for number in [sys::io_getevents, sys::io_pgetevents] {
+        add(number, &[], 4, Timespec, Meaning::Timeout { remainder: None });
     }
     // A relative clock_nanosleep on the alarm clocks and on CLOCK_TAI
     for clock in [8, 9, 11] {
         let timeout = Meaning::Timeout { remainder: Some(3) };
-        add(230, &[equals(0, clock), (1, 1, 0)], 2, Timespec, timeout);
+        add(
+            sys::clock_nanosleep,
+            &[equals(0, clock), (1, 1, 0)],
+            2,
+            Timespec,
+            timeout,
+        );
     }
-    for number in TIMER_CREATE..=TIMER_DELETE {
+    for number in [
+        sys::timer_create,
+        sys::timer_settime,
+        sys::timer_gettime,
+        sys::timer_getoverrun,
+        sys::timer_delete,
+    ] {
         add(number, &[], 0, Absent, Meaning::PosixTimer);
     }
     let reports = [
-        (99, 0, Report::Sysinfo),
-        (100, 0, Report::Times),
-        (159, 0, Report::Adjtimex),
+        (sys::sysinfo, 0, Report::Sysinfo),
+        (sys::times, 0, Report::Times),
+        (sys::adjtimex, 0, Report::Adjtimex),
     ];
     for (number, argument, report) in STAT_CALLS.into_iter().chain(reports) {
         add(number, &[], argument, Absent, Meaning::Report(report));
     }
-    add(305, &[equals(0, 0)], 1, Absent, Meaning::Report(Report::Adjtimex)); // clock_adjtime
+    add(
+        sys::clock_adjtime,
+        &[equals(0, 0)],
+        1,
+        Absent,
+        Meaning::Report(Report::Adjtimex),
+    );
     let timestamps = Meaning::Unserved(TimeSource::SocketTimestamps);
     // SO_TIMESTAMP, SO_TIMESTAMPNS and SO_TIMESTAMPING, each old and new
     for option in [29, 35, 37, 63, 64, 65] {
         let conditions = [equals(1, libc::SOL_SOCKET as u32), equals(2, option)];
-        add(SETSOCKOPT, &conditions, 0, Absent, timestamps);
+        add(sys::setsockopt, &conditions, 0, Absent, timestamps);
     }
-    add(16, &[(1, 0xfffe, 0x8906)], 0, Absent, timestamps); // ioctl, with SIOCGSTAMP or SIOCGSTAMPNS
-    // open, openat and openat2
-    for (number, path) in [(2, 0), (257, 1), (437, 1)] {
+    add(sys::ioctl, &[(1, 0xfffe, 0x8906)], 0, Absent, timestamps); // ioctl, with SIOCGSTAMP or SIOCGSTAMPNS
+    for (number, path) in [(sys::open, 0), (sys::openat, 1), (sys::openat2, 1)] {
         add(number, &[], path, Absent, Meaning::Open);
     }
     for family in [libc::AF_INET, libc::AF_INET6] {
-        add(41, &[equals(0, family as u32)], 0, Absent, Meaning::Work); // socket
+        add(sys::socket, &[equals(0, family as u32)], 0, Absent, Meaning::Work);
     }
-    for number in [SIGACTION, SIGPROCMASK] {
+    for number in [sys::rt_sigaction, sys::rt_sigprocmask] {
         add(number, &[], 1, Format::Pointer, Meaning::Signals);
     }
-    add(15, &[], 0, Absent, Meaning::Signals); // rt_sigreturn
-    add(318, &[], 0, Absent, Meaning::Random); // getrandom
-    add(50, &[], 0, Absent, Meaning::Listen);
-    add(CONNECT, &[], 0, Absent, Meaning::Connect);
-    add(425, &[], 0, Absent, Meaning::Ring); // io_uring_setup
-    add(60, &[], 0, Absent, Meaning::ThreadExit);
-    add(231, &[], 0, Format::Status, Meaning::ProcessExit); // exit_group
+    add(sys::rt_sigreturn, &[], 0, Absent, Meaning::Signals);
+    add(sys::getrandom, &[], 0, Absent, Meaning::Random);
+    add(sys::listen, &[], 0, Absent, Meaning::Listen);
+    add(sys::connect, &[], 0, Absent, Meaning::Connect);
+    add(sys::io_uring_setup, &[], 0, Absent, Meaning::Ring);
+    add(sys::exit, &[], 0, Absent, Meaning::ThreadExit);
+    add(sys::exit_group, &[], 0, Format::Status, Meaning::ProcessExit);
     with_file_calls(calls)
 }
 
 /// The calls that may change a file or reach a Unix socket, ordered by their numbers.
 pub fn calls_when_observed() -> Vec<Call> {
-    let opens = [(OPEN, 1), (OPENAT, 2)].into_iter().flat_map(|(number, flags)| {
-        [libc::O_WRONLY, libc::O_RDWR, libc::O_CREAT].map(|flag| Call {
-            number,
-            conditions: vec![(flags, flag as u32, flag as u32)],
-            argument: 0,
-            format: Format::Absent,
-            meaning: Meaning::Work,
-        })
-    });
+    let opens = [(sys::open, 1), (sys::openat, 2)]
+        .into_iter()
+        .flat_map(|(number, flags)| {
+            let writing = [libc::O_WRONLY, libc::O_RDWR, libc::O_CREAT, libc::O_TRUNC];
+            writing.map(|flag| Call::work(number, &[(flags, flag as u32, flag as u32)]))
+        });
     with_file_calls(opens.collect())
 }
 
-/// Adds the missing calls that name a file, and orders all calls by their numbers.
+/// The calls with an IP address.
+pub fn network_calls() -> impl Iterator<Item = Call> {
+    syscalls::numbers(NETWORK).map(|number| match number {
+        sys::sendto | sys::recvfrom => Call {
+            argument: 4,
+            format: Format::Pointer,
+            ..Call::work(number, &[])
+        },
+        _ => Call::work(number, &[]),
+    })
+}
+
+/// Adds the missing calls of the class [`FILES`], and orders all calls by their numbers.
 fn with_file_calls(mut calls: Vec<Call>) -> Vec<Call> {
-    for (number, ..) in FILE_CALLS {
+    calls.extend(CHANGING_IOCTLS.map(|request| Call::work(sys::ioctl, &[(1, u32::MAX, request)])));
+    for number in syscalls::numbers(FILES) {
         if calls.iter().all(|call| call.number != number) {
-            calls.push(Call {
-                number,
-                conditions: Vec::new(),
-                argument: 0,
-                format: Format::Absent,
-                meaning: Meaning::Work,
-            });
+            calls.push(Call::work(number, &[]));
         }
     }
     calls.sort_by_key(|call| call.number);
     calls
 }
 
-pub const SIGACTION: u32 = 13;
-pub const SIGPROCMASK: u32 = 14;
-const GETITIMER: u32 = 36;
-pub const ALARM: u32 = 37;
-pub const SETITIMER: u32 = 38;
-const SETSOCKOPT: u32 = 54;
-pub const TIMER_CREATE: u32 = 222;
-pub const TIMER_SETTIME: u32 = 223;
-pub const TIMER_GETTIME: u32 = 224;
-pub const TIMER_DELETE: u32 = 226;
-pub const READ: u32 = 0;
-pub const READV: u32 = 19;
-
-/// stat, fstat, lstat, newfstatat and statx, with the index of their result.
-const STAT_CALLS: [(u32, usize, Report); 5] = [
-    (4, 1, Report::Stat),
-    (5, 1, Report::Stat),
-    (6, 1, Report::Stat),
-    (262, 2, Report::Stat),
-    (332, 4, Report::Statx),
+/// With the index of their result.
+pub const STAT_CALLS: [(u32, usize, Report); 5] = [
+    (sys::stat, 1, Report::Stat),
+    (sys::fstat, 1, Report::Stat),
+    (sys::lstat, 1, Report::Stat),
+    (sys::newfstatat, 2, Report::Stat),
+    (sys::statx, 4, Report::Statx),
 ];
 
-/// read, readv, accept, recvfrom, recvmsg, accept4 and recvmmsg, with the index of their `MSG_` flags.
-const RECEIVING_CALLS: [(u32, Option<usize>); 7] = [
-    (READ, None),
-    (READV, None),
-    (43, None),
-    (45, Some(3)),
-    (47, Some(2)),
-    (288, None),
-    (299, Some(3)),
+/// With the index of their `MSG_` flags.
+pub const RECEIVING_CALLS: [(u32, Option<usize>); 7] = [
+    (sys::read, None),
+    (sys::readv, None),
+    (sys::accept, None),
+    (sys::recvfrom, Some(3)),
+    (sys::recvmsg, Some(2)),
+    (sys::accept4, None),
+    (sys::recvmmsg, Some(3)),
 ];
 
-/// A filter for frequent calls, which a process gets only when it needs it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Filter {
-    /// For receive timeouts and `/dev/urandom`.
-    Reads,
-    /// For the times of files.
-    Stats,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tracer::syscalls::{RANDOMNESS, TIME};
+    use std::collections::BTreeSet;
 
-impl Filter {
-    pub fn program(self) -> [sock_filter; 12] {
-        let numbers = match self {
-            Filter::Reads => RECEIVING_CALLS.map(|(number, _)| number),
-            Filter::Stats => std::array::from_fn(|index| STAT_CALLS[index % STAT_CALLS.len()].0),
-        };
-        let mut program = [finish(libc::SECCOMP_RET_ALLOW); 12];
-        program[..3].copy_from_slice(&[load(4), compare(AUDIT_ARCH_X86_64, 0, 8), load(0)]);
-        for (index, number) in (3..).zip(numbers) {
-            program[index] = compare(number, 10 - index as u8, 0);
-        }
-        program[11] = finish(libc::SECCOMP_RET_TRACE);
-        program
+    #[test]
+    fn a_stopped_clock_handles_exactly_the_calls_of_its_classes() {
+        let numbers = calls_when_stopped().into_iter().map(|call| call.number);
+        let handled = BTreeSet::from_iter(
+            numbers
+                .filter(|number| syscalls::exists(*number))
+                .map(syscalls::name),
+        );
+        assert_eq!(
+            handled,
+            syscalls::numbers(TIME | RANDOMNESS | FILES)
+                .map(syscalls::name)
+                .collect()
+        );
     }
-}
-
-/// Compiles the calls into a seccomp filter, which passes them to the tracer. Omits the calls of each [`Filter`].
-pub fn filter(calls: &[Call]) -> Vec<sock_filter> {
-    let mut program = vec![
-        load(4),
-        compare(AUDIT_ARCH_X86_64, 1, 0),
-        finish(libc::SECCOMP_RET_ALLOW),
-    ];
-    let is_frequent = |call: &Call| {
-        matches!(
-            call.meaning,
-            Meaning::Receive | Meaning::Report(Report::Stat | Report::Statx)
-        )
-    };
-    for call in calls.iter().filter(|call| !is_frequent(call)) {
-        // Built from the end, because a test that fails skips the rest of the block.
-        let mut block = vec![finish(libc::SECCOMP_RET_TRACE)];
-        if call.needs_argument() {
-            let low = 16 + 8 * call.argument;
-            block.splice(
-                ..0,
-                [load(low), compare(0, 0, 2), load(low + 4), compare(0, 1, 0)],
-            );
-        }
-        for (index, mask, value) in &call.conditions {
-            let mask = instruction(libc::BPF_ALU | libc::BPF_AND, *mask, 0, 0);
-            let rest = block.len() as u8;
-            block.splice(..0, [load(16 + 8 * index), mask, compare(*value, 0, rest)]);
-        }
-        program.extend([load(0), compare(call.number, 0, block.len() as u8)]);
-        program.extend(block);
-    }
-    program.push(finish(libc::SECCOMP_RET_ALLOW));
-    program
-}
-
-/// Extends a filter, so that `fsync` and `fdatasync` succeed at once.
-pub fn skipping_syncs(filter: &[sock_filter]) -> Vec<sock_filter> {
-    let skip = [
-        load(4),
-        compare(AUDIT_ARCH_X86_64, 0, 4),
-        load(0),
-        compare(74, 1, 0),
-        compare(75, 0, 1),
-        // The error number 0 is a success.
-        finish(libc::SECCOMP_RET_ERRNO),
-    ];
-    [&skip, filter].concat()
-}
-
-const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
-
-fn instruction(code: u32, k: u32, jt: u8, jf: u8) -> sock_filter {
-    let code = code as u16;
-    sock_filter { code, jt, jf, k }
-}
-
-/// `struct seccomp_data` has the call's number at 0, the architecture at 4, and the arguments from 16 on.
-fn load(offset: usize) -> sock_filter {
-    instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset as u32, 0, 0)
-}
-
-fn compare(value: u32, if_equal: u8, otherwise: u8) -> sock_filter {
-    instruction(libc::BPF_JMP | libc::BPF_JEQ, value, if_equal, otherwise)
-}
-
-fn finish(action: u32) -> sock_filter {
-    instruction(libc::BPF_RET, action, 0, 0)
 }

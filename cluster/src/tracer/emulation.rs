@@ -7,21 +7,21 @@
 //! Read next: `timeouts` for waits and timers, `sources` for other times, `random` for random bytes, `signals`
 //! for the side effects of reading the time stamp counter, `new_programs` for addresses and `rdrand`.
 
-use super::calls::{Call, Filter, Format, Meaning};
+use super::calls::{Call, Format, Meaning};
+use super::descriptors::{Descriptors, Source};
 use super::filters::{Filters, Progress};
-use super::new_programs::{NewPrograms, serve_cpuid};
+use super::new_programs::NewPrograms;
 use super::page::{Deadlines, PageReader, Seed};
 use super::processes::{self, Processes};
-use super::random::{self, Random};
+use super::random::Random;
+use super::seccomp::Filter;
 use super::signals::Signals;
 use super::sources::{Counter, TimeSource};
-use super::timeouts::{Expiry, Timeouts};
+use super::timeouts::{Expiry, Timeouts, is_timer_call};
 use super::translate::read_time;
 use crate::kernel::trace::{Registers, Tracee};
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::socket::{Backlog, listen};
-use std::os::fd::RawFd;
 
 /// A process that fails within this time after it was refused an io_uring probably cannot do without one.
 const RING_FAILURE_NS: i128 = 500_000;
@@ -35,10 +35,13 @@ pub enum Handled {
     UntilEnd,
     /// The thread stays stopped.
     Never(TimeSource),
+    /// The thread stays stopped, and the private view knows why.
+    Held,
 }
 
 pub struct Emulation {
     processes: Processes,
+    descriptors: Descriptors,
     timeouts: Timeouts,
     filters: Filters,
     new_programs: NewPrograms,
@@ -63,6 +66,7 @@ impl Emulation {
     pub fn new(counter: Counter) -> Emulation {
         Emulation {
             processes: Processes::new(),
+            descriptors: Descriptors::new(),
             timeouts: Timeouts::new(),
             filters: Filters::new(),
             new_programs: NewPrograms::new(),
@@ -121,6 +125,7 @@ impl Emulation {
     pub fn forget(&mut self, thread: Tracee) {
         self.timeouts.forget_thread(thread);
         self.filters.forget(thread);
+        self.descriptors.forget(thread);
         self.new_programs.forget(thread);
         self.signals.forget(thread);
         if self.processes.forget(thread) {
@@ -132,13 +137,7 @@ impl Emulation {
     pub fn intercept(&mut self, thread: Tracee, signal: i32, page: &PageReader) -> Option<Handled> {
         let process = self.processes.of(thread).unwrap_or(thread);
         match signal {
-            libc::SIGSEGV
-                if self
-                    .counter
-                    .serve(thread, page)
-                    .or_else(|| serve_cpuid(thread))
-                    .is_some() =>
-            {
+            libc::SIGSEGV if self.counter.serve(thread, page).is_some() => {
                 self.signals.repair(thread, process);
                 Some(Handled::Completely)
             }
@@ -187,25 +186,39 @@ impl Emulation {
         }
         match call.meaning {
             Meaning::Work | Meaning::Connect => None,
-            Meaning::Report(_) | Meaning::Listen => Some(Handled::UntilEnd),
+            Meaning::Report(_) => Some(Handled::UntilEnd),
+            // With a full queue, the kernel drops a new connection and its data, and relies on the sender to repeat
+            // them in true time. The held network repeats nothing, so the queue must not fill up.
+            Meaning::Listen => {
+                registers.set_argument(1, i32::MAX as u64);
+                thread.set_registers(registers).ok().map(|()| Handled::UntilEnd)
+            }
             Meaning::Unserved(source) => Some(Handled::Never(source)),
             Meaning::Random => self.random.serve(thread, registers).map(|()| Handled::Completely),
             Meaning::Open => self.begin_open(thread, registers, argument),
             Meaning::Receive => self.begin_receive(thread, registers, call, page),
             Meaning::SocketTimeout if read_time(thread, argument, Format::Timeval)? == 0 => None,
-            Meaning::SocketTimeout => self.add_filter(thread, registers, Filter::Reads),
+            Meaning::SocketTimeout => {
+                self.descriptors.may_have_timeouts = true;
+                self.add_filter(thread, registers, Filter::Reads)
+            }
             // The timeouts of a ring are in shared memory, out of the tracer's sight. Runtimes such as Node's work
             // without rings too, because many kernels and containers lack them.
             Meaning::Ring => {
                 self.refused_ring = self.processes.of(thread).zip(page.elapsed_ns());
-                (registers.call, registers.result) = (u64::MAX, -(Errno::ENOSYS as i64) as u64);
-                thread.set_registers(registers).ok().map(|()| Handled::Completely)
+                thread
+                    .skip_call(registers, -(Errno::ENOSYS as i64))
+                    .ok()
+                    .map(|()| Handled::Completely)
             }
             Meaning::ProcessExit if argument as u8 == 0 => None,
             Meaning::ProcessExit => self.explain_failure(thread, page),
             Meaning::ThreadExit => {
                 self.signals.note_exit(thread);
                 (!self.processes.note_exit(thread)).then_some(Handled::Never(TimeSource::MainThreadExit))
+            }
+            _ if is_timer_call(call) && !self.descriptors.can_copy => {
+                Some(Handled::Never(TimeSource::TimerFile))
             }
             _ => self
                 .timeouts
@@ -258,11 +271,13 @@ impl Emulation {
         if continued.is_some() {
             return continued;
         }
-        let file = self.processes.file(thread, registers.arguments()[0] as RawFd)?;
-        if random::is_device(&file) {
-            return self.random.serve(thread, registers).map(|()| Handled::Completely);
+        match self.descriptors.source(thread, registers, &self.processes)? {
+            Source::RandomDevice => self.random.serve(thread, registers).map(|()| Handled::Completely),
+            Source::Socket { timeout_ns } => self
+                .timeouts
+                .begin_receive(thread, registers, call, timeout_ns, page),
+            Source::Pending => Some(Handled::UntilEnd),
         }
-        self.timeouts.begin_receive(thread, registers, call, &file, page)
     }
 
     /// Keeps a process from failing for a reason that it would not have without the tracer.
@@ -280,35 +295,31 @@ impl Emulation {
             Some(Progress::Added(filter)) => self.processes.note_filter(thread, filter),
             Some(Progress::Refused) => return Some(Handled::Never(TimeSource::Seccomp)),
             None if self.new_programs.end_call(thread).is_some() => {}
+            None if self.descriptors.end_call(thread).is_some() => {}
             None if self.signals.is_repairing(thread) => self.signals.end_repair(thread)?,
             None => self.timeouts.end_wait(thread, page).then_some(())?,
         }
         Some(Handled::Completely)
     }
 
-    /// Handles the end of a call that the kernel has executed as the program made it.
+    /// Handles the end of any other call, given the registers at its start.
     pub fn end_call(
         &mut self,
         thread: Tracee,
-        registers: Registers,
+        original: Registers,
+        result: u64,
         call: &Call,
         page: &PageReader,
     ) -> Option<Handled> {
-        if (registers.result as i64) < 0 {
-            return None;
-        }
-        let argument = registers.arguments()[call.argument];
         match call.meaning {
-            Meaning::Report(report) => report.correct(thread, registers, argument, page)?,
-            Meaning::PosixTimer => {
-                let added = self.timeouts.posix.add(thread, &registers, &self.processes);
-                return added.is_none().then_some(Handled::Never(TimeSource::ThreadTimer));
+            Meaning::Listen => thread.set_registers(original.with_result(result)).ok()?,
+            _ if (result as i64) < 0 => {}
+            Meaning::Report(report) => {
+                report.correct(thread, original, original.arguments()[call.argument], page)?
             }
-            // With a full queue, the kernel drops a new connection and its data, and relies on the sender to repeat
-            // them in true time. The held network repeats nothing, so the queue must not fill up.
-            Meaning::Listen => {
-                let socket = self.processes.file(thread, argument as RawFd)?;
-                listen(&socket, Backlog::MAXALLOWABLE).ok()?;
+            Meaning::PosixTimer => {
+                let added = self.timeouts.posix.add(thread, &original, &self.processes);
+                return added.is_none().then_some(Handled::Never(TimeSource::ThreadTimer));
             }
             _ => {}
         }

@@ -1,9 +1,10 @@
-//! The system calls of x86-64 that name a file, and their way from a tracer to the harness.
+//! The system calls that name a file, and their way from a tracer to the harness.
 //!
 //! A tracer reports each such call before the kernel executes it, and a thread of the harness decides whether the call
 //! may proceed. The tracer cannot decide that itself, because it cannot allocate.
 
-use crate::kernel::trace::{Tracee, request_channel};
+use super::syscalls::{self, FILES, UNSUPPORTED, sys};
+use crate::kernel::trace::{Registers, Tracee, is_refusal, request_channel};
 use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv};
 use nix::unistd::Pid;
@@ -13,63 +14,59 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 
-pub const OPEN: u32 = 2;
-pub const CONNECT: u32 = 42;
-pub const OPENAT: u32 = 257;
+/// `FS_IOC_SETFLAGS` and `FS_IOC_FSSETXATTR`, which change a file that is open only for reading.
+pub const CHANGING_IOCTLS: [u32; 2] = [0x4008_6602, 0x401c_5820];
 
-type Decode = fn(&Report) -> Option<Request>;
-
-/// The number, the name and the meaning of each call.
-pub const FILE_CALLS: [(u32, &str, Decode); 28] = {
-    use Effect::{Connect, Create, Modify, Open, Remove};
-    use Request::{Access, Link, Rename, Symlink, Trace};
-    const CREAT: i32 = libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC;
-    [
-        (OPEN, "open", |call| {
-            Some(open(call.plain(0)?, call.arguments[1] as i32))
-        }),
-        (CONNECT, "connect", |call| {
-            Some(Access(call.socket_name()?, Connect))
-        }),
-        (49, "bind", |call| Some(Access(call.socket_name()?, Create))),
-        (76, "truncate", |call| Some(Access(call.plain(0)?, Modify))),
-        (82, "rename", |call| Some(Rename(call.plain(0)?, call.plain(1)?))),
-        (83, "mkdir", |call| Some(Access(call.plain(0)?, Create))),
-        (84, "rmdir", |call| Some(Access(call.plain(0)?, Remove))),
-        (85, "creat", |call| Some(Access(call.plain(0)?, Open(CREAT)))),
-        (86, "link", |call| Some(Link(call.plain(0)?, call.plain(1)?))),
-        (87, "unlink", |call| Some(Access(call.plain(0)?, Remove))),
-        (88, "symlink", |call| {
-            Some(Symlink(call.plain(0)?.path, call.plain(1)?))
-        }),
-        (90, "chmod", |call| Some(Access(call.plain(0)?, Modify))),
-        (101, "ptrace", |_| Some(Trace)),
-        (132, "utime", |call| Some(Access(call.plain(0)?, Modify))),
-        (133, "mknod", |call| Some(Access(call.plain(0)?, Create))),
-        (235, "utimes", |call| Some(Access(call.plain(0)?, Modify))),
-        (OPENAT, "openat", |call| {
-            Some(open(call.at(0)?, call.arguments[2] as i32))
-        }),
-        (258, "mkdirat", |call| Some(Access(call.at(0)?, Create))),
-        (259, "mknodat", |call| Some(Access(call.at(0)?, Create))),
-        (261, "futimesat", |call| Some(Access(call.at(0)?, Modify))),
-        (263, "unlinkat", |call| Some(Access(call.at(0)?, Remove))),
-        (264, "renameat", |call| Some(Rename(call.at(0)?, call.at(2)?))),
-        (265, "linkat", |call| Some(Link(call.at(0)?, call.at(2)?))),
-        (266, "symlinkat", |call| {
-            Some(Symlink(call.plain(0)?.path, call.at(1)?))
-        }),
-        (268, "fchmodat", |call| Some(Access(call.at(0)?, Modify))),
-        (280, "utimensat", |call| Some(Access(call.at(0)?, Modify))),
-        (316, "renameat2", |call| Some(Rename(call.at(0)?, call.at(2)?))),
-        (437, "openat2", |call| {
-            Some(open(
-                call.at(0)?,
-                i32::from_ne_bytes(call.bytes(call.arguments[2])?),
-            ))
-        }),
-    ]
-};
+/// The meaning of a call. `None` if it names no file.
+fn decode(call: &Report) -> Option<Request> {
+    use Effect::{Connect, Create, Modify, ModifyEntry, Open, Remove};
+    use Request::{Access, Link, Rename, Symlink};
+    let modify_at = |flags: usize| {
+        let follows = call.arguments[flags] as i32 & libc::AT_SYMLINK_NOFOLLOW == 0;
+        Some(Access(call.at(0)?, if follows { Modify } else { ModifyEntry }))
+    };
+    Some(match call.number {
+        sys::open => open(call.plain(0)?, call.arguments[1] as i32),
+        sys::openat => open(call.at(0)?, call.arguments[2] as i32),
+        sys::openat2 => open(
+            call.at(0)?,
+            i32::from_ne_bytes(call.thread.read_bytes(call.arguments[2]).ok()?),
+        ),
+        sys::creat => Access(
+            call.plain(0)?,
+            Open(libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC),
+        ),
+        sys::connect => Access(call.socket_name()?, Connect),
+        sys::bind => Access(call.socket_name()?, Create),
+        sys::mkdir | sys::mknod => Access(call.plain(0)?, Create),
+        sys::mkdirat | sys::mknodat => Access(call.at(0)?, Create),
+        sys::rmdir | sys::unlink => Access(call.plain(0)?, Remove),
+        sys::unlinkat => Access(call.at(0)?, Remove),
+        sys::rename => Rename(call.plain(0)?, call.plain(1)?),
+        sys::renameat | sys::renameat2 => Rename(call.at(0)?, call.at(2)?),
+        sys::link => Link(call.plain(0)?, call.plain(1)?),
+        sys::linkat => Link(call.at(0)?, call.at(2)?),
+        sys::symlink => Symlink(call.plain(0)?.path, call.plain(1)?),
+        sys::symlinkat => Symlink(call.plain(0)?.path, call.at(1)?),
+        sys::truncate
+        | sys::chmod
+        | sys::chown
+        | sys::utime
+        | sys::utimes
+        | sys::setxattr
+        | sys::removexattr => Access(call.plain(0)?, Modify),
+        sys::lchown | sys::lsetxattr | sys::lremovexattr => Access(call.plain(0)?, ModifyEntry),
+        sys::fchmod | sys::fchown | sys::fsetxattr | sys::fremovexattr | sys::ioctl => {
+            Access(call.descriptor(0), Modify)
+        }
+        sys::fchmodat | sys::futimesat => Access(call.at(0)?, Modify),
+        sys::setxattrat | sys::removexattrat => modify_at(2)?,
+        sys::fchmodat2 | sys::utimensat => modify_at(3)?,
+        sys::fchownat | sys::file_setattr => modify_at(4)?,
+        sys::ptrace => Request::Trace,
+        number => Request::Unsupported(syscalls::name(number)),
+    })
+}
 
 const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 
@@ -107,34 +104,29 @@ pub fn serve(mut decide: impl FnMut(Tracee, Request) -> Decision + Send + 'stati
     Ok(tracer_end)
 }
 
-/// Waits until the harness has seen the thread's call, and returns whether the thread may go on. Does not allocate.
-pub fn report(mut harness: &UnixStream, thread: Tracee) -> bool {
-    let Ok(mut registers) = thread.registers() else {
-        return true;
-    };
+/// Waits until the harness has decided about the thread's call. Does not allocate.
+pub fn report(mut harness: &UnixStream, thread: Tracee, registers: &Registers) -> Decision {
     let arguments = registers.arguments();
     let is_relevant = match registers.call as u32 {
-        OPENAT if arguments[2] as i32 & WRITING_FLAGS == 0 => !names_no_state(thread, arguments[1]),
-        CONNECT => thread
+        sys::openat if arguments[2] as i32 & WRITING_FLAGS == 0 => !names_no_state(thread, arguments[1]),
+        sys::connect | sys::bind => !thread
             .read(arguments[1])
-            .is_ok_and(|start| i32::from(start as u16) == libc::AF_UNIX),
-        call => FILE_CALLS.iter().any(|(number, ..)| *number == call),
+            .is_ok_and(|start| i32::from(start as u16) != libc::AF_UNIX),
+        call => syscalls::has_class(call, FILES | UNSUPPORTED),
     };
     if !is_relevant {
-        return true;
+        return Decision::Proceed;
     }
     let mut words = [thread.id().as_raw() as u64, registers.call, 0, 0, 0, 0, 0, 0];
     words[2..].copy_from_slice(&arguments);
-    let mut response = [0];
+    let mut response = [Decision::Hold as u8];
     let sent = harness.write_all(words.map(u64::to_ne_bytes).as_flattened());
-    if sent.and_then(|()| harness.read_exact(&mut response)).is_err() {
-        return true;
-    }
-    if response == [Decision::Deny as u8] {
-        (registers.call, registers.result) = (u64::MAX, -libc::EROFS as u64);
-        return thread.set_registers(registers).is_ok();
-    }
-    response == [Decision::Proceed as u8]
+    // Without a response, the call is held.
+    let _ = sent.and_then(|()| harness.read_exact(&mut response));
+    let mut others = [Decision::Proceed, Decision::Deny].into_iter();
+    others
+        .find(|decision| response == [*decision as u8])
+        .unwrap_or(Decision::Hold)
 }
 
 /// Whether the path at this address is certainly no file with state. Runtimes open hundreds of those while they load.
@@ -159,7 +151,7 @@ fn names_no_state(thread: Tracee, address: u64) -> bool {
 /// A call at which a thread is stopped.
 pub struct Report {
     thread: Tracee,
-    number: u64,
+    number: u32,
     arguments: [u64; 6],
 }
 
@@ -177,6 +169,10 @@ pub enum Request {
     Rename(Name, Name),
     /// The program wants to trace another program, which cannot have a second tracer.
     Trace,
+    /// The name of a call that fails whatever the decision is.
+    Unsupported(String),
+    /// The kernel does not show the arguments.
+    Unreadable,
 }
 
 /// The effect of a call on one path.
@@ -188,6 +184,8 @@ pub enum Effect {
     /// With these flags.
     Open(i32),
     Modify,
+    /// Changes a symbolic link itself.
+    ModifyEntry,
     /// Fails if the path exists.
     Create,
     Remove,
@@ -200,6 +198,10 @@ impl Effect {
             self,
             Effect::Read | Effect::Connect | Effect::Open(_) | Effect::Modify
         )
+    }
+
+    pub fn modifies(self) -> bool {
+        matches!(self, Effect::Modify | Effect::ModifyEntry)
     }
 
     pub fn may_create(self) -> bool {
@@ -220,17 +222,29 @@ impl Report {
         let thread = Tracee::new(Pid::from_raw(thread as i32));
         Some(Report {
             thread,
-            number,
+            number: number as u32,
             arguments,
         })
     }
 
     /// `None` if the call names no file, or the thread has been killed.
     fn request(&self) -> Option<Request> {
-        let (.., decode) = FILE_CALLS
-            .iter()
-            .find(|(number, ..)| u64::from(*number) == self.number)?;
-        decode(self)
+        let is_unreadable = || self.thread.read_bytes::<1>(0).is_err_and(is_refusal);
+        // Access to the directory in `/proc` needs the same permission as access to the memory.
+        match decode(self) {
+            None | Some(Request::Access(_, Effect::Modify | Effect::ModifyEntry)) if is_unreadable() => {
+                Some(Request::Unreadable)
+            }
+            request => request,
+        }
+    }
+
+    /// The open file in this argument.
+    fn descriptor(&self, index: usize) -> Name {
+        Name {
+            directory: self.arguments[index] as i32,
+            path: PathBuf::new(),
+        }
     }
 
     /// The path in this argument.
@@ -244,6 +258,9 @@ impl Report {
 
     /// The directory in this argument, and the path in the next.
     fn at(&self, index: usize) -> Option<Name> {
+        if self.arguments[index + 1] == 0 {
+            return Some(self.descriptor(index));
+        }
         Some(Name {
             directory: self.arguments[index] as i32,
             ..self.plain(index + 1)?
@@ -252,7 +269,9 @@ impl Report {
 
     fn socket_name(&self) -> Option<Name> {
         let [_, address, length, ..] = self.arguments;
-        self.bytes(address)
+        self.thread
+            .read_bytes(address)
+            .ok()
             .filter(|family| i32::from(u16::from_ne_bytes(*family)) == libc::AF_UNIX)?;
         let path = self.path(address + 2, usize::from(length as u8).checked_sub(2)?)?;
         Some(Name {
@@ -268,16 +287,36 @@ impl Report {
         while path.len() < bytes_max && !path.contains(&0) {
             let next = address + path.len() as u64;
             let skipped = next % BLOCK as u64;
-            path.extend_from_slice(&self.bytes::<BLOCK>(next - skipped)?[skipped as usize..]);
+            path.extend_from_slice(
+                &self.thread.read_bytes::<BLOCK>(next - skipped).ok()?[skipped as usize..],
+            );
         }
         path.truncate(memchr::memchr(0, &path).unwrap_or(bytes_max).min(bytes_max));
         Some(OsString::from_vec(path).into())
     }
+}
 
-    fn bytes<const COUNT: usize>(&self, address: u64) -> Option<[u8; COUNT]> {
-        let (mut bytes, base) = ([0; COUNT], address as usize);
-        let remote = [RemoteIoVec { base, len: COUNT }];
-        process_vm_readv(self.thread.id(), &mut [IoSliceMut::new(&mut bytes)], &remote).ok()?;
-        Some(bytes)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exactly_the_calls_of_the_class_are_decoded() {
+        // Also the address of a Unix socket.
+        let name = b"\x01\0file\0".as_ptr() as u64;
+        for number in 0..1000 {
+            let call = Report {
+                thread: Tracee::new(Pid::this()),
+                number,
+                arguments: [name; 6],
+            };
+            let is_known = !matches!(decode(&call), Some(Request::Unsupported(_)));
+            assert_eq!(
+                is_known,
+                syscalls::has_class(number, FILES),
+                "{}",
+                syscalls::name(number)
+            );
+        }
     }
 }

@@ -4,17 +4,12 @@
 //! calls only when it needs them. The tracer replaces a call of the program with the calls that add the filter, and
 //! lets the thread repeat its call after each of them.
 
-use super::calls::Filter;
+use super::seccomp::Filter;
+use super::syscalls::sys;
 use super::table::{insert, table, take};
 use crate::kernel::trace::{Registers, Tracee};
 use nix::errno::Errno;
 use nix::libc;
-
-const PRCTL: u64 = 157;
-const SECCOMP: u64 = 317;
-
-/// The bytes below the stack pointer that the program may use.
-pub const RED_ZONE: u64 = 128;
 
 /// The threads that are adding a filter.
 pub struct Filters(Vec<Injection>);
@@ -57,20 +52,16 @@ impl Filters {
         let previous = take(&mut self.0, |injection| injection.thread == thread);
         let stage = previous.map_or(Stage::FirstTry, |injection| injection.stage);
         let (call, arguments) = if stage == Stage::NoNewPrivileges {
-            (PRCTL, [libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0])
+            (sys::prctl, [libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0])
         } else {
             let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-            let program = write_filter(thread, original.stack, filter)?;
+            let program = write_filter(thread, &original, filter)?;
             (
-                SECCOMP,
+                sys::seccomp,
                 [libc::SECCOMP_SET_MODE_FILTER.into(), flags as _, program, 0, 0],
             )
         };
-        let mut registers = original;
-        registers.call = call;
-        for (index, value) in arguments.into_iter().enumerate() {
-            registers.set_argument(index, value);
-        }
+        let registers = original.with_call(call, &arguments);
         let injection = Injection {
             thread,
             filter,
@@ -102,12 +93,12 @@ impl Filters {
 }
 
 /// Writes the filter below the stack pointer, and returns the address of its `struct sock_fprog`.
-fn write_filter(thread: Tracee, stack: u64, filter: Filter) -> Option<u64> {
+fn write_filter(thread: Tracee, registers: &Registers, filter: Filter) -> Option<u64> {
     let instructions = filter.program().map(|it| {
         u64::from(it.code) | u64::from(it.jt) << 16 | u64::from(it.jf) << 24 | u64::from(it.k) << 32
     });
     let count = instructions.len() as u64;
-    let program = stack.checked_sub(RED_ZONE + 8 * (2 + count))?;
+    let program = registers.scratch(8 * (2 + instructions.len()));
     let words = [count, program + 16].into_iter().chain(instructions);
     for (word, address) in words.zip((program..).step_by(8)) {
         thread.write(address, word).ok()?;

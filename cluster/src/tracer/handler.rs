@@ -1,13 +1,13 @@
 //! Decides what the tracer does when a thread stops.
 
-use super::calls::{Call, Meaning};
+use super::clock_calls::ClockCalls;
 use super::emulation::{Emulation, Handled};
-use super::file_calls;
+use super::file_calls::{self, Decision};
 use super::page::PageReader;
-use super::redirect::{MARKER, Redirection};
 use super::sources::TimeSource;
-use super::translate;
-use crate::kernel::trace::{Registers, Tracee};
+use super::syscalls::{self, UNSUPPORTED};
+use super::table::{insert, table, take};
+use crate::kernel::trace::{self, Registers, Tracee};
 use nix::errno::Errno;
 use nix::libc;
 use std::os::unix::net::UnixStream;
@@ -16,37 +16,34 @@ use std::os::unix::net::UnixStream;
 const CALL_ENDED: i32 = libc::SIGTRAP | 0x80;
 
 pub struct StopHandler<'a> {
-    pub page: PageReader,
-    pub redirection: &'a Redirection,
-    pub calls: &'a [Call],
-    /// `None` unless the clock is stopped.
-    pub emulation: Option<&'a mut Emulation>,
+    /// A tracer with a clock gets its page before the first program starts.
+    pub clock: Option<ClockCalls<'a>>,
+    /// Leads to the private view.
+    pub reports: Option<UnixStream>,
+    /// The threads that stop again at the end of their call, with the registers at its start.
+    in_call: Vec<(Tracee, Registers)>,
 }
 
-/// Handles a wait status for a tracer without a clock.
-pub fn observe(tracee: Tracee, status: i32, reports: Option<&UnixStream>) -> Result<(), Errno> {
-    match (status >> 16, libc::WSTOPSIG(status)) {
-        _ if !libc::WIFSTOPPED(status) => Ok(()),
-        (0, signal) => tracee.resume(signal),
-        (libc::PTRACE_EVENT_STOP, signal) if signal != libc::SIGTRAP => tracee.listen(),
-        (libc::PTRACE_EVENT_SECCOMP, _) if is_refused(tracee, reports) => Ok(()),
-        _ => tracee.resume(0),
+impl StopHandler<'_> {
+    /// The only function that allocates.
+    pub fn new() -> Self {
+        StopHandler {
+            clock: None,
+            reports: None,
+            in_call: table(),
+        }
     }
-}
 
-fn is_refused(tracee: Tracee, reports: Option<&UnixStream>) -> bool {
-    reports.is_some_and(|harness| !file_calls::report(harness, tracee))
-}
-
-impl<'a> StopHandler<'a> {
     /// Handles a wait status, and lets the thread continue.
-    pub fn handle(&mut self, tracee: Tracee, status: i32, reports: Option<&UnixStream>) -> Result<(), Errno> {
+    pub fn handle(&mut self, tracee: Tracee, status: i32) -> Result<(), Errno> {
+        let original =
+            take(&mut self.in_call, |(thread, _)| *thread == tracee).map(|(_, registers)| registers);
         if !libc::WIFSTOPPED(status) {
             self.emulate(|emulation, _| emulation.forget(tracee));
             return Ok(());
         }
         let handled = match (status >> 16, libc::WSTOPSIG(status)) {
-            (0, CALL_ENDED) => self.end_call(tracee),
+            (0, CALL_ENDED) => original.and_then(|original| self.end_call(tracee, original)),
             (0, signal) => match self.emulate(|emulation, page| emulation.intercept(tracee, signal, page)) {
                 Some(Some(handled)) => Some(handled),
                 _ => return tracee.resume(signal),
@@ -73,79 +70,76 @@ impl<'a> StopHandler<'a> {
                 None
             }
             (libc::PTRACE_EVENT_EXEC, _) => {
-                self.emulate(|emulation, _| emulation.note_exec(tracee));
+                let is_stopped = self.emulate(|emulation, _| emulation.note_exec(tracee)).is_some();
                 // After an error the program has the true time.
-                let is_foreign = self.redirection.begin(tracee) == Err(Errno::ENOEXEC);
-                (is_foreign && self.emulation.is_some()).then_some(Handled::Never(TimeSource::ForeignProgram))
+                let redirected = self.clock.as_ref().map(|clock| clock.redirection.begin(tracee));
+                (is_stopped && redirected == Some(Err(Errno::ENOEXEC)))
+                    .then_some(Handled::Never(TimeSource::ForeignProgram))
             }
-            (libc::PTRACE_EVENT_SECCOMP, _) => match self.begin_call(tracee) {
-                None if is_refused(tracee, reports) => return Ok(()),
-                handled => handled,
-            },
+            (libc::PTRACE_EVENT_SECCOMP, _) => {
+                let registers = tracee.registers()?;
+                let handled = self.begin_call(tracee, registers);
+                let is_lost = matches!(handled, Some(Handled::UntilEnd))
+                    && insert(&mut self.in_call, (tracee, registers)).is_none();
+                if is_lost {
+                    Some(Handled::Never(TimeSource::TooManyTimeouts))
+                } else {
+                    handled
+                }
+            }
             _ => None,
         };
         match handled {
+            _ if self.report_refusal() => Ok(()),
             Some(Handled::Completely) | None => tracee.resume(0),
             Some(Handled::UntilEnd) => tracee.finish_call(),
+            Some(Handled::Held) => Ok(()),
             Some(Handled::Never(source)) => {
-                self.page.report_unserved(source);
+                self.emulate(|_, page| page.report_unserved(source));
                 Ok(())
             }
         }
     }
 
-    fn emulate<T>(&mut self, act: impl FnOnce(&mut Emulation, &PageReader) -> T) -> Option<T> {
-        Some(act(self.emulation.as_mut()?, &self.page))
+    /// Returns whether the kernel has refused a stopped clock access to a program, which may then have the true time.
+    pub fn report_refusal(&mut self) -> bool {
+        trace::take_refusal()
+            && self
+                .emulate(|_, page| page.report_unserved(TimeSource::Inaccessible))
+                .is_some()
     }
 
-    fn begin_call(&mut self, tracee: Tracee) -> Option<Handled> {
-        let (registers, call) = self.current_call(tracee)?;
-        if let Meaning::Reading(clock) = call.meaning {
-            if registers.arguments()[0] == MARKER {
-                // This is the first call of a new program.
-                let added = self.emulate(|emulation, _| emulation.add_stat_filter(tracee, registers));
-                if let Some(Some(handled)) = added {
-                    return Some(handled);
-                }
-                self.redirection.finish(tracee, &registers).ok()?;
-            } else if self.redirection.calling_vdso(tracee, &registers).is_none() {
-                // With some clock sources the vDSO makes a system call itself, and needs the true time.
-                translate::serve(tracee, registers, call, clock, &self.page);
-            }
-            return None;
-        }
-        let handled = self.emulate(|emulation, page| emulation.begin_call(tracee, registers, call, page));
-        handled.flatten().or_else(|| match call.meaning {
-            Meaning::Deadline(_) | Meaning::Timeout { .. } => {
-                translate::begin_wait(tracee, registers, call, &self.page).map(|()| Handled::UntilEnd)
-            }
-            _ => None,
-        })
+    /// `None` unless the tracer has a stopped clock.
+    pub fn emulate<T>(&mut self, act: impl FnOnce(&mut Emulation, &PageReader) -> T) -> Option<T> {
+        self.clock.as_mut()?.emulate(act)
     }
 
-    fn end_call(&mut self, tracee: Tracee) -> Option<Handled> {
-        if let Some(Some(handled)) = self.emulate(|emulation, page| emulation.end_changed_call(tracee, page))
+    fn begin_call(&mut self, tracee: Tracee, registers: Registers) -> Option<Handled> {
+        if let Some(handled) = self
+            .clock
+            .as_mut()
+            .and_then(|clock| clock.begin_call(tracee, registers))
         {
             return Some(handled);
         }
-        let (registers, call) = self.current_call(tracee)?;
-        if matches!(call.meaning, Meaning::Deadline(_) | Meaning::Timeout { .. }) {
-            translate::end_wait(tracee, registers, call, &self.page);
-            return None;
-        }
-        self.emulate(|emulation, page| emulation.end_call(tracee, registers, call, page))?
+        let decision = self
+            .reports
+            .as_ref()
+            .map(|view| file_calls::report(view, tracee, &registers));
+        let error = match decision {
+            _ if syscalls::has_class(registers.call as u32, UNSUPPORTED) => Errno::ENOSYS,
+            Some(Decision::Deny) => Errno::EROFS,
+            Some(Decision::Hold) => return Some(Handled::Held),
+            Some(Decision::Proceed) | None => return None,
+        };
+        Some(
+            tracee
+                .skip_call(registers, -(error as i64))
+                .map_or(Handled::Held, |()| Handled::Completely),
+        )
     }
 
-    fn current_call(&self, tracee: Tracee) -> Option<(Registers, &'a Call)> {
-        let registers = tracee.registers().ok()?;
-        let arguments = registers.arguments();
-        let first = self
-            .calls
-            .partition_point(|call| u64::from(call.number) < registers.call);
-        let mut calls = self.calls[first..].iter();
-        Some((
-            registers,
-            calls.find(|call| call.matches(registers.call, &arguments))?,
-        ))
+    fn end_call(&mut self, tracee: Tracee, original: Registers) -> Option<Handled> {
+        self.clock.as_mut()?.end_call(tracee, original)
     }
 }

@@ -4,15 +4,12 @@
 //! numbers on each node, so the tracer moves the stack, the heap and later mappings by itself.
 
 use super::redirect::{AT_NULL, auxiliary_key};
+use super::syscalls::sys;
 use super::table::{insert, table, take};
+use crate::kernel::arch;
 use crate::kernel::trace::{self, Registers, Tracee};
 use nix::libc;
 
-const MMAP: u64 = 9;
-const BRK: u64 = 12;
-const ARCH_PRCTL: u64 = 158;
-const ARCH_SET_CPUID: u64 = 0x1012;
-const PAGE_BYTES: u64 = 4096;
 /// Environments up to this size lead to the same addresses. The kernel maps twice as much stack below the environment.
 const STACK_ALIGNMENT: u64 = 64 << 10;
 /// The number of places for each of stack, heap and mappings.
@@ -38,7 +35,7 @@ enum Stage {
     },
     MoveMappings,
     /// The loader has examined the processor by now, with hundreds of `cpuid` instructions that would each stop.
-    TrapCpuid,
+    TrapInstructions,
 }
 
 impl NewPrograms {
@@ -67,25 +64,23 @@ impl NewPrograms {
     }
 
     /// Replaces the program's call with the next call that it needs. `None` if it needs none.
-    pub fn begin_call(&mut self, thread: Tracee, mut registers: Registers) -> Option<()> {
+    pub fn begin_call(&mut self, thread: Tracee, registers: Registers) -> Option<()> {
         let program = self.0.iter_mut().find(|program| program.thread == thread)?;
         let (gap, flags) = (
-            (program.place + 1) * PAGE_BYTES,
+            (program.place + 1) * trace::page_bytes(),
             libc::MAP_PRIVATE | libc::MAP_ANONYMOUS,
         );
         let (call, arguments) = match program.next {
-            Stage::FindHeap => (BRK, [0; 6]),
-            Stage::MoveHeap { end } => (BRK, [end.wrapping_add(gap), 0, 0, 0, 0, 0]),
-            Stage::MoveMappings => (MMAP, [0, gap, libc::PROT_NONE as u64, flags as u64, u64::MAX, 0]),
-            // This fails on a processor without CPUID faulting.
-            Stage::TrapCpuid => (ARCH_PRCTL, [ARCH_SET_CPUID, 0, 0, 0, 0, 0]),
+            Stage::FindHeap => (sys::brk, [0; 6]),
+            Stage::MoveHeap { end } => (sys::brk, [end.wrapping_add(gap), 0, 0, 0, 0, 0]),
+            Stage::MoveMappings => (
+                sys::mmap,
+                [0, gap, libc::PROT_NONE as u64, flags as u64, u64::MAX, 0],
+            ),
+            Stage::TrapInstructions => arch::TRAP_CALL,
         };
         program.original = Some(registers);
-        registers.call = call;
-        for (index, value) in arguments.into_iter().enumerate() {
-            registers.set_argument(index, value);
-        }
-        thread.set_registers(registers).ok()
+        thread.set_registers(registers.with_call(call, &arguments)).ok()
     }
 
     /// Lets the thread repeat its own call. `None` if no call has replaced that call.
@@ -97,8 +92,8 @@ impl NewPrograms {
         program.next = match program.next {
             Stage::FindHeap => Stage::MoveHeap { end: result },
             Stage::MoveHeap { .. } => Stage::MoveMappings,
-            Stage::MoveMappings => Stage::TrapCpuid,
-            Stage::TrapCpuid => return Some(()),
+            Stage::MoveMappings => Stage::TrapInstructions,
+            Stage::TrapInstructions => return Some(()),
         };
         insert(&mut self.0, program)
     }
@@ -115,23 +110,5 @@ fn move_stack(thread: Tracee, place: u64) -> Option<()> {
             .ok()?;
     }
     registers.stack = stack;
-    thread.set_registers(registers).ok()
-}
-
-/// Executes the instruction that has raised SIGSEGV, without the flags for `rdrand` and `rdseed`. `None` unless the
-/// instruction is `cpuid`.
-pub fn serve_cpuid(thread: Tracee) -> Option<()> {
-    let mut registers = thread.registers().ok()?;
-    let [0x0f, 0xa2, ..] = thread.read(registers.instruction).ok()?.to_le_bytes() else {
-        return None;
-    };
-    registers.finish_cpuid(|leaf, subleaf| {
-        let [a, b, c, d] = trace::cpuid(leaf, subleaf);
-        match (leaf, subleaf) {
-            (1, _) => [a, b, c & !(1 << 30), d],
-            (7, 0) => [a, b & !(1 << 18), c, d],
-            _ => [a, b, c, d],
-        }
-    });
     thread.set_registers(registers).ok()
 }

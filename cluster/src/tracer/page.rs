@@ -1,6 +1,6 @@
 //! The page of shared memory that holds the clocks of a node.
 //!
-//! The node's programs map the page, and `code.s` reads it. The harness and the tracer use it as a file,
+//! The node's programs map the page, and the clock code reads it. The harness and the tracer use it as a file,
 //! because a node could truncate it.
 //!
 //! | offset | content |
@@ -68,7 +68,7 @@ const SEED: u64 = 640;
 const IS_FIRST_START: u64 = 672;
 const PAGE_BYTES: u64 = 4096;
 
-/// The time that a read of a stopped clock takes, as in `code.s`. Runtimes time their own instructions in loops that
+/// The time that a read of a stopped clock takes, as in the clock code. Runtimes time their own instructions in loops that
 /// grow until some microseconds have passed between two reads: .NET needs more than 1, and then 4.
 const READ_NS: i128 = 5000;
 

@@ -2,7 +2,7 @@
 //!
 //! A process is named by its main thread, even after that thread has exited.
 
-use super::calls::Filter;
+use super::seccomp::Filter;
 use super::table::{insert, is_full, table, take};
 use crate::kernel::trace::{self, Tracee};
 use nix::fcntl::{OFlag, open};
@@ -111,7 +111,9 @@ impl Processes {
 
     /// A copy of a file descriptor of this thread.
     pub fn file(&self, thread: Tracee, number: RawFd) -> Option<OwnedFd> {
-        trace::copy_descriptor(&self.open(self.of(thread)?)?, number).ok()
+        trace::copy_descriptor(&self.open(self.of(thread)?)?, number)
+            .inspect_err(trace::note_error)
+            .ok()
     }
 
     /// Copies of the file descriptors that have these numbers in any process.

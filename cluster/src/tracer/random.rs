@@ -2,14 +2,13 @@
 //!
 //! All processes of the node draw from one generator, so no two of them get the same bytes.
 
-use super::calls::{READ, READV};
 use super::page::Seed;
 use super::redirect::{AT_RANDOM, auxiliary_key};
+use super::syscalls::sys;
 use crate::kernel::trace::{Registers, Tracee};
-use nix::sys::stat::{SFlag, fstat, makedev};
+
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use std::os::fd::OwnedFd;
 
 /// The most bytes of one call. The kernel has such a limit too.
 const CALL_BYTES_MAX: u64 = (32 << 20) - 1;
@@ -19,14 +18,6 @@ const START_BYTES: u64 = 16;
 const BUFFERS_MAX: u64 = 1024;
 
 pub struct Random(ChaCha8Rng);
-
-/// Whether a file is `/dev/random` or `/dev/urandom`.
-pub fn is_device(file: &OwnedFd) -> bool {
-    fstat(file).is_ok_and(|stat| {
-        SFlag::from_bits_truncate(stat.st_mode) & SFlag::S_IFMT == SFlag::S_IFCHR
-            && [makedev(1, 8), makedev(1, 9)].contains(&stat.st_rdev)
-    })
-}
 
 impl Random {
     pub fn new(seed: Seed) -> Random {
@@ -51,8 +42,8 @@ impl Random {
     pub fn serve(&mut self, thread: Tracee, mut registers: Registers) -> Option<()> {
         let [first, second, third, ..] = registers.arguments();
         registers.result = match registers.call as u32 {
-            READ => self.fill(thread, second, third)?,
-            READV => {
+            sys::read => self.fill(thread, second, third)?,
+            sys::readv => {
                 let mut buffers = (0..third.min(BUFFERS_MAX)).map(|index| second.wrapping_add(16 * index));
                 buffers.try_fold(0, |bytes, buffer| {
                     let (address, length) = (thread.read(buffer).ok()?, thread.read(buffer + 8).ok()?);

@@ -1,6 +1,6 @@
 //! Redirects the clock functions in the vDSO of a program that has just been loaded.
 //!
-//! 1. At the exec, the tracer copies `code.s` into the unused end of the vDSO, and lets the program begin there.
+//! 1. At the exec, the tracer copies the clock code into the unused end of the vDSO, and lets the program begin there.
 //! 2. That code maps the node's page, and passes its address to the tracer in a system call.
 //! 3. The tracer points the vDSO's symbols at the new functions. The program has not looked them up yet.
 //!
@@ -9,6 +9,7 @@
 //! through system calls, which the tracer serves.
 
 use crate::error::{Context, Error, failure};
+use crate::kernel::arch::{self, VDSO_FUNCTIONS, VDSO_PREFIX};
 use crate::kernel::trace::{self, Registers, Tracee};
 use nix::errno::Errno;
 use object::read::elf::ElfFile64;
@@ -19,15 +20,15 @@ use std::os::unix::fs::FileExt;
 /// The first word of the code, and the first argument of the system call in step 2.
 pub const MARKER: u64 = u64::from_le_bytes(*b"harness!");
 
-// Offsets in `code.s`.
+// Offsets in the clock code.
 const PAGE_ADDRESS: u64 = 8;
 const KERNEL_CLOCK_GETTIME: u64 = 16;
 const KERNEL_GETTIMEOFDAY: u64 = 24;
 const PATH: usize = 32;
 const START: u64 = 72;
-const FUNCTIONS: [(&str, u64); 3] = [("time", 160), ("gettimeofday", 192), ("clock_gettime", 264)];
 
-const PAGE_BYTES: u64 = 4096;
+/// The size of the smallest pages. A vDSO begins at a multiple of it.
+const ALIGNMENT: u64 = 4096;
 
 // Keys of the auxiliary vector.
 pub const AT_NULL: u64 = 0;
@@ -51,7 +52,7 @@ pub struct Redirection {
 impl Redirection {
     /// Examines this process's vDSO.
     pub fn new() -> Result<Redirection, Error> {
-        let code = trace::clock_code().ok_or_else(|| failure!("this machine is not x86-64"))?;
+        let code = arch::clock_code().ok_or_else(|| failure!("this machine is not x86-64"))?;
         let image = own_vdso().context("cannot read the vDSO")?;
         let elf = ElfFile64::<Endianness>::parse(&*image).context("cannot parse the vDSO")?;
         let code_offset = (image.len() - code.len()) as u64;
@@ -63,8 +64,8 @@ impl Redirection {
             return Err(failure!("the vDSO of this kernel has an unknown layout"));
         };
         let symbols = elf.dynamic_symbols().filter_map(|symbol| {
-            let name = symbol.name().ok()?.trim_start_matches("__vdso_");
-            let (_, function) = FUNCTIONS.into_iter().find(|(known, _)| *known == name)?;
+            let name = symbol.name().ok()?.trim_start_matches(VDSO_PREFIX);
+            let (_, function) = VDSO_FUNCTIONS.iter().find(|(known, _)| *known == name)?;
             // An `Elf64_Sym` has 24 bytes, and its value is the second word.
             Some((
                 table.address() + 24 * symbol.index().0 as u64 + 8,
@@ -76,6 +77,7 @@ impl Redirection {
             .filter(|symbol| symbol.name().is_ok_and(|name| name.ends_with("getrandom")))
             .map(|symbol| table.address() + 24 * symbol.index().0 as u64);
         let function = |name: &str| {
+            let name = &*format!("{VDSO_PREFIX}{name}");
             let found = elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
             found
                 .map(|symbol| symbol.address())
@@ -84,8 +86,8 @@ impl Redirection {
         Ok(Redirection {
             code: code.to_vec(),
             code_offset,
-            clock_gettime: function("__vdso_clock_gettime")?,
-            gettimeofday: function("__vdso_gettimeofday")?,
+            clock_gettime: function("clock_gettime")?,
+            gettimeofday: function("gettimeofday")?,
             symbols: symbols.collect(),
             random_symbols: random_symbols.collect(),
         })
@@ -114,7 +116,7 @@ impl Redirection {
         for (word, address) in self.code.as_chunks().0.iter().zip((code..).step_by(8)) {
             tracee.write(address, u64::from_ne_bytes(*word))?;
         }
-        registers.r12 = registers.instruction;
+        registers.entry_point = registers.instruction;
         registers.instruction = code + START;
         tracee.set_registers(registers)
     }
@@ -136,9 +138,8 @@ impl Redirection {
 
     /// The address of the redirected vDSO, if the current system call comes from there.
     pub fn calling_vdso(&self, tracee: Tracee, registers: &Registers) -> Option<u64> {
-        let page = registers.instruction / PAGE_BYTES;
-        let starts =
-            (0..=self.code_offset / PAGE_BYTES).map(|before| page.saturating_sub(before) * PAGE_BYTES);
+        let page = registers.instruction / ALIGNMENT;
+        let starts = (0..=self.code_offset / ALIGNMENT).map(|before| page.saturating_sub(before) * ALIGNMENT);
         starts
             .into_iter()
             .find(|start| tracee.read(start.wrapping_add(self.code_offset)) == Ok(MARKER))

@@ -3,16 +3,14 @@
 //! That instruction raises SIGSEGV. If the thread blocks or ignores the signal, Linux unblocks it and resets its
 //! handler before the tracer hears of it. So the tracer follows every change of both, and restores them.
 
-use super::calls::{SIGACTION, SIGPROCMASK};
-use super::filters::RED_ZONE;
+use super::syscalls::sys;
 use super::table::{insert, table, take};
+use crate::kernel::arch::SAVED_MASK;
 use crate::kernel::trace::{Registers, Tracee};
 use nix::libc::{self, SIGSEGV};
 
 /// The size of a set of signals, which each call has as its last argument.
 const SET_BYTES: u64 = 8;
-/// The offset of the mask in `ucontext_t`, which is at the stack pointer during `rt_sigreturn`.
-const SAVED_MASK: u64 = 296;
 const DEFAULT: u64 = libc::SIG_DFL as u64;
 const IGNORE: u64 = libc::SIG_IGN as u64;
 
@@ -119,8 +117,8 @@ impl Signals {
         let [first, address, _, set_bytes, ..] = registers.arguments();
         let word = |index: u64| thread.read(address.wrapping_add(8 * index)).ok();
         match registers.call as u32 {
-            SIGACTION | SIGPROCMASK if set_bytes != SET_BYTES => {}
-            SIGACTION => {
+            sys::rt_sigaction | sys::rt_sigprocmask if set_bytes != SET_BYTES => {}
+            sys::rt_sigaction => {
                 let (signal, handlers) = (first as i32, self.handlers(process)?);
                 let action @ [handler, flags, _, mask] = [word(0)?, word(1)?, word(2)?, word(3)?];
                 let is_deferred = signal == SIGSEGV && flags as i32 & libc::SA_NODEFER == 0;
@@ -133,7 +131,7 @@ impl Signals {
                     (handlers.action, handlers.call_site) = (action, registers.instruction);
                 }
             }
-            SIGPROCMASK => {
+            sys::rt_sigprocmask => {
                 self.thread(thread)?.blocks = match (first as i32, has_segv(word(0)?)) {
                     (libc::SIG_BLOCK | libc::SIG_SETMASK, true) => true,
                     (libc::SIG_UNBLOCK, true) | (libc::SIG_SETMASK, false) => false,
@@ -180,17 +178,13 @@ impl Signals {
         }
         self.thread(thread)?.has_reset = Some(process);
         let registers = thread.registers().ok()?;
-        let action = registers
-            .stack
-            .checked_sub(RED_ZONE + size_of_val(&handlers.action) as u64)?;
+        let action = registers.scratch(size_of_val(&handlers.action));
         for (word, address) in handlers.action.into_iter().zip((action..).step_by(8)) {
             thread.write(address, word).ok()?;
         }
         let mut call = registers;
-        (call.instruction, call.result) = (handlers.call_site, SIGACTION.into());
-        for (index, value) in [SIGSEGV as u64, action, 0, SET_BYTES].into_iter().enumerate() {
-            call.set_argument(index, value);
-        }
+        call.call_at(handlers.call_site, sys::rt_sigaction);
+        call.set_arguments(&[SIGSEGV as u64, action, 0, SET_BYTES]);
         insert(
             &mut self.repairs,
             Repair {

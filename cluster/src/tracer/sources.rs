@@ -5,7 +5,8 @@ use super::calls::Format;
 use super::page::{self, BOOT, MONOTONIC, PageReader, WALL};
 use super::translate::{read_time, write_time};
 use crate::clock_setting::NS;
-use crate::kernel::trace::{self, Registers, Tracee};
+use crate::kernel::arch;
+use crate::kernel::trace::{Registers, Tracee};
 use std::time::Duration;
 
 /// A source of time that the tracer cannot serve.
@@ -21,10 +22,12 @@ pub enum TimeSource {
     MainThreadExit,
     TooManyTimeouts,
     BlockedCounter,
+    TimerFile,
+    Inaccessible,
 }
 
 /// The sources in their order, each with a phrase that can follow "uses".
-const SOURCES: [(TimeSource, &str); 10] = [
+const SOURCES: [(TimeSource, &str); 12] = [
     (
         TimeSource::SocketTimestamps,
         "the time stamps of a socket (SO_TIMESTAMP)",
@@ -49,6 +52,14 @@ const SOURCES: [(TimeSource, &str); 10] = [
     (
         TimeSource::BlockedCounter,
         "rdtsc in a thread that blocks SIGSEGV while another thread handles that signal",
+    ),
+    (
+        TimeSource::TimerFile,
+        "a timerfd where pidfd_getfd is refused (Docker allows it with --cap-add SYS_PTRACE)",
+    ),
+    (
+        TimeSource::Inaccessible,
+        "a process that the kernel closes to its tracer (PR_SET_DUMPABLE)",
     ),
 ];
 
@@ -161,7 +172,7 @@ impl Counter {
     pub fn measure() -> Counter {
         let sample = || {
             let tries = [(); 5].map(|()| {
-                let (before_ns, ticks) = (page::true_ns(MONOTONIC), trace::time_stamp_counter());
+                let (before_ns, ticks) = (page::true_ns(MONOTONIC), arch::counter());
                 (page::true_ns(MONOTONIC) - before_ns, before_ns, i128::from(ticks))
             });
             // The shortest try is the least likely to have been interrupted.
@@ -175,16 +186,11 @@ impl Counter {
         }
     }
 
-    /// Executes the instruction that has raised SIGSEGV. `None` unless it reads the counter.
+    /// Executes the instruction that has raised SIGSEGV. `None` unless it reads the counter or the features of the processor.
     pub fn serve(self, thread: Tracee, page: &PageReader) -> Option<()> {
         let mut registers = thread.registers().ok()?;
-        let instruction_bytes = match thread.read(registers.instruction).ok()?.to_le_bytes() {
-            [0x0f, 0x31, ..] => 2,       // rdtsc
-            [0x0f, 0x01, 0xf9, ..] => 3, // rdtscp
-            _ => return None,
-        };
-        let ticks = page.read_stopped(MONOTONIC)? * self.ticks_per_second / NS;
-        registers.finish_counter_read(ticks as u64, instruction_bytes);
+        let ticks = || Some((page.read_stopped(MONOTONIC)? * self.ticks_per_second / NS) as u64);
+        registers.emulate(thread.read(registers.instruction).ok()?, ticks)?;
         thread.set_registers(registers).ok()
     }
 }

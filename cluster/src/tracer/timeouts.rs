@@ -12,17 +12,15 @@ mod posix;
 mod timers;
 mod waits;
 
+pub use timers::is_timer_call;
+
 use super::calls::{Call, Meaning};
 use super::emulation::Handled;
 use super::page::{Deadlines, PageReader};
 use super::processes::Processes;
-use crate::clock_setting::NS;
 use crate::kernel::trace::{Registers, Tracee};
 use alarms::Alarms;
-use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::sys::socket::{getsockopt, sockopt};
 use posix::PosixTimers;
-use std::os::fd::OwnedFd;
 use timers::Timers;
 use waits::Waits;
 
@@ -87,7 +85,7 @@ impl Timeouts {
         processes: &Processes,
         page: &PageReader,
     ) -> Option<Handled> {
-        if timers::is_timer_call(call) {
+        if is_timer_call(call) {
             self.timers.serve(thread, registers, call, processes, page)?;
             return Some(Handled::Completely);
         }
@@ -104,20 +102,15 @@ impl Timeouts {
         Some(Handled::UntilEnd)
     }
 
-    /// `None` unless the file is a blocking socket with a receive timeout.
+    /// Begins a read of a blocking socket with this receive timeout.
     pub fn begin_receive(
         &mut self,
         thread: Tracee,
         registers: Registers,
         call: &Call,
-        file: &OwnedFd,
+        timeout_ns: i128,
         page: &PageReader,
     ) -> Option<Handled> {
-        let timeout = getsockopt(file, sockopt::ReceiveTimeout).ok()?;
-        let timeout_ns = i128::from(timeout.tv_sec()) * NS + i128::from(timeout.tv_usec()) * 1000;
-        if timeout_ns == 0 || fcntl(file, FcntlArg::F_GETFL).ok()? & OFlag::O_NONBLOCK.bits() != 0 {
-            return None;
-        }
         self.waits
             .begin_receive(thread, registers, call, timeout_ns, page)?;
         Some(Handled::UntilEnd)

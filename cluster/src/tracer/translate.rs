@@ -4,16 +4,15 @@
 //! A wait is converted once, when it begins, so later changes of the clock do not affect it.
 //!
 //! The program's own timespec is never changed, because other threads may use it. The converted time goes
-//! below the stack pointer, after the original argument. So the tracer keeps no state between the start and
-//! the end of a call.
+//! below the stack pointer.
 
 use super::calls::{Call, Format, Meaning};
 use super::page::{self, MONOTONIC, PageReader, Snapshot, WALL};
 use crate::clock_setting::NS;
 use crate::kernel::trace::{Registers, Tracee};
 
-/// The distance of the scratch area from the stack pointer: the ABI's red zone, and five words.
-const SCRATCH: u64 = 128 + 5 * 8;
+/// The size of a `struct itimerspec`.
+const SCRATCH_BYTES: usize = 32;
 
 /// The most that a slow clock lengthens a wait. Otherwise a short fault would delay timers long after it is
 /// healed.
@@ -115,9 +114,7 @@ pub fn begin_wait(tracee: Tracee, mut registers: Registers, call: &Call, page: &
     if true_ns == time.given_ns {
         return None;
     }
-    let (true_ns, scratch) = (true_ns.max(1), registers.stack.wrapping_sub(SCRATCH));
-    tracee.write(scratch, original).ok()?;
-    let mut argument = scratch + 8;
+    let (true_ns, mut argument) = (true_ns.max(1), registers.scratch(SCRATCH_BYTES));
     match call.format {
         Format::Milliseconds => argument = ((true_ns - 1) / (NS / 1000) + 1).min(i32::MAX.into()) as u64,
         Format::Itimerspec => {
@@ -133,19 +130,24 @@ pub fn begin_wait(tracee: Tracee, mut registers: Registers, call: &Call, page: &
 
 /// Restores the argument that [`begin_wait`] replaced, because programs rely on their registers, and the kernel
 /// may restart the call. Also converts the time that is left.
-pub fn end_wait(tracee: Tracee, mut registers: Registers, call: &Call, page: &PageReader) -> Option<()> {
-    let converted = registers.arguments();
-    let original = tracee.read(registers.stack.wrapping_sub(SCRATCH)).ok()?;
-    registers.set_argument(call.argument, original);
-    tracee.set_registers(registers).ok()?;
+pub fn end_wait(
+    tracee: Tracee,
+    original: Registers,
+    result: u64,
+    call: &Call,
+    page: &PageReader,
+) -> Option<()> {
+    let mut converted = original.arguments();
+    converted[call.argument] = original.scratch(SCRATCH_BYTES);
+    tracee.set_registers(original.with_result(result)).ok()?;
     if let Meaning::Timeout {
         remainder: Some(index),
     } = call.meaning
-        && (index == call.argument || registers.result as i64 == -ERESTART_RESTARTBLOCK)
+        && (index == call.argument || result as i64 == -ERESTART_RESTARTBLOCK)
     {
         let left_ns = read_time(tracee, converted[index], call.format)?;
         let left_ns = shown_duration(left_ns, &page.snapshot(MONOTONIC)?);
-        write_time(tracee, registers.arguments()[index], call.format, left_ns)?;
+        write_time(tracee, original.arguments()[index], call.format, left_ns)?;
     }
     Some(())
 }

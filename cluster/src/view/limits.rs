@@ -123,6 +123,15 @@ pub fn has_known_owner(path: &Path) -> bool {
 
 /// Whether the permissions of the real files allow a change.
 pub fn is_permitted(target: &Target) -> bool {
+    // The owner can change the attributes of a read-only file.
+    if target.effect.modifies()
+        && target
+            .file
+            .as_ref()
+            .is_some_and(|file| file.uid() == geteuid().as_raw())
+    {
+        return true;
+    }
     let changes_content = target.file.is_some() && target.effect.follows_link();
     let changed = if changes_content {
         Some(target.path.as_path())

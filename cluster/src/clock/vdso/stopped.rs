@@ -166,7 +166,7 @@ impl StoppedClock {
     }
 
     pub fn skip_syncs(&mut self) {
-        self.tracer.tracing.filter = calls::skipping_syncs(&self.tracer.tracing.filter).into();
+        self.tracer.tracing.filter = tracer::seccomp::skipping_syncs(&self.tracer.tracing.filter).into();
     }
 
     pub fn tracing(&self) -> &Tracing {

@@ -56,6 +56,15 @@ impl FileReports {
                 }
                 vec![(new, Effect::Create)]
             }
+            Request::Unsupported(name) => {
+                self.view.note_unsupported_call(name);
+                return None;
+            }
+            Request::Unreadable => {
+                let reason = "the kernel hides the paths of a program from its tracer (PR_SET_DUMPABLE)";
+                self.view.fail(ViewError::Impossible(reason.to_owned()));
+                return Some(Decision::Hold);
+            }
             Request::Trace if node.is_some() => return None,
             Request::Trace => {
                 self.view.fail(ViewError::Impossible(
@@ -67,7 +76,7 @@ impl FileReports {
         let paths = Vec::from_iter(
             names
                 .iter()
-                .filter_map(|(name, effect)| Some((caller.absolute(name)?, *effect))),
+                .filter_map(|(name, effect)| Some((caller.absolute(name, *effect)?, *effect))),
         );
         if paths.iter().all(|(path, _)| self.is_data(path)) && !self.has_outward_link.load(Ordering::Relaxed)
         {

@@ -3,7 +3,8 @@
 
 use crate::clock_setting::NS;
 use crate::kernel::trace::{Registers, Tracee};
-use crate::tracer::calls::{ALARM, Format, SETITIMER};
+use crate::tracer::calls::Format;
+use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, table, take};
 use crate::tracer::translate::{read_time, write_time};
 use nix::sys::signal::Signal;
@@ -49,11 +50,11 @@ impl Alarms {
         };
         registers.result = 0;
         let (new, old_address) = match registers.call as u32 {
-            ALARM => {
+            sys::alarm => {
                 registers.result = ((old[1] + NS / 2) / NS).max((old[1] > 0).into()) as u64;
                 (Some([0, i128::from(arguments[0] as u32) * NS]), 0)
             }
-            SETITIMER => (Some([read(FIELDS[0])?, read(FIELDS[1])?]), arguments[2]),
+            sys::setitimer => (Some([read(FIELDS[0])?, read(FIELDS[1])?]), arguments[2]),
             _ => (None, arguments[1]),
         };
         if old_address != 0 {

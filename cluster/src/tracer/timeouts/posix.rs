@@ -3,10 +3,11 @@
 
 use crate::clock_setting::ClockScope;
 use crate::kernel::trace::{Registers, TimerSignal, Tracee};
-use crate::tracer::calls::{Format, TIMER_CREATE, TIMER_DELETE, TIMER_GETTIME, TIMER_SETTIME};
+use crate::tracer::calls::Format;
 use crate::tracer::emulation::Handled;
 use crate::tracer::page::{self, PageReader};
 use crate::tracer::processes::Processes;
+use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table};
 use crate::tracer::translate::{read_time, write_time};
 use nix::libc;
@@ -51,7 +52,7 @@ impl PosixTimers {
         page: &PageReader,
     ) -> Option<Handled> {
         let (call, arguments) = (registers.call as u32, registers.arguments());
-        if call == TIMER_CREATE {
+        if call == sys::timer_create {
             let mut clocks = page::clocks_in(ClockScope::WallAndMonotonic);
             let is_stopped = clocks.any(|clock| clock == arguments[0] as u32 as usize);
             return is_stopped.then_some(Handled::UntilEnd);
@@ -61,9 +62,9 @@ impl PosixTimers {
         let timer = &mut self.0[index];
         registers.result = 0;
         match call {
-            TIMER_SETTIME => timer.set(thread, arguments, page)?,
-            TIMER_GETTIME => timer.write_setting(thread, arguments[1], page.elapsed_ns()?)?,
-            TIMER_DELETE => {
+            sys::timer_settime => timer.set(thread, arguments, page)?,
+            sys::timer_gettime => timer.write_setting(thread, arguments[1], page.elapsed_ns()?)?,
+            sys::timer_delete => {
                 self.0.swap_remove(index);
                 return None;
             }

@@ -8,14 +8,12 @@ use crate::kernel::trace::{Registers, TimerFile, Tracee};
 use crate::tracer::calls::{Call, Format};
 use crate::tracer::page::PageReader;
 use crate::tracer::processes::Processes;
+use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table, take};
 use crate::tracer::translate::{self, read_time, write_time};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use std::ops::Range;
 use std::os::fd::{AsFd, RawFd};
-
-const SETTIME: u32 = 286;
-const GETTIME: u32 = 287;
 
 /// About a century, in seconds. IDs begin here too, so that no real period is an ID.
 const DISTANT: i64 = 3_000_000_000;
@@ -40,7 +38,7 @@ struct Timer {
 }
 
 pub fn is_timer_call(call: &Call) -> bool {
-    matches!(call.number, SETTIME | GETTIME)
+    matches!(call.number, sys::timerfd_settime | sys::timerfd_gettime)
 }
 
 impl Timers {
@@ -74,7 +72,7 @@ impl Timers {
             [timer.period_ns, (timer.deadline_ns - now_ns).max(1)]
         });
         let mut old_address = arguments[1];
-        if call.number == SETTIME {
+        if call.number == sys::timerfd_settime {
             old_address = arguments[3];
             let period_ns = read_time(thread, arguments[2], Format::Timespec)?;
             let is_disarmed = read_time(thread, arguments[2].wrapping_add(16), Format::Timespec)? == 0;

@@ -11,6 +11,7 @@ use crate::tracer::calls::{Call, Format, Meaning};
 use crate::tracer::emulation::Handled;
 use crate::tracer::page::{Deadlines, PageReader};
 use crate::tracer::processes::Processes;
+use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table, take};
 use crate::tracer::translate::{self, ERESTART_RESTARTBLOCK};
 use nix::errno::Errno;
@@ -19,9 +20,7 @@ use nix::errno::Errno;
 /// 100 microseconds in its scheduler, and the JVM for 10 at a safepoint.
 const SHORT_NS: i128 = 100_000;
 
-const PAUSE: u64 = 34;
-const FUTEX: u64 = 202;
-const EPOLL_WAITS: [u64; 3] = [232, 281, 441];
+const EPOLL_WAITS: [u32; 3] = [sys::epoll_wait, sys::epoll_pwait, sys::epoll_pwait2];
 
 /// The kernel's internal results for a call that it may restart after a signal.
 const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -ERESTART_RESTARTBLOCK..=-512;
@@ -48,7 +47,7 @@ struct Wait {
 enum Kind {
     /// A timeout has this result: zero, or a negative error number.
     Plain(i64),
-    /// The call cannot do without its time, so `pause` replaces it.
+    /// The call cannot do without its time, so an endless `ppoll` without descriptors replaces it.
     Sleep,
     /// The call stores the time that is left in its argument, and restarts with that time. After a restart
     /// without any time left, the kernel reports the timeout, which includes clearing the sets of `select`.
@@ -79,11 +78,18 @@ enum Phase {
 /// `None` for a call that sets a timer and does not wait.
 fn kind(call: &Call) -> Option<Kind> {
     Some(match call.number {
-        7 | 208 | 232 | 281 | 333 | 441 => Kind::Plain(0), // poll, epoll, io_getevents
-        23 | 270 | 271 => Kind::Countdown,                 // select, pselect6, ppoll
-        35 | 230 => Kind::Sleep,
-        128 | 220 => Kind::Plain(error(Errno::EAGAIN)), // rt_sigtimedwait, semtimedop
-        202 | 242 | 243 | 449 | 455 => Kind::Plain(error(Errno::ETIMEDOUT)), // futexes, message queues
+        sys::poll
+        | sys::io_getevents
+        | sys::epoll_wait
+        | sys::epoll_pwait
+        | sys::io_pgetevents
+        | sys::epoll_pwait2 => Kind::Plain(0),
+        sys::select | sys::pselect6 | sys::ppoll => Kind::Countdown,
+        sys::nanosleep | sys::clock_nanosleep => Kind::Sleep,
+        sys::rt_sigtimedwait | sys::semtimedop => Kind::Plain(error(Errno::EAGAIN)),
+        sys::futex | sys::mq_timedsend | sys::mq_timedreceive | sys::futex_waitv | sys::futex_wait => {
+            Kind::Plain(error(Errno::ETIMEDOUT))
+        }
         _ => return None,
     })
 }
@@ -148,7 +154,7 @@ impl Waits {
             self.naps.is_work_over = true;
             self.end_nap(now_ns, page);
         }
-        self.add(wait).map(|()| Handled::UntilEnd)
+        self.add(registers, wait).map(|()| Handled::UntilEnd)
     }
 
     fn end_nap(&mut self, now_ns: i128, page: &PageReader) {
@@ -170,14 +176,17 @@ impl Waits {
         timeout_ns: i128,
         page: &PageReader,
     ) -> Option<()> {
-        self.add(Wait::new(
-            thread,
+        self.add(
             registers,
-            call,
-            Kind::Receive,
-            page.elapsed_ns()?,
-            timeout_ns,
-        ))
+            Wait::new(
+                thread,
+                registers,
+                call,
+                Kind::Receive,
+                page.elapsed_ns()?,
+                timeout_ns,
+            ),
+        )
     }
 
     /// `None` if the call does not continue a wait.
@@ -194,11 +203,11 @@ impl Waits {
         if has_expired {
             wait.expire();
         }
-        self.add(wait)
+        self.add(registers, wait)
     }
 
-    fn add(&mut self, wait: Wait) -> Option<()> {
-        let (thread, endless) = (wait.thread, wait.without_timeout());
+    fn add(&mut self, current: Registers, wait: Wait) -> Option<()> {
+        let (thread, endless) = (wait.thread, wait.without_timeout(current));
         self.forget(thread);
         insert(&mut self.waits, wait)?;
         thread.set_registers(endless).ok()
@@ -284,7 +293,7 @@ impl Wait {
     }
 
     fn is_poller(&self, processes: &Processes) -> bool {
-        EPOLL_WAITS.contains(&self.original.call) && processes.has_sibling(self.thread)
+        EPOLL_WAITS.contains(&(self.original.call as u32)) && processes.has_sibling(self.thread)
     }
 
     fn is_nap(&self) -> bool {
@@ -307,11 +316,12 @@ impl Wait {
         }
     }
 
-    fn without_timeout(&self) -> Registers {
-        let mut registers = self.original;
+    /// `current` differs from the original registers in a `restart_syscall`.
+    fn without_timeout(&self, current: Registers) -> Registers {
+        let mut registers = current.with_call(self.original.call as u32, &[]);
         match (self.kind, self.format) {
             (Kind::Receive, _) => {}
-            (Kind::Sleep, _) => registers.call = PAUSE,
+            (Kind::Sleep, _) => return registers.with_call(sys::ppoll, &[registers.arguments()[0], 0, 0, 0]),
             (_, Format::Milliseconds) => registers.set_argument(self.argument, u64::MAX),
             _ => registers.set_argument(self.argument, 0),
         }
@@ -342,7 +352,7 @@ impl Wait {
             // As for a wait with a timeout: the call fails with EINTR after a signal handler, even with
             // `SA_RESTART`. Otherwise the kernel calls `restart_syscall`. Futexes with priority inheritance
             // have another result, and always restart.
-            _ if may_restart && (is_relative || (registers.call == FUTEX && result == -512)) => {
+            _ if may_restart && (is_relative || (registers.call as u32 == sys::futex && result == -512)) => {
                 self.phase = Phase::Restarting;
                 self.store_remainder(page);
                 -ERESTART_RESTARTBLOCK

@@ -125,6 +125,11 @@ impl<'a> ClusterStepper<'a> {
             lines,
             ..std::mem::take(&mut self.round)
         };
+        if let Some(call) = self.cluster.view().and_then(|view| view.take_unsupported_call()) {
+            crate::ui::log::println_once(&format!(
+                "note: a program uses the system call {call}, which fails with ENOSYS in stepped rounds"
+            ));
+        }
         doubts::examine(&mut round, self.cluster);
         if round.interruption.is_some() {
             // The next round needs new nodes.

@@ -1,5 +1,5 @@
 // The code that the tracer copies into the vDSO of each program (x86-64, position-independent). It is only
-// data in the harness. `redirect.rs` knows the offsets below, and `page.rs` defines the layout of the page.
+// data in the harness. `x86_64.rs` knows the offsets below, and `tracer/page.rs` defines the layout of the page.
 
 .pushsection .rodata
 .balign 8

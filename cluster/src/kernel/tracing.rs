@@ -1,0 +1,113 @@
+//! How a child process gets traced.
+
+use super::arch;
+use nix::errno::Errno;
+use nix::libc::{self, c_long};
+use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
+use nix::sys::personality::{self, Persona};
+use nix::unistd::Pid;
+use std::io::{self, Read};
+use std::os::fd::{OwnedFd, RawFd};
+use std::os::unix::net::{SocketAddr, UnixStream};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::sync::Arc;
+
+/// The steps with which a child process gets traced, between fork and exec.
+#[derive(Debug, Clone)]
+pub struct Tracing {
+    /// The tracer's socket. The tracer seizes each process that connects, and responds with one byte: 0, or
+    /// the number of the error.
+    pub socket: SocketAddr,
+    /// The seccomp filter that selects the system calls for the tracer.
+    pub filter: Arc<[libc::sock_filter]>,
+    /// Whether reading the processor's time stamp counter raises SIGSEGV, so that the tracer can serve it. The
+    /// tracer then also chooses the program's addresses.
+    pub traps_counter: bool,
+    /// Whether the program stays on the processor on which it starts.
+    pub has_one_processor: bool,
+    /// The place of the program's process ID in the range of its node.
+    pub pid_per_mille: Option<u32>,
+    /// A descriptor that the program must inherit.
+    pub descriptor: Option<RawFd>,
+    /// The mount namespace of a private view, for a program that does not enter the namespaces of a node.
+    pub mounts: Option<Arc<OwnedFd>>,
+}
+
+impl Tracing {
+    /// Makes the command's process a tracee. Call it before [`super::isolate`], because the socket is not
+    /// visible in a node's mount namespace.
+    pub fn apply_to(&self, command: &mut Command) {
+        // LeakSanitizer traces its own process at the exit, and fails if the process has a tracer already.
+        let options = command.get_envs().find(|(name, _)| *name == "LSAN_OPTIONS");
+        let mut options = options
+            .and_then(|(_, value)| value)
+            .unwrap_or_default()
+            .to_owned();
+        options.push(":detect_leaks=0");
+        command.env("LSAN_OPTIONS", options);
+        if let Some(mounts) = &self.mounts {
+            super::enter_mounts(command, Arc::clone(mounts));
+        }
+        let tracing = self.clone();
+        // SAFETY: between fork and exec the closure only makes system calls; it neither allocates nor locks.
+        unsafe { command.pre_exec(move || tracing.enter()) };
+    }
+
+    fn enter(&self) -> io::Result<()> {
+        // With Yama, only an ancestor may trace this process otherwise.
+        allow_tracer(libc::PR_SET_PTRACER_ANY);
+        let mut response = [0];
+        UnixStream::connect_addr(&self.socket)?.read_exact(&mut response)?;
+        allow_tracer(0);
+        if response != [0] {
+            return Err(io::Error::from_raw_os_error(response[0].into()));
+        }
+        let program = libc::sock_fprog {
+            len: self.filter.len() as u16,
+            filter: self.filter.as_ptr().cast_mut(),
+        };
+        // Without this flag, kernels before 5.16 slow the program down with mitigations against Spectre.
+        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        let mode = libc::SECCOMP_SET_MODE_FILTER as c_long;
+        // SAFETY: the program points to `len` instructions, which the kernel only reads.
+        let add =
+            || Errno::result(unsafe { libc::syscall(libc::SYS_seccomp, mode, flags, &raw const program) });
+        match add() {
+            // Outside the sandbox, an ordinary user must first give up the effect of setuid programs.
+            Err(Errno::EACCES) => nix::sys::prctl::set_no_new_privs().and_then(|()| add()),
+            added => added,
+        }?;
+        if self.traps_counter {
+            arch::trap_counter_before_exec()?;
+            // Some containers refuse this. A replay then has other addresses.
+            let _ = personality::get().and_then(|own| personality::set(own | Persona::ADDR_NO_RANDOMIZE));
+        }
+        if self.has_one_processor {
+            let mut own = CpuSet::new();
+            // After a failure, a replay is only less exact.
+            let _ = sched_getcpu()
+                .and_then(|cpu| own.set(cpu))
+                .and_then(|()| sched_setaffinity(Pid::from_raw(0), &own));
+            // A thread that wakes up then lets the running thread finish its work.
+            let priority: libc::c_int = 0;
+            // SAFETY: the kernel's `struct sched_param` is one integer, which it only reads.
+            unsafe {
+                libc::syscall(
+                    libc::SYS_sched_setscheduler,
+                    0,
+                    libc::SCHED_BATCH,
+                    &raw const priority,
+                )
+            };
+        }
+        Ok(())
+    }
+}
+
+/// Does nothing on kernels without Yama.
+fn allow_tracer(tracer: libc::c_ulong) {
+    let unused: libc::c_ulong = 0;
+    // SAFETY: the call takes only integers.
+    unsafe { libc::prctl(libc::PR_SET_PTRACER, tracer, unused, unused, unused) };
+}
