@@ -39,7 +39,7 @@ impl Access {
             .collect()
     }
 
-    /// How client programs, probes and hooks get into the private view of the files, while the nodes have one.
+    /// How client programs, probes and hooks get the nodes' private view of the files, and their translated addresses.
     pub fn tracing(&self) -> Option<Tracing> {
         lock(&self.tracing).clone()
     }
@@ -132,7 +132,7 @@ pub(crate) fn create(
         let server_name = tls.as_ref().map(|tls| tls.server_name.clone().unwrap_or(ip));
         variables.push(("TLS_SERVER_NAME", server_name));
         Access {
-            connector: Connector::new(tls, None),
+            connector: Connector::new(tls, None).with_route(network.router(crate::network::CLIENT)),
             tls_variables: variables,
             login_variables: Mutex::default(),
             tracing: Mutex::default(),

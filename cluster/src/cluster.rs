@@ -47,9 +47,10 @@ pub use stopped::StoppedClocks;
 use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
-use crate::network::Network;
+use crate::network::{Addressing, CLIENT, Network};
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
+use crate::tracer::Tracer;
 use descriptor::{NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
 use node::Node;
@@ -91,6 +92,8 @@ pub struct ClusterSpec {
     /// The machines of the nodes, and their network. The caller must have entered the sandbox if the site
     /// needs it, or else have started the reaper.
     pub site: Site,
+    /// From [`crate::Placement::addressing`].
+    pub addressing: Addressing,
 }
 
 /// The nodes and the network of a run. Dropping it kills all nodes.
@@ -115,6 +118,8 @@ struct Shared {
     is_setup_finished: AtomicBool,
     private_files: Mutex<Option<private_files::PrivateFiles>>,
     node_files: Arc<NodeFiles>,
+    /// Translates the addresses of client programs, probes and hooks outside a private view.
+    translator: Option<Tracer>,
     /// Held for reading by each start of several nodes, which goes on even if its caller has given up.
     starts: Arc<tokio::sync::RwLock<()>>,
     /// The threads of the harness and its descendants.
@@ -136,7 +141,10 @@ impl Cluster {
         let layout = spec.system.layout(&spec.nodes).context(&spec.system.name)?;
         let mut start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
         proposers::exclude(&mut start_groups, &spec.system, &layout);
-        let network = Arc::new(spec.site.start_network(&spec.system, &layout, spec.seed)?);
+        let network = Arc::new(
+            spec.site
+                .start_network(&spec.system, &layout, spec.addressing, spec.seed)?,
+        );
         let nodes: Vec<Node> = (1..)
             .zip(access::create(&spec.system, &layout, &network, &dir)?)
             .map(|(number, access)| {
@@ -146,6 +154,14 @@ impl Cluster {
         drop(create_machine);
         let node_files = Arc::new(NodeFiles::new(nodes.iter().map(|node| node.dir.join("data"))));
         let (exit_sender, exits) = unbounded_channel();
+        let translator = network
+            .router(CLIENT)
+            .map(Tracer::start_translator)
+            .transpose()
+            .context("cannot trace the clients")?;
+        for node in &nodes {
+            *lock(&node.access.tracing) = translator.as_ref().map(|tracer| tracer.tracing.clone());
+        }
         let shared = Arc::new(Shared {
             spec,
             network,
@@ -158,6 +174,7 @@ impl Cluster {
             is_setup_finished: AtomicBool::new(false),
             private_files: Mutex::default(),
             node_files,
+            translator,
             starts: Arc::default(),
             activity: Mutex::default(),
             next_probe: tokio::sync::Notify::new(),
@@ -363,7 +380,7 @@ impl Cluster {
     pub async fn listening(&self, node: &str) -> BTreeSet<SocketAddr> {
         let process = self.node(node).lock().process.clone();
         match process {
-            Some(process) => process.listening().await,
+            Some(process) => self.shared.listening(&process).await,
             None => BTreeSet::new(),
         }
     }

@@ -13,7 +13,7 @@
 //! links. This needs no firewall, no bridge and no cooperation from the system under test. The
 //! nemesis decides which links get faults, and when.
 //!
-//! Three more [`Backend`]s share the rules and counters: TCP proxies on loopback addresses, which see
+//! Three more [`Backend`]s share the rules and counters: proxies on loopback addresses, which see
 //! chunks of streams instead of packets; a message router for nodes that have only stdin and
 //! stdout; and the kernels of remote hosts on which the nodes run.
 //!
@@ -56,10 +56,12 @@ pub use backend::{Backend, BackendInfo};
 pub use capture::{Capture, CaptureSummary, PacketNote};
 pub(crate) use counters::{Counters, RuleStats};
 pub use counters::{LinkCounters, RuleCounters, RuleLinkCounters, Strays, Traffic};
+pub use headers::Protocol;
 pub use hold::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 pub use link_rule::{Effect, Latency, LinkRule};
 pub use messages::{MaelstromClient, NoResponse};
 pub use names::{CLIENT, NODES_MAX, SpareAddresses};
+pub use proxy::{Addressing, Router};
 pub(crate) use queue::Link as LinkIds;
 pub use rules::RuleId;
 pub(crate) use rules::Rules;
@@ -70,7 +72,7 @@ use crate::error::{Error, failure};
 use history::fault::{Link, PacketEffect, PacketMatch};
 pub(crate) use messages::Messages;
 use names::{check_names, endpoint_names};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
@@ -121,17 +123,22 @@ impl Network {
         })
     }
 
-    /// Starts TCP proxies between nodes that listen on `ports`, and for the client. Needs no
-    /// sandbox. Connections to a node are refused until [`Network::open`].
+    /// Starts proxies between the nodes, and for the client. `ports` lists the ports of each node. Needs no sandbox. With
+    /// real addresses, connections to a node are refused until [`Network::open`].
     ///
     /// `seed` is used as in [`Network::start`]. It also selects where the search for a free block
     /// of loopback addresses begins.
     ///
     /// # Errors
-    /// When a name is invalid, `ports` is empty, or a system call fails.
-    pub fn start_proxies(nodes: &[String], ports: &[u16], seed: u64) -> Result<Network, Error> {
-        Network::new(nodes, seed, |names, counters| {
-            proxy::ProxyTransport::start(names, ports, seed, counters)
+    /// When a name is invalid, or a system call fails.
+    pub fn start_proxies(
+        nodes: &[String],
+        ports: &[Vec<u16>],
+        addressing: Addressing,
+        seed: u64,
+    ) -> Result<Network, Error> {
+        Network::new(nodes, seed, |_, counters| {
+            proxy::ProxyTransport::start(ports, addressing, seed, counters)
         })
     }
 
@@ -259,6 +266,30 @@ impl Network {
     pub fn address(&self, viewer: &str, name: &str) -> Ipv4Addr {
         self.transport
             .address(self.known_endpoint(viewer), self.known_endpoint(name))
+    }
+
+    /// The translation that all sockets of an endpoint need. `None` if the addresses of this network are real.
+    ///
+    /// # Panics
+    /// When no endpoint has this name.
+    pub fn router(&self, name: &str) -> Option<Router> {
+        self.transport.router(self.known_endpoint(name))
+    }
+
+    /// The real address to which the client connects or sends, to reach an address of this network.
+    ///
+    /// # Errors
+    /// When the address is out of reach.
+    pub fn destination(&self, protocol: Protocol, address: SocketAddrV4) -> std::io::Result<SocketAddrV4> {
+        Ok(self
+            .router(CLIENT)
+            .map_or(Ok(address), |router| router.connect(protocol, address))?)
+    }
+
+    /// The address that programs see in place of the real address of a socket.
+    pub(crate) fn shown(&self, real: SocketAddr) -> SocketAddr {
+        let translated = self.router(CLIENT).zip(crate::process::listening::to_ipv4(real));
+        translated.map_or(real, |(router, real)| router.shown(real).into())
     }
 
     /// Network namespace of an endpoint, for `setns`.

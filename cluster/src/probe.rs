@@ -7,10 +7,10 @@
 use crate::clock::Mechanism;
 use crate::error::{Error, Missing};
 use crate::kernel;
-use crate::network::Network;
+use crate::network::{Addressing, Network};
 use crate::sandbox::{
-    Files, Identity, Ids, NAMESPACES, Namespaces, Needs, SandboxError, bring_up_loopback, diagnose_mapping,
-    diagnose_namespaces, mark_inside, refuse_threads, remember_privilege, set_up_mounts,
+    Files, HostName, Identity, Ids, NAMESPACES, Namespaces, Needs, SandboxError, bring_up_loopback,
+    diagnose_mapping, diagnose_namespaces, mark_inside, refuse_threads, remember_privilege, set_up_mounts,
 };
 use disk::{Disk, DiskSpec};
 use history::fault::DirectorySync;
@@ -20,7 +20,7 @@ use nix::unistd::{Pid, geteuid};
 use std::fs::File;
 use std::io::{PipeReader, PipeWriter, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// The nodes of the trial network.
 const NODES: [&str; 2] = ["n1", "n2"];
@@ -86,7 +86,14 @@ const STEPS: [ProbeStep; 5] = [
         required: true,
         run: &|| {
             let network = File::open("/proc/thread-self/ns/net").map_err(no_namespaces)?;
-            let files = Files::Machine(Needs::default());
+            let host_name = Some(HostName {
+                name: NODES[0].to_owned(),
+                files: vec![("/etc/hosts".into(), String::new())],
+            });
+            let files = Files::Machine(Needs {
+                host_name,
+                ..Needs::default()
+            });
             Namespaces::new(1, 1, Arc::new(network.into()), &files, None)?;
             Ok("each with its own processes, shared memory and /tmp".to_owned())
         },
@@ -135,6 +142,43 @@ pub fn disks() -> Result<Capability, SandboxError> {
     last_of(&DISK_STEPS)
 }
 
+/// Probes whether the switch can serve `localhost = true`. Like [`capabilities`], this must be called before any other
+/// thread exists.
+///
+/// # Errors
+/// When the probe itself cannot run.
+pub fn localhost() -> Result<Capability, SandboxError> {
+    let step = ProbeStep {
+        name: "fixed ports on the switch",
+        required: false,
+        run: &|| {
+            let started =
+                Network::start_on_localhost(&NODES.map(str::to_owned), &[vec![5001], vec![5002]], 0);
+            started
+                .map(|_| "for `localhost = true`".to_owned())
+                .map_err(diagnose)
+        },
+    };
+    last_of(&[STEPS[1], step])
+}
+
+/// Probes the tracer, which stepped rounds and translated addresses need. A process does that only once.
+pub fn tracer() -> Capability {
+    static TRACER: LazyLock<Capability> = LazyLock::new(|| Capability {
+        name: "stepped rounds",
+        required: false,
+        ok: crate::clock::stopped::prepare().map(|_| {
+            let limit = if crate::tracer::can_copy_descriptors() {
+                ""
+            } else {
+                ", except for programs with a timerfd"
+            };
+            format!("through ptrace and seccomp{limit}")
+        }),
+    });
+    TRACER.clone()
+}
+
 /// Runs two steps and reports the last result under the name of the second step.
 fn last_of(steps: &[ProbeStep; 2]) -> Result<Capability, SandboxError> {
     let last = try_all(steps)?
@@ -143,14 +187,15 @@ fn last_of(steps: &[ProbeStep; 2]) -> Result<Capability, SandboxError> {
     Ok(steps[1].capability(last.ok))
 }
 
-/// Probes the network backend that works without namespaces: TCP proxies on loopback addresses. The proxies
+/// Probes the network backend that works without namespaces: proxies on loopback addresses. The proxies
 /// are stopped before this returns.
 pub fn proxies() -> Capability {
     let start = || -> Result<Network, Box<dyn std::error::Error>> {
         let free_port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
         Ok(Network::start_proxies(
             &NODES.map(str::to_owned),
-            &[free_port],
+            &[vec![free_port], vec![free_port]],
+            Addressing::Real,
             0,
         )?)
     };

@@ -11,7 +11,7 @@ use crate::machine::local::{Local, LocalCapabilities, Unsandboxed};
 use crate::machine::remote::Remote;
 use crate::machine::remote::capabilities::{AttachedService, RemoteCapabilities, check_descriptor};
 use crate::machine::{Machine, MachineSpec, Sandboxed};
-use crate::network::{Backend, Network};
+use crate::network::{Addressing, Backend, Network};
 use crate::process::reaper;
 use crate::sandbox::Ids;
 use crate::threads::run_blocking;
@@ -56,10 +56,9 @@ impl Placement {
         let layout = system
             .layout(nodes)
             .map_err(|reason| failure!("{}: {reason}", system.name))?;
-        if system.node.is_on_localhost && self.backend() != Backend::Switch {
+        if system.node.is_on_localhost && self.backend() == Backend::Hosts {
             return Err(failure!(
-                "`localhost = true` needs a network namespace for each node, which only --network switch has; \
-                 `harness doctor` shows how to enable it"
+                "`localhost = true` needs all nodes on this machine; omit --hosts"
             ));
         }
         (self.backend().info().check)(nodes, &all_ports(&layout))?;
@@ -71,18 +70,49 @@ impl Placement {
         Ok(layout)
     }
 
-    /// Checks that the network can carry the requests of a workload.
+    /// The addresses of the proxy network. They are translated where the machine allows a tracer, unless the descriptor has
+    /// `steps = false` and nothing else needs one. Other networks have real addresses.
     ///
     /// # Errors
-    /// Names the network that can.
-    pub fn check_transport(&self, operations: &descriptor::Operations) -> Result<(), Error> {
-        if operations.use_udp() && self.backend() == Backend::Proxy {
-            return Err(failure!(
-                "`transport = \"udp\"` needs --network switch, because the proxy carries only TCP; `harness doctor` \
-                 shows how to enable the switch"
-            ));
+    /// If the system needs translated addresses, and cannot have them.
+    pub fn addressing(
+        &self,
+        system: &System,
+        layout: &[NodeInfo],
+        uses_udp: bool,
+        has_steps: bool,
+    ) -> Result<Addressing, Error> {
+        let need = Placement::need_for_translation(system, layout, uses_udp);
+        if self.backend() != Backend::Proxy || system.steps == Some(false) && !has_steps && need.is_none() {
+            return Ok(Addressing::Real);
         }
-        Ok(())
+        match (crate::probe::tracer().ok, need) {
+            (Ok(_), _) if system.node.is_on_localhost => Ok(Addressing::Localhost),
+            (Ok(_), _) => Ok(Addressing::Translated),
+            (Err(_), None) => Ok(Addressing::Real),
+            (Err(missing), Some(need)) => Err(failure!(
+                "{need} needs --network switch or a tracer, but {missing}; see `harness doctor`"
+            )),
+        }
+    }
+
+    /// The part of a descriptor that rules out real addresses on the proxy network.
+    pub fn need_for_translation(
+        system: &System,
+        layout: &[NodeInfo],
+        uses_udp: bool,
+    ) -> Option<&'static str> {
+        let needs = [
+            (system.node.is_on_localhost, "`localhost = true`"),
+            (uses_udp, "`transport = \"udp\"`"),
+            (
+                all_ports(layout).is_empty(),
+                "a descriptor without a list such as [node] ports = [7000, 7001]",
+            ),
+        ];
+        needs
+            .into_iter()
+            .find_map(|(applies, need)| applies.then_some(need))
     }
 
     /// Whether the commands of the nodes name programs that are installed on this machine.
@@ -211,7 +241,9 @@ impl Site {
                 ));
             }
             reaper::require()?;
-            return Ok(Box::new(|spec, _| Ok(Box::new(Unsandboxed::new(spec)?))));
+            return Ok(Box::new(|spec, network| {
+                Ok(Box::new(Unsandboxed::new(spec, network.router(spec.node))?))
+            }));
         }
         let prepare = |scope| Mechanism::prepare().map(|mechanism| (Arc::new(mechanism), scope));
         let clocks = clocks.map(prepare).transpose().map_err(clock::unavailable)?;
@@ -233,16 +265,17 @@ impl Site {
         &self,
         system: &System,
         layout: &[NodeInfo],
+        addressing: Addressing,
         seed: u64,
     ) -> Result<Network, Error> {
         let nodes: &[String] = &layout.iter().map(|node| node.name.clone()).collect::<Vec<_>>();
+        let ports: Vec<Vec<u16>> = layout.iter().map(|node| node.ports.clone()).collect();
         match self {
             Site::Local(Backend::Switch) if system.node.is_on_localhost => {
-                let ports: Vec<Vec<u16>> = layout.iter().map(|node| node.ports.clone()).collect();
                 Network::start_on_localhost(nodes, &ports, seed)
             }
             Site::Local(Backend::Switch) => Network::start(nodes, seed),
-            Site::Local(Backend::Proxy) => Network::start_proxies(nodes, &all_ports(layout), seed),
+            Site::Local(Backend::Proxy) => Network::start_proxies(nodes, &ports, addressing, seed),
             Site::Local(Backend::Messages) => Network::start_messages(nodes, seed),
             Site::Local(Backend::Hosts) => Err(failure!("the network between hosts needs Site::Hosts")),
             Site::Hosts(hosts) => Network::new(nodes, seed, |names, counters| {

@@ -9,8 +9,9 @@
 //!
 //! Read next: `handler` for a stop, `syscalls` and `calls` for the system calls that cause one, `page` for the state that the harness
 //! shares, `redirect` and `kernel::arch` for the changes to a program, `translate` for timed waits, `emulation` for a clock
-//! that stands still, `file_calls` and `caller` for the calls that name a file.
+//! that stands still, `file_calls` and `caller` for the calls that name a file, `addresses` for the proxy network.
 
+mod addresses;
 pub mod caller;
 pub mod calls;
 mod clock_calls;
@@ -32,10 +33,13 @@ mod table;
 pub mod timeouts;
 mod translate;
 
+pub use descriptors::can_copy_descriptors;
 pub use redirect::Redirection;
 
 use crate::kernel::trace::{self, Tracee, Tracing};
+use crate::network::Router;
 use crate::{kernel, procfs};
+use addresses::Addresses;
 use calls::Call;
 use clock_calls::ClockCalls;
 use emulation::Emulation;
@@ -65,6 +69,7 @@ const STOPS_MAX: usize = 64;
 /// responds with a zero byte, or with the number of an error.
 const USE_PAGE: u8 = u8::MAX;
 const USE_REPORTS: u8 = u8::MAX - 1;
+const USE_ROUTER: u8 = u8::MAX - 2;
 
 /// A new address that needs no directory.
 pub fn abstract_socket() -> io::Result<SocketAddr> {
@@ -93,6 +98,7 @@ impl Tracer {
         redirection: &Redirection,
         calls: &[Call],
         emulation: Option<Emulation>,
+        router: Option<Router>,
     ) -> io::Result<Tracer> {
         let mut tracer = Tracer::spawn(
             &format!("clock of {node}"),
@@ -100,22 +106,36 @@ impl Tracer {
             Some(redirection),
             calls,
             emulation,
+            router,
         )?;
         tracer.use_page(page)?;
         Ok(tracer)
     }
 
     /// Starts a tracer that changes no clock, and only reports the calls that change files.
-    pub fn start_observer(reports: &UnixStream) -> io::Result<Tracer> {
+    pub fn start_observer(reports: &UnixStream, router: Option<Router>) -> io::Result<Tracer> {
         let mut tracer = Tracer::spawn(
             "observer of files",
             &abstract_socket()?,
             None,
             &calls::calls_when_observed(),
             None,
+            router,
         )?;
         tracer.report_to(reports)?;
         Ok(tracer)
+    }
+
+    /// Starts a tracer that only translates addresses. With a router, the other tracers do that too.
+    pub fn start_translator(router: Router) -> io::Result<Tracer> {
+        Tracer::spawn(
+            "translator of addresses",
+            &abstract_socket()?,
+            None,
+            &[],
+            None,
+            Some(router),
+        )
     }
 
     fn spawn(
@@ -124,10 +144,16 @@ impl Tracer {
         redirection: Option<&Redirection>,
         calls: &[Call],
         mut emulation: Option<Emulation>,
+        router: Option<Router>,
     ) -> io::Result<Tracer> {
+        let stops = Vec::from_iter(
+            calls::network_calls()
+                .filter(|_| router.is_some())
+                .chain(calls.to_vec()),
+        );
         let tracing = Tracing {
             socket: socket.clone(),
-            filter: seccomp::filter(calls).into(),
+            filter: seccomp::filter(&stops).into(),
             traps_counter: emulation.is_some(),
             has_one_processor: false,
             pid_per_mille: None,
@@ -135,7 +161,7 @@ impl Tracer {
             mounts: None,
         };
         let (title, arguments) = (format!("harness: {title}"), procfs::own_arguments());
-        let mut handler = StopHandler::new();
+        let mut handler = StopHandler::new(router.clone().map(Addresses::new));
         let (lifeline, tracer_end) = trace::request_channel()?;
         let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
             if let Some(arguments) = arguments {
@@ -161,6 +187,9 @@ impl Tracer {
             lifeline,
         };
         tracer.read_response()?;
+        if let Some(socket) = router.map(addresses::serve).transpose()? {
+            tracer.send(USE_ROUTER, &[ControlMessage::ScmRights(&[socket.as_raw_fd()])])?;
+        }
         Ok(tracer)
     }
 
@@ -246,6 +275,8 @@ fn run<'a>(
             request = Expiry::ALL.into_iter().find(|it| *it as u8 == byte);
             if byte == USE_REPORTS {
                 handler.reports = file.map(UnixStream::from);
+            } else if let (USE_ROUTER, Some(addresses)) = (byte, &mut handler.addresses) {
+                addresses.harness = file.map(UnixStream::from);
             } else if let (Some(page), Some(redirection)) = (file, redirection) {
                 let page = PageReader(page.into());
                 if let Some(clock) = &mut handler.clock {

@@ -2,7 +2,8 @@
 //!
 //! A cluster needs a process to itself, because the test for idle nodes covers a whole process with its descendants. In
 //! the sandbox, a worker is PID 1 of further PID, mount and network namespaces, so its nodes have the same addresses
-//! and paths as the first cluster's, and die with it. Outside the sandbox, a worker has its own mounts and its own reaper.
+//! and paths as the first cluster's, and die with it. Outside the sandbox, a worker has its own reaper and its own loopback
+//! addresses, and its own mounts if the machine allows that.
 
 use crate::kernel;
 use crate::process::{ignore_in_idle_test, reaper};
@@ -17,7 +18,7 @@ use std::io;
 use std::net::Shutdown;
 use std::os::unix::net::UnixStream;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The time in which a worker stops its nodes and exits, once its socket is closed.
@@ -39,10 +40,11 @@ impl Worker {
     /// If the machine does not allow two workers.
     pub fn start_all(count: usize, work: impl Fn(usize, &UnixStream)) -> io::Result<Vec<Worker>> {
         sandbox::refuse_threads().map_err(io::Error::other)?;
-        if !sandbox::has_own_mounts() {
-            return Err(io::Error::other("this machine allows no mount namespace"));
-        }
-        let mut namespaces = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWIPC;
+        let mut namespaces = CloneFlags::empty();
+        namespaces.set(
+            CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWIPC,
+            sandbox::has_own_mounts(),
+        );
         namespaces.set(
             CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET,
             sandbox::is_inside(),
@@ -94,9 +96,11 @@ fn set_up() -> io::Result<()> {
     prctl::set_name(c"harness-worker")?;
     // Ctrl-C in a terminal must reach only the first process.
     setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
-    // This cluster's disks have to arrive at its nodes, but not at the first cluster.
-    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
-    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
+    if sandbox::has_own_mounts() {
+        // This cluster's disks have to arrive at its nodes, but not at the first cluster.
+        mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
+        mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
+    }
     if sandbox::is_inside() {
         sandbox::mount_proc();
         Ok(sandbox::bring_up_loopback()?)
@@ -105,11 +109,15 @@ fn set_up() -> io::Result<()> {
     }
 }
 
-/// In a worker: creates the directory `own`, and mounts it over the run's directory.
+/// In a worker: creates the directory `own`, and mounts it over the run's directory if possible. Returns the path to use.
 ///
 /// # Errors
 /// If the directory cannot be created or mounted.
-pub fn replace_run_directory(run: &Path, own: &Path) -> io::Result<()> {
+pub fn replace_run_directory(run: &Path, own: &Path) -> io::Result<PathBuf> {
     std::fs::create_dir_all(own)?;
-    bind(own, run)
+    if sandbox::has_own_mounts() {
+        bind(own, run).map(|()| run.to_owned())
+    } else {
+        Ok(own.to_owned())
+    }
 }

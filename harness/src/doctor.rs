@@ -35,12 +35,14 @@ use crate::plan::systems;
 use crate::plan::workload::{self, ALL};
 use anyhow::{Result, bail};
 use checker::{Capability, Consistency};
+use cluster::network::Addressing;
 use cluster::{Capabilities, Need, Placement, Site, StartError};
 use descriptor::{NodeInfo, ServedBy, System};
 use missing_rules::MissingRules;
 use operations::Rating;
 use report::{Evidence, format_duration};
 use session::{Session, Workload};
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -72,6 +74,8 @@ pub struct Target {
     system: System,
     nodes: Vec<String>,
     layout: Vec<NodeInfo>,
+    addressing: Cell<Addressing>,
+    needs_translation: bool,
     workloads: Vec<Workload>,
     /// Errors for the descriptor's unusable workloads.
     invalid_workloads: Vec<String>,
@@ -102,7 +106,7 @@ impl Target {
         let find_workload = |workload: &str| {
             let chosen = workload::choose(name, Some(&workload::section(workload)), &system)?;
             systems::check_client_access(&system, &chosen.operations)?;
-            placement.check_transport(&chosen.operations)?;
+
             let recipe = system.workloads.get(&chosen.section);
             let consistency =
                 recipe.and_then(|recipe| parse_consistency(recipe.consistency.as_deref()?).ok());
@@ -159,7 +163,10 @@ impl Target {
                 .collect(),
         };
         let layout = placement.check(&system, &nodes)?;
+        let uses_udp = workloads.iter().any(|it| it.operations.use_udp());
         Ok(Target {
+            addressing: Cell::new(placement.addressing(&system, &layout, uses_udp, false)?),
+            needs_translation: Placement::need_for_translation(&system, &layout, uses_udp).is_some(),
             system,
             nodes,
             layout,
@@ -214,6 +221,7 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     for error in &target.invalid_workloads {
         report.fail(error, &Evidence::default());
     }
+    testbed::choose_addressing(target, report, dir, site).await?;
     let can_start_alone = target.nodes.len() > 1
         && !target.system.has_fixed_nodes()
         && !target.system.node.is_on_localhost

@@ -29,6 +29,7 @@ pub use durations::TimedPart;
 pub use mode::Mode;
 
 use anyhow::Result;
+use cluster::network::Addressing;
 use cluster::{Backend, Need, Placement};
 use config::RunConfig;
 use descriptor::{
@@ -91,6 +92,7 @@ pub struct Plan {
     /// Arguments that are added to each node's command, to plant a bug.
     pub extra_args: Vec<String>,
     pub placement: Placement,
+    pub addressing: Addressing,
     /// Notes for the user, for example about omitted faults.
     pub notes: Vec<String>,
     fault_choice: FaultChoice,
@@ -103,18 +105,20 @@ impl Plan {
         // machine.
         let plan = requested::plan(config, backend)?;
         // The status line about the network already lists its limits, so they need no note.
-        let (mut notes, had_steps) = (plan.notes.clone(), plan.stepping.is_some());
-        let mut plan = plan.restricted_to(backend.info())?;
-        if had_steps && plan.stepping.is_none() {
-            let reason = format!("the {} network cannot hold messages", backend.name());
-            notes.push(stepping::fallback(&reason));
-            plan.unstepped = Some(stepping::Unstepped::Unsupported(format!(
-                "{reason}; see `harness doctor`"
-            )));
+        let (notes, had_steps) = (plan.notes.clone(), plan.stepping.is_some());
+        let mut plan = Plan {
+            notes,
+            ..plan.restricted_to(backend.info())?
+        };
+        if had_steps {
+            plan.notes
+                .extend(plan.unstepped.clone().map(stepping::Unstepped::note));
         }
-        let plan = Plan { notes, ..plan };
         plan.placement.check(&plan.system, &plan.nodes)?;
-        plan.placement.check_transport(&plan.operations)?;
+        let (uses_udp, has_steps) = (plan.operations.use_udp(), plan.stepping.is_some());
+        plan.addressing = plan
+            .placement
+            .addressing(&plan.system, &plan.layout, uses_udp, has_steps)?;
         match plan.placement.known_limits() {
             Some(limits) => plan.restricted_to(limits),
             None => Ok(plan),
@@ -214,7 +218,7 @@ impl Plan {
 /// The default fault options of a configuration, by option ID. They depend on the system, the workload and
 /// the network. Empty if the configuration is invalid.
 pub fn chosen_defaults(config: RunConfig) -> Vec<(&'static str, String)> {
-    let plan = network::decide(config.network).and_then(|network| Plan::new(config.clone(), network.backend));
+    let plan = network::decide(&config).and_then(|network| Plan::new(config.clone(), network.backend));
     let faults = |plan: Plan| {
         let mut defaults = vec![("nemesis", plan.config.nemesis.text)];
         if plan.config.nemesis_interval != config.nemesis_interval {

@@ -65,7 +65,8 @@ async fn record(
     files.write_schedule(&plan.schedule)?;
     // 2. Start the model if it is a program, the nodes and the clients.
     model_program::confirm(plan.kind.model)?;
-    let mut testbed = Testbed::set_up(plan, files, context).await?;
+    let (mut testbed, fallback) = Testbed::set_up(plan, files, context).await?;
+    let plan = fallback.as_ref().unwrap_or(plan);
     // 3. Create the objects that the workload needs.
     testbed.run_setup_ops(plan).await?;
     // 4. Deliver the messages between the nodes one at a time. A violation, or a step file, ends the run.

@@ -24,6 +24,7 @@ pub use stream::Stream;
 pub use tls::{Tls, TlsConfig, Trust};
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError, RwLock};
 use tokio::net::TcpStream;
 
@@ -33,6 +34,16 @@ pub struct Connector {
     tls: Option<Tls>,
     login: RwLock<Option<Arc<Login>>>,
     session: login::Session,
+    route: Option<Box<dyn Route>>,
+}
+
+/// The way into a network whose addresses are not real.
+pub trait Route: std::fmt::Debug + Send + Sync {
+    /// The address to which a socket has to connect instead.
+    ///
+    /// # Errors
+    /// If the address is out of reach.
+    fn real_address(&self, address: SocketAddr) -> io::Result<SocketAddr>;
 }
 
 /// The encryption that a URL requests. It applies to ports that the connector has no TLS settings for.
@@ -52,7 +63,32 @@ impl Connector {
             tls,
             login: RwLock::new(login.map(Arc::new)),
             session: login::Session::default(),
+            route: None,
         }
+    }
+
+    /// Lets all connections take a route.
+    pub fn with_route(self, route: Option<impl Route + 'static>) -> Connector {
+        Connector {
+            route: route.map(|route| Box::new(route) as _),
+            ..self
+        }
+    }
+
+    /// Opens a connection without TLS.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub async fn connect_tcp(&self, host: &str, port: u16) -> io::Result<TcpStream> {
+        // The host of a URL has brackets if it is an IPv6 address.
+        let mut addresses =
+            Vec::from_iter(tokio::net::lookup_host((host.trim_matches(['[', ']']), port)).await?);
+        if let (Some(route), Some(address)) = (&self.route, addresses.iter().min_by_key(|it| it.is_ipv6())) {
+            addresses = vec![route.real_address(*address)?];
+        }
+        let tcp = TcpStream::connect(&*addresses).await?;
+        tcp.set_nodelay(true)?;
+        Ok(tcp)
     }
 
     /// Whether the connector has neither TLS nor login settings.
@@ -80,7 +116,7 @@ impl Connector {
 
     async fn connect_with(&self, host: &str, port: u16, requested: Encryption) -> io::Result<Stream> {
         let tls = self.tls(port, requested);
-        let tcp = connect_tcp(host, port).await?;
+        let tcp = self.connect_tcp(host, port).await?;
         match tls {
             Some(tls) => tls.handshake(tcp, host).await,
             None => Ok(Stream::from(tcp)),
@@ -104,11 +140,4 @@ impl Connector {
 /// An empty list includes all ports.
 fn includes(ports: &[u16], port: u16) -> bool {
     ports.is_empty() || ports.contains(&port)
-}
-
-pub(crate) async fn connect_tcp(host: &str, port: u16) -> io::Result<TcpStream> {
-    // The host of a URL has brackets if it is an IPv6 address.
-    let tcp = TcpStream::connect((host.trim_matches(['[', ']']), port)).await?;
-    tcp.set_nodelay(true)?;
-    Ok(tcp)
 }

@@ -20,6 +20,7 @@ use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, StoppedClock, Sto
 use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
+use crate::network::Network;
 use crate::process::ProcessSpec;
 use crate::threads::lock;
 use assistance::Assistance;
@@ -56,12 +57,12 @@ pub fn prepare() -> Result<Redirection, Missing> {
             format!("unset {OVERRIDE}"),
         ));
     }
-    let fix = "stopping clocks needs x86-64, and a machine that allows ptrace and seccomp";
+    let fix = "the tracer needs x86-64, and a machine that allows ptrace and seccomp";
     stopped::prepare().map_err(|error| Missing::new(error.to_string(), fix))
 }
 
 /// Creates the stopped clocks of these nodes.
-pub fn create(nodes: &[String], redirection: &Redirection, in_sandbox: bool) -> io::Result<Vec<NodeTime>> {
+pub fn create(nodes: &[String], redirection: &Redirection, network: &Network) -> io::Result<Vec<NodeTime>> {
     let (time, counter) = (StoppedTime::now(), Counter::measure());
     let nodes = (0..).zip(nodes).map(|(index, name)| {
         Ok(Node {
@@ -70,7 +71,8 @@ pub fn create(nodes: &[String], redirection: &Redirection, in_sandbox: bool) -> 
                 redirection,
                 time.shifted(index * PHASE_NS),
                 counter,
-                in_sandbox,
+                network.backend().info().needs_sandbox,
+                network.router(name),
             )?,
             assistance: Assistance::default(),
             starts: 0,

@@ -80,6 +80,7 @@ impl VdsoClock {
                 &redirection,
                 &calls::calls(scope),
                 None,
+                None,
             )?,
             page: Mutex::new(page),
             directory,

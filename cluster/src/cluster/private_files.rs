@@ -26,7 +26,8 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct PrivateFiles {
     reports: Arc<FileReports>,
-    observer: Tracer,
+    /// One for all programs, or one for each endpoint if they translate addresses. The last serves the clients.
+    observers: Vec<Tracer>,
 }
 
 impl Drop for PrivateFiles {
@@ -66,11 +67,17 @@ impl Cluster {
         .map_err(|error| failure!("{error}"))?;
         let data = nodes.iter().map(|node| node.dir.join("data")).collect();
         let reports = Arc::new(FileReports::new(view, Arc::clone(&self.shared.node_files), data));
-        let observer = reports
-            .serve(None)
-            .and_then(|socket| Tracer::start_observer(&socket));
-        let observer = observer.context("cannot trace the nodes")?;
-        *lock(&self.shared.private_files) = Some(PrivateFiles { reports, observer });
+        let routers = self
+            .nodes()
+            .iter()
+            .map(|node| self.network().router(node))
+            .filter(Option::is_some);
+        let routers = routers.chain([self.network().router(crate::network::CLIENT)]);
+        let observers = routers.map(|router| Tracer::start_observer(&reports.serve(None)?, router));
+        let observers = observers
+            .collect::<io::Result<_>>()
+            .context("cannot trace the nodes")?;
+        *lock(&self.shared.private_files) = Some(PrivateFiles { reports, observers });
         self.shared.show_view()
     }
 
@@ -185,16 +192,23 @@ impl Shared {
     /// Makes later programs start in the current mounts of the view, or on the real files if there is no view.
     pub(super) fn show_view(&self) -> Result<(), Error> {
         let mounts = self.view().and_then(|view| view.mounts());
-        let tracing = lock(&self.private_files)
-            .as_ref()
-            .map(|it| it.observer.tracing.clone());
+        let observers = Vec::from_iter(
+            lock(&self.private_files)
+                .iter()
+                .flat_map(|it| &it.observers)
+                .map(|it| it.tracing.clone()),
+        );
+        let tracing = observers
+            .last()
+            .or(self.translator.as_ref().map(|it| &it.tracing))
+            .cloned();
         for node in &self.nodes {
             *lock(&node.access.tracing) = tracing.clone().map(|tracing| Tracing {
                 mounts: mounts.clone(),
                 ..tracing
             });
             if let (Some(devices), None) = (node.machine.devices(), &node.recipe(&self.spec).image) {
-                lock(&devices.observer).clone_from(&tracing);
+                *lock(&devices.observer) = observers.get(node.number - 1).or(observers.last()).cloned();
                 node.machine.use_view(mounts.clone())?;
             }
         }

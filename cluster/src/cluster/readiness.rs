@@ -14,7 +14,6 @@ use std::io;
 use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
 
 /// Maximum length of a quoted response, in characters.
 const RESPONSE_CHARS_MAX: usize = 200;
@@ -112,7 +111,7 @@ pub(super) async fn wait(
     );
     let probing = async {
         loop {
-            let attempt = probe_once(node, shared.spec.epoch, probe);
+            let attempt = probe_once(shared, node, probe);
             last_try = match tokio::time::timeout(try_timeout, attempt).await {
                 Ok(Ok(())) => return true,
                 Ok(Err(error)) => error,
@@ -142,8 +141,8 @@ pub(super) async fn wait(
 }
 
 /// Sends a probe once and checks the response.
-async fn probe_once(node: &Node, epoch: Instant, probe: &ReadyProbe) -> Result<(), ReadinessError> {
-    let connector = &node.access.connector;
+async fn probe_once(shared: &Shared, node: &Node, probe: &ReadyProbe) -> Result<(), ReadinessError> {
+    let (connector, epoch) = (&node.access.connector, shared.spec.epoch);
     match probe {
         ReadyProbe::Get { url, status } => {
             let request = HttpRequest::new("GET", url);
@@ -215,11 +214,11 @@ async fn probe_once(node: &Node, epoch: Instant, probe: &ReadyProbe) -> Result<(
         },
         ReadyProbe::Bound(port) => {
             let process = node.lock().process.clone().ok_or(ReadinessError::NotOpen)?;
-            process
-                .has_opened(*port)
-                .await
-                .then_some(())
-                .ok_or(ReadinessError::NotOpen)
+            let is_open = match shared.network.router(&node.name) {
+                Some(router) => router.has_opened(*port),
+                None => process.has_opened(*port).await,
+            };
+            is_open.then_some(()).ok_or(ReadinessError::NotOpen)
         }
         // Handled in `start`, which subscribes to the log before it spawns the process.
         ReadyProbe::Log(_) => Err(ReadinessError::NotPrinted),
@@ -228,9 +227,13 @@ async fn probe_once(node: &Node, epoch: Instant, probe: &ReadyProbe) -> Result<(
             "Maelstrom's nodes need Backend::Messages".to_owned(),
         )),
         ReadyProbe::Connect(addresses) => {
-            let attempts = addresses
-                .iter()
-                .map(|address| Box::pin(TcpStream::connect(*address)));
+            let attempts = addresses.iter().map(|address| {
+                Box::pin(async {
+                    connector
+                        .connect_tcp(&address.ip().to_string(), address.port())
+                        .await
+                })
+            });
             let connected = futures_util::future::select_ok(attempts).await;
             connected.map(drop).map_err(|error| ReadinessError::io(&error))
         }

@@ -10,7 +10,8 @@ use descriptor::ReadyProbe;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use history::exit::NodeExit;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -191,7 +192,7 @@ impl Shared {
             };
             // A rejection that lasts until the timeout was not fatal, for example because `setup` is pending.
             let is_early = begin.elapsed() < ready.timeout;
-            let listening = process.listening().await;
+            let listening = self.listening(&process).await;
             process.release();
             let exit = process.ended().await;
             if is_early && let ReadinessError::Rejected(rejection) = last_try {
@@ -242,6 +243,16 @@ impl Shared {
                 let _ = tokio::time::timeout(NEW_VERSION_PROBE_MAX, serving).await;
             }
         }
+    }
+
+    /// The TCP addresses on which a node listens, as its programs see them.
+    pub(super) async fn listening(&self, process: &Process) -> BTreeSet<SocketAddr> {
+        process
+            .listening()
+            .await
+            .into_iter()
+            .map(|real| self.network.shown(real))
+            .collect()
     }
 
     /// Spawns the main process of a node that is down.

@@ -50,8 +50,8 @@ impl Cluster {
         }
         let redirection =
             stopped::prepare().map_err(|missing| Error::lacking("stop the clocks of the nodes", missing))?;
-        let in_sandbox = self.network().backend().info().needs_sandbox;
-        let nodes = stopped::create(self.nodes(), &redirection, in_sandbox)
+
+        let nodes = stopped::create(self.nodes(), &redirection, self.network())
             .context("cannot stop the clocks of the nodes")?;
         for (node, time) in self.shared.nodes.iter().zip(&nodes) {
             // Only a simulated disk can lose unsynced data.

@@ -5,9 +5,11 @@ use crate::clock::stopped::NodeTime;
 use crate::clock::{Clock, ClockReading, ClockScope, Mechanism, ResumedClock, is_exempt};
 use crate::error::Error;
 use crate::kernel::trace::Tracing;
+use crate::network::Router;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
 use crate::threads::lock;
+use crate::tracer::Tracer;
 use descriptor::CommandLine;
 use disk::{
     Aim, Breakpoint, Disk, DiskFaultCounters, DiskFaultId, DiskStep, LossPolicy, Lost, Progress, Side,
@@ -161,6 +163,10 @@ pub struct Devices {
     pub resumed: Mutex<Option<ResumedClock>>,
     /// In a private view, traces the programs that have neither of these two clocks.
     pub observer: Mutex<Option<Tracing>>,
+    /// Set if the network needs translated addresses.
+    pub router: Option<Router>,
+    /// Traces the programs that have no other tracer. It starts with the first of them.
+    pub translator: Mutex<Option<Tracer>>,
 }
 
 impl Devices {
@@ -223,11 +229,19 @@ impl Devices {
         let tracing = match (stopped, &mut *lock(&self.resumed)) {
             (Some(stopped), _) => stopped.prepare_start(spec, shared_memory)?,
             (None, Some(resumed)) if !is_exempt(spec.command) => {
-                Some(resumed.tracing(spec.node, shared_memory)?)
+                Some(resumed.tracing(spec.node, shared_memory, self.router.clone())?)
             }
             (None, _) => None,
         };
         let ordinary = || self.clock.as_ref()?.tracing(spec.command).cloned();
-        Ok(tracing.or_else(|| lock(&self.observer).clone()).or_else(ordinary))
+        let tracing = tracing.or_else(|| lock(&self.observer).clone()).or_else(ordinary);
+        let (None, Some(router)) = (&tracing, &self.router) else {
+            return Ok(tracing);
+        };
+        let mut translator = lock(&self.translator);
+        if translator.is_none() {
+            *translator = Some(Tracer::start_translator(router.clone())?);
+        }
+        Ok(translator.as_ref().map(|tracer| tracer.tracing.clone()))
     }
 }

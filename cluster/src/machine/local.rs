@@ -7,10 +7,11 @@
 use super::devices::Devices;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
 use crate::capabilities::{Capabilities, Need};
-use crate::clock::{Mechanism, stopped};
+use crate::clock::Mechanism;
 use crate::error::{Context, Error, Missing, failure};
 use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
+use crate::network::Router;
 use crate::probe::{self, Capability};
 use crate::process::reaper::{self, TemporaryDirectory};
 use crate::process::{self, OnExit, Process, ProcessScope, ProcessSpec};
@@ -178,7 +179,7 @@ pub struct Unsandboxed {
 }
 
 impl Unsandboxed {
-    pub fn new(spec: &MachineSpec<'_>) -> Result<Unsandboxed, Error> {
+    pub fn new(spec: &MachineSpec<'_>, router: Option<Router>) -> Result<Unsandboxed, Error> {
         // If the harness is not root, the nodes are not root either, so `user` can be ignored.
         if let Some(user) = spec.recipe.user.as_ref().filter(|_| geteuid().is_root()) {
             return Err(failure!(
@@ -190,7 +191,10 @@ impl Unsandboxed {
         Ok(Unsandboxed {
             paths: spec.local_paths()?,
             scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
-            devices: Devices::default(),
+            devices: Devices {
+                router,
+                ..Devices::default()
+            },
             view: Mutex::default(),
             temporary: reaper
                 .temporary_directory(spec.node)
@@ -288,7 +292,6 @@ pub struct LocalCapabilities {
     check_programs: Box<ProgramCheck>,
     disk: OnceCell<Option<String>>,
     clock: OnceCell<Option<String>>,
-    stopped_clocks: OnceCell<Option<String>>,
 }
 
 impl LocalCapabilities {
@@ -310,7 +313,6 @@ impl LocalCapabilities {
             check_programs: Box::new(check_programs),
             disk: OnceCell::new(),
             clock: OnceCell::new(),
-            stopped_clocks: OnceCell::new(),
         }
     }
 }
@@ -323,10 +325,7 @@ impl Capabilities for LocalCapabilities {
                 .clock
                 .get_or_init(|| obstacle(probe::clocks_for(&self.check_programs)))
                 .clone(),
-            Need::StoppedClocks => self
-                .stopped_clocks
-                .get_or_init(|| Some(stopped::prepare().err()?.to_string()))
-                .clone(),
+            Need::StoppedClocks => obstacle(Ok(probe::tracer())),
             _ => None,
         }
     }

@@ -10,7 +10,7 @@ use super::{EndpointId, LinkRule, messages, proxy, remote, switch};
 use crate::capabilities::{Capabilities, Need};
 use crate::error::Error;
 use std::fmt;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub enum Backend {
     /// A network namespace and a TUN device for each node; every packet passes through the harness.
     /// Needs the sandbox.
     Switch,
-    /// A TCP proxy for each directed link, on loopback addresses. Needs no privileges, and works on
+    /// A proxy for each directed link, on loopback addresses. Needs no privileges, and works on
     /// streams, not packets.
     Proxy,
     /// The nodes' stdin and stdout, on which they speak Maelstrom's protocol. Needs no privileges,
@@ -101,6 +101,16 @@ pub(crate) trait Transport: fmt::Debug + Send + Sync {
 
     /// An endpoint's address as seen by the endpoint `viewer`.
     fn address(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr;
+
+    /// See [`super::Network::router`].
+    fn router(&self, _endpoint: EndpointId) -> Option<proxy::Router> {
+        None
+    }
+
+    /// An endpoint, and the address outside the network that it has needed while messages were held.
+    fn escape(&self) -> Option<(EndpointId, SocketAddrV4)> {
+        None
+    }
 
     /// Further addresses of the client, if the backend has any.
     fn spare_addresses(&self) -> Option<SpareAddresses> {

@@ -7,7 +7,9 @@ use std::ops::Range;
 /// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
+    /// Streams.
     Tcp,
+    /// Datagrams.
     Udp,
 }
 

@@ -5,7 +5,7 @@
 //! are not held.
 //!
 //! Read next: `holder` for the state that the network's thread shares, `connection` for TCP, `discards` for
-//! datagrams that do not reach their program.
+//! datagrams that do not reach their program, `proxy::held` for the sockets of the proxy network.
 
 mod connection;
 mod discards;
@@ -15,11 +15,12 @@ mod segment;
 mod tests;
 
 pub(super) use holder::Holder;
+pub(super) use segment::{Control, Segment};
 
 use super::worker::{Command, Worker};
 use super::{EndpointId, Network};
 use crate::capabilities::Need;
-use crate::error::Error;
+use crate::error::{Error, failure};
 use crate::threads::lock;
 use discards::UdpStatistics;
 use std::sync::{Arc, Mutex};
@@ -57,6 +58,7 @@ pub struct HoldEvents {
 /// The nodes must be down when holding begins and ends, because their TCP connections survive neither.
 #[derive(Debug)]
 pub struct HeldNetwork<'a> {
+    network: &'a Network,
     worker: &'a Worker,
     holder: Arc<Mutex<Holder>>,
     /// For each node with a network namespace.
@@ -77,6 +79,7 @@ impl Network {
         let statistics =
             (0..self.names.len() - 1).map(|node| UdpStatistics::open(self.transport.namespace(node)?));
         Ok(HeldNetwork {
+            network: self,
             worker,
             holder,
             statistics: statistics.collect(),
@@ -85,6 +88,16 @@ impl Network {
 }
 
 impl HeldNetwork<'_> {
+    /// Checks that the network has seen all messages of its programs.
+    ///
+    /// # Errors
+    /// If a program needs an address outside the network.
+    pub fn check(&self) -> Result<(), Error> {
+        self.network.transport.escape().map_or(Ok(()), |(endpoint, address)| {
+            Err(failure!("{} sends to {address}, which is no node, so the proxy network cannot hold these messages", self.network.names[endpoint]))
+        })
+    }
+
     /// Moves all packets that are not held.
     pub fn exchange(&self) {
         self.worker.execute(Command::Flush);
@@ -126,11 +139,12 @@ impl HeldNetwork<'_> {
         let receiver = lock(&self.holder).receiver_of_datagram(id);
         let counts = || self.statistics[receiver?].as_ref()?.counts();
         let before = counts();
+        lock(&self.holder).single_datagram = receiver.map(|_| id);
         self.deliver(id);
         if let Some(before) = before {
             self.exchange();
             if counts().is_some_and(|after| after.shows_discard(before)) {
-                lock(&self.holder).report_lost(id);
+                lock(&self.holder).note_discarded_datagram();
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The TCP proxies: one thread that accepts connections from endpoints, connects to the intended destination,
+//! The proxies: one thread that accepts connections from endpoints, connects to the intended destination,
 //! and passes the data through the rules of its link.
 //!
 //! A directed link is one direction of all connections between two endpoints, regardless of which endpoint
@@ -12,20 +12,27 @@
 //! Limits: [`flow::WINDOW_BYTES`] per direction of a connection, [`BUFFERED_BYTES_MAX`] for all connections
 //! together, and [`CONNECTIONS_MAX`] connections.
 //!
-//! Read next: [`loopback`] for addresses, [`listeners`] for the listening sockets, [`connection`] for the
-//! connected sockets, [`event_loop`] for the thread.
+//! Read next: [`loopback`] for the real addresses, [`router`] for the addresses that programs see, [`routes`] and
+//! [`entrances`] for the listening sockets, [`connection`] for the connected sockets, [`datagrams`] for UDP, [`held`] for
+//! stepped rounds, [`event_loop`] for the thread.
 
 mod chunks;
 mod connection;
+mod datagrams;
+mod entrances;
 mod event_loop;
 mod flow;
-mod listeners;
+mod held;
 pub mod loopback;
 mod outbox;
+mod router;
+mod routes;
 mod segment;
 mod sockets;
 mod transport;
 
+pub use router::Router;
+pub use routes::Addressing;
 pub use transport::{INFO, ProxyTransport};
 
 use super::counters::Counters;
@@ -33,11 +40,12 @@ use super::pipeline::Pipeline;
 use super::worker::Worker;
 use crate::error::{Error, failure};
 use connection::Connection;
-use listeners::ProxyListener;
-use loopback::Block;
+use entrances::Entrances;
+use held::HeldSockets;
 use mio::{Events, Poll, Token, Waker};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use outbox::Outbox;
+use routes::Routes;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Instant;
@@ -54,19 +62,25 @@ const CHUNK_BYTES_MAX: usize = 64 << 10;
 /// Number of open files to reserve for everything but the proxies.
 const OTHER_FILES: u64 = 256;
 
-/// Starts proxies on `ports` for these endpoints. The last endpoint is the client.
+/// Starts the proxies. `ports` lists the ports of each node.
 ///
 /// # Errors
 /// When an address is in use, or a system call fails.
-pub fn start(
-    block: Arc<Block>,
-    names: &[String],
-    ports: &[u16],
+fn start(
+    ports: &[Vec<u16>],
+    addressing: Addressing,
+    seed: u64,
     counters: Arc<Counters>,
-) -> Result<Worker, Error> {
-    let listener_count = names.len().saturating_sub(1).pow(2) * ports.len();
-    let connections_max = reserve_files(listener_count)?;
-    let listeners = listeners::bind_all(&block, names, ports)?;
+) -> Result<(Worker, Arc<Routes>), Error> {
+    let distinct_ports = BTreeSet::from_iter(ports.concat()).len();
+    let connections_max = reserve_files(
+        ports.len()
+            * if addressing == Addressing::Real {
+                ports.len() * distinct_ports
+            } else {
+                ports.concat().len()
+            },
+    )?;
     let failed = |source| failure!("cannot start the proxies: {source}");
     let poll = Poll::new().map_err(failed)?;
     let waker = Waker::new(poll.registry(), Token(event_loop::COMMAND)).map_err(failed)?;
@@ -75,14 +89,17 @@ pub fn start(
             tracing::error!("cannot wake the proxies: {why}");
         }
     };
-    let endpoints = names.len();
+    let entrances = Entrances::new(poll.registry().try_clone().map_err(failed)?);
+    let routes = Arc::new(Routes::new(ports, addressing, seed, entrances)?);
+    let (endpoints, shared) = (ports.len() + 1, Arc::clone(&routes));
     Worker::start("proxies", wake, move |commands| {
         let proxies = Proxies {
             poll,
-            block,
+            routes,
             pipeline: Pipeline::new(endpoints),
             outbox: Outbox::new(counters),
-            listeners,
+            held: None,
+            busy_entrances: BTreeSet::new(),
             connections: HashMap::new(),
             by_key: HashMap::new(),
             retries: BTreeSet::new(),
@@ -95,6 +112,7 @@ pub fn start(
         };
         proxies.run(&commands, Events::with_capacity(1024))
     })
+    .map(|worker| (worker, shared))
     .map_err(failed)
 }
 
@@ -132,18 +150,21 @@ type ConnectionKey = ([usize; 2], [u16; 2]);
 /// State of the proxies' thread. Its methods are in [`event_loop`], [`chunks`] and [`sockets`].
 struct Proxies {
     poll: Poll,
-    block: Arc<Block>,
+    routes: Arc<Routes>,
     pipeline: Pipeline,
     outbox: Outbox,
-    listeners: Vec<ProxyListener>,
+    /// Replaces the connections between nodes during stepped rounds.
+    held: Option<HeldSockets>,
     connections: HashMap<u64, Connection>,
     by_key: HashMap<ConnectionKey, u64>,
     /// When to retransmit dropped chunks: the time, the connection, and the side that sent them.
     retries: BTreeSet<(Instant, u64, usize)>,
     /// Connections and sides that may have data to read.
     readable: BTreeSet<(u64, usize)>,
-    /// Indexes of listeners that must retry a failed `accept`.
-    accept_retries: BTreeSet<usize>,
+    /// The entrances that must retry a failed `accept`.
+    accept_retries: BTreeSet<Token>,
+    /// The entrances with further datagrams.
+    busy_entrances: BTreeSet<Token>,
     /// Number of bytes that are buffered for all connections.
     buffered: u64,
     next_id: u64,

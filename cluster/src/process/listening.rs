@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use socket2::{Socket, Type};
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 
@@ -55,6 +55,25 @@ pub fn has_opened(pid: Pid, entry: &Path, port: u16) -> bool {
         }
     }
     false
+}
+
+/// The IPv4 addresses of all UDP sockets in this network namespace.
+pub fn udp_addresses() -> Vec<SocketAddrV4> {
+    let tables = UDP
+        .tables
+        .map(|name| fs::read_to_string(Path::new("/proc/self").join(name)).unwrap_or_default());
+    let lines = tables.iter().flat_map(|table| table.lines());
+    lines
+        .filter_map(|line| to_ipv4(parse_address(line.split_ascii_whitespace().nth(1)?)?))
+        .collect()
+}
+
+/// Also accepts the IPv4 address of an IPv6 socket.
+pub fn to_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
+    match address.ip().to_canonical() {
+        IpAddr::V4(ip) => Some(SocketAddrV4::new(ip, address.port())),
+        IpAddr::V6(_) => None,
+    }
 }
 
 fn served_address(socket: &Socket) -> Option<SocketAddr> {

@@ -283,7 +283,10 @@ fn build(
 /// Gives the calling thread a UTS namespace with this host name, and returns the namespace.
 fn set_host_name(own: &OwnedFd, name: &str) -> io::Result<Arc<OwnedFd>> {
     unshare(CloneFlags::CLONE_NEWUTS)?;
-    sethostname(name)?;
+    // Podman refuses this call. The node then has the name of the container, and the names of all nodes still resolve.
+    if let Err(error) = sethostname(name) {
+        tracing::debug!("{name} keeps the host name of the machine: {error}");
+    }
     Ok(Arc::new(namespace(own, "uts")?))
 }
 

@@ -49,13 +49,17 @@ pub enum Source {
     Pending,
 }
 
+pub fn can_copy_descriptors() -> bool {
+    matches!(
+        Tracee::new(Pid::this()).copy_descriptor(0),
+        Ok(_) | Err(Errno::EBADF)
+    )
+}
+
 impl Descriptors {
     pub fn new() -> Descriptors {
         Descriptors {
-            can_copy: matches!(
-                Tracee::new(Pid::this()).copy_descriptor(0),
-                Ok(_) | Err(Errno::EBADF)
-            ),
+            can_copy: can_copy_descriptors(),
             has_own_proc: *HAS_OWN_PROC,
             may_have_timeouts: false,
             queries: table(),

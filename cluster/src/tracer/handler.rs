@@ -1,11 +1,12 @@
 //! Decides what the tracer does when a thread stops.
 
+use super::addresses::Addresses;
 use super::clock_calls::ClockCalls;
 use super::emulation::{Emulation, Handled};
 use super::file_calls::{self, Decision};
 use super::page::PageReader;
 use super::sources::TimeSource;
-use super::syscalls::{self, UNSUPPORTED};
+use super::syscalls::{self, NETWORK, UNSUPPORTED};
 use super::table::{insert, table, take};
 use crate::kernel::trace::{self, Registers, Tracee};
 use nix::errno::Errno;
@@ -20,30 +21,40 @@ pub struct StopHandler<'a> {
     pub clock: Option<ClockCalls<'a>>,
     /// Leads to the private view.
     pub reports: Option<UnixStream>,
-    /// The threads that stop again at the end of their call, with the registers at its start.
-    in_call: Vec<(Tracee, Registers)>,
+    pub addresses: Option<Addresses>,
+    in_call: Vec<OpenCall>,
+}
+
+/// A call at whose end the thread stops again.
+struct OpenCall {
+    thread: Tracee,
+    /// The registers at its start.
+    original: Registers,
+    /// Whether the clock has taken the call.
+    is_timed: bool,
 }
 
 impl StopHandler<'_> {
     /// The only function that allocates.
-    pub fn new() -> Self {
+    pub fn new(addresses: Option<Addresses>) -> Self {
         StopHandler {
             clock: None,
             reports: None,
+            addresses,
             in_call: table(),
         }
     }
 
     /// Handles a wait status, and lets the thread continue.
     pub fn handle(&mut self, tracee: Tracee, status: i32) -> Result<(), Errno> {
-        let original =
-            take(&mut self.in_call, |(thread, _)| *thread == tracee).map(|(_, registers)| registers);
+        let call = take(&mut self.in_call, |call| call.thread == tracee);
         if !libc::WIFSTOPPED(status) {
             self.emulate(|emulation, _| emulation.forget(tracee));
+            self.addresses.iter_mut().for_each(|it| it.forget(tracee));
             return Ok(());
         }
         let handled = match (status >> 16, libc::WSTOPSIG(status)) {
-            (0, CALL_ENDED) => original.and_then(|original| self.end_call(tracee, original)),
+            (0, CALL_ENDED) => call.and_then(|call| self.end_call(call)),
             (0, signal) => match self.emulate(|emulation, page| emulation.intercept(tracee, signal, page)) {
                 Some(Some(handled)) => Some(handled),
                 _ => return tracee.resume(signal),
@@ -76,17 +87,7 @@ impl StopHandler<'_> {
                 (is_stopped && redirected == Some(Err(Errno::ENOEXEC)))
                     .then_some(Handled::Never(TimeSource::ForeignProgram))
             }
-            (libc::PTRACE_EVENT_SECCOMP, _) => {
-                let registers = tracee.registers()?;
-                let handled = self.begin_call(tracee, registers);
-                let is_lost = matches!(handled, Some(Handled::UntilEnd))
-                    && insert(&mut self.in_call, (tracee, registers)).is_none();
-                if is_lost {
-                    Some(Handled::Never(TimeSource::TooManyTimeouts))
-                } else {
-                    handled
-                }
-            }
+            (libc::PTRACE_EVENT_SECCOMP, _) => self.begin_call(tracee, tracee.registers()?),
             _ => None,
         };
         match handled {
@@ -114,32 +115,73 @@ impl StopHandler<'_> {
         self.clock.as_mut()?.emulate(act)
     }
 
-    fn begin_call(&mut self, tracee: Tracee, registers: Registers) -> Option<Handled> {
-        if let Some(handled) = self
+    /// Offers a call to the clock, then to the private view, and then to the translation of addresses.
+    fn begin_call(&mut self, thread: Tracee, original: Registers) -> Option<Handled> {
+        let timed = self
             .clock
             .as_mut()
-            .and_then(|clock| clock.begin_call(tracee, registers))
-        {
-            return Some(handled);
-        }
+            .and_then(|clock| clock.begin_call(thread, original));
+        let call = OpenCall {
+            thread,
+            original,
+            is_timed: timed.is_some(),
+        };
+        let handled = timed.or_else(|| {
+            self.begin_other_call(thread, original).unwrap_or_else(|error| {
+                Some(
+                    thread
+                        .skip_call(original, -(error as i64))
+                        .map_or(Handled::Held, |()| Handled::Completely),
+                )
+            })
+        })?;
+        let is_lost = matches!(handled, Handled::UntilEnd) && insert(&mut self.in_call, call).is_none();
+        Some(if is_lost {
+            Handled::Never(TimeSource::TooManyTimeouts)
+        } else {
+            handled
+        })
+    }
+
+    /// The error becomes the result of the call.
+    fn begin_other_call(&mut self, thread: Tracee, registers: Registers) -> Result<Option<Handled>, Errno> {
+        let has_class = |class| syscalls::has_class(registers.call as u32, class);
         let decision = self
             .reports
             .as_ref()
-            .map(|view| file_calls::report(view, tracee, &registers));
-        let error = match decision {
-            _ if syscalls::has_class(registers.call as u32, UNSUPPORTED) => Errno::ENOSYS,
-            Some(Decision::Deny) => Errno::EROFS,
-            Some(Decision::Hold) => return Some(Handled::Held),
-            Some(Decision::Proceed) | None => return None,
-        };
-        Some(
-            tracee
-                .skip_call(registers, -(error as i64))
-                .map_or(Handled::Held, |()| Handled::Completely),
-        )
+            .map(|view| file_calls::report(view, thread, &registers));
+        match (decision, &mut self.addresses) {
+            _ if has_class(UNSUPPORTED) => Err(Errno::ENOSYS),
+            (Some(Decision::Deny), _) => Err(Errno::EROFS),
+            (Some(Decision::Hold), _) => Ok(Some(Handled::Held)),
+            (_, Some(addresses)) if has_class(NETWORK) => addresses
+                .begin_call(thread, registers)
+                .inspect_err(|_| addresses.forget(thread)),
+            _ => Ok(None),
+        }
     }
 
-    fn end_call(&mut self, tracee: Tracee, original: Registers) -> Option<Handled> {
-        self.clock.as_mut()?.end_call(tracee, original)
+    fn end_call(
+        &mut self,
+        OpenCall {
+            thread,
+            original,
+            is_timed,
+        }: OpenCall,
+    ) -> Option<Handled> {
+        if let Some(addresses) = self
+            .addresses
+            .as_mut()
+            .filter(|_| syscalls::has_class(original.call as u32, NETWORK))
+        {
+            let result = thread.registers().ok()?.result as i64;
+            if result >= 0 {
+                addresses.translate_results(thread, &original, result as u64);
+            }
+            if !is_timed {
+                return addresses.end_call(thread, original, result).ok().and(None);
+            }
+        }
+        self.clock.as_mut()?.end_call(thread, original)
     }
 }

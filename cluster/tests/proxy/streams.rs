@@ -162,18 +162,27 @@ fn two_networks_with_the_same_seed_use_different_addresses() {
 }
 
 fn missing_ports_and_too_many_nodes_are_refused() {
-    let refused = Network::start_proxies(&names(2), &[], 1).unwrap_err().to_string();
-    assert!(refused.contains("[node] ports = [7000, 7001]"), "{refused}");
-    let many = Network::start_proxies(&names(100), &[PORT], 1)
-        .unwrap_err()
-        .to_string();
+    let many = Network::start_proxies(
+        &names(100),
+        &vec![vec![PORT]; 100],
+        cluster::network::Addressing::Real,
+        1,
+    )
+    .unwrap_err()
+    .to_string();
     assert!(many.contains("at most 99"), "{many}");
 }
 
 fn a_port_in_use_on_all_addresses_is_reported() {
     let everywhere = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = everywhere.local_addr().unwrap().port();
-    let refused = Network::start_proxies(&names(2), &[port], 1).unwrap_err();
+    let refused = Network::start_proxies(
+        &names(2),
+        &[vec![port], vec![port]],
+        cluster::network::Addressing::Real,
+        1,
+    )
+    .unwrap_err();
     assert!(refused.to_string().starts_with("cannot listen on "), "{refused}");
     assert!(
         refused.to_string().contains(&format!(":{port}, for n2")),

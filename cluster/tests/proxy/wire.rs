@@ -23,7 +23,13 @@ pub struct Wire {
 
 impl Wire {
     pub fn new(seed: u64) -> Wire {
-        let network = Network::start_proxies(&names(2), &[PORT], seed).unwrap();
+        let network = Network::start_proxies(
+            &names(2),
+            &[vec![PORT], vec![PORT]],
+            cluster::network::Addressing::Real,
+            seed,
+        )
+        .unwrap();
         let server = TcpListener::bind((network.address("n2", "n2"), PORT)).unwrap();
         network.open("n2");
         Wire { network, server }

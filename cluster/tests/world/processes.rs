@@ -49,6 +49,7 @@ ready = {{ url = "http://{{ip}}:7000/health", {ready} }}
 
 pub fn spec(dir: &Path, nodes: usize, system: System) -> ClusterSpec {
     ClusterSpec {
+        addressing: cluster::network::Addressing::Real,
         system,
         nodes: names(nodes),
         dir: dir.to_owned(),

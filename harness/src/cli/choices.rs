@@ -62,7 +62,7 @@ pub enum NetworkChoice {
     /// A network namespace for each node, with every packet through the harness; supports all
     /// faults
     Switch,
-    /// A TCP proxy for each link on loopback, without namespaces; supports fewer faults
+    /// A proxy for each link on loopback, without namespaces; supports fewer faults
     Proxy,
 }
 

@@ -34,9 +34,14 @@ pub fn doctor(options: &DoctorOptions) -> Result<ExitCode> {
 
     let mut capabilities = cluster::probe::capabilities()?;
     capabilities.push(cluster::probe::clocks()?);
+    if has_required(&capabilities) {
+        capabilities.push(cluster::probe::localhost()?);
+    }
+    capabilities.push(cluster::probe::tracer());
     capabilities.extend(machine::capabilities());
-    print(&describe(&capabilities, &cluster::probe::proxies()));
-    Ok(if has_required(&capabilities) {
+    let proxies = cluster::probe::proxies();
+    print(&describe(&capabilities, &proxies));
+    Ok(if has_required(&capabilities) || proxies.ok.is_ok() {
         ExitCode::SUCCESS
     } else {
         ExitCode::from(exit::ERROR)
@@ -61,7 +66,11 @@ fn describe(capabilities: &[Capability], proxies: &Capability) -> String {
             Ok(detail) => format!("✓ {}: {detail}\n", capability.name),
             Err(missing) => format!(
                 "{} {}: {}\n  fix: {}\n",
-                if capability.required { '✗' } else { OPTIONAL },
+                if capability.required && proxies.ok.is_err() {
+                    '✗'
+                } else {
+                    OPTIONAL
+                },
                 capability.name,
                 missing.reason,
                 missing.fix

@@ -36,7 +36,7 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
     {
         return Ok(ExitCode::from(exit::TERMINATED));
     }
-    let network = network::decide(config.network)?;
+    let network = network::decide(&config)?;
     if options.die_with.is_none()
         && let Err(error) = systems::build::for_test(&config)
     {

@@ -55,7 +55,11 @@ fn plan(target: &Target, testbed: &Testbed, workload: &Workload, steps: StepsCho
     }
     // A program without stable storage would end the search at its first crash.
     config.nemesis.packages.retain(|package| package.kind() != "kill");
-    Plan::new(config, testbed.cluster.network().backend())
+    let plan = Plan::new(config, testbed.cluster.network().backend())?;
+    Ok(plan
+        .with_real_addresses()
+        .filter(|it| it.addressing == target.addressing.get())
+        .unwrap_or(plan))
 }
 
 fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial> {

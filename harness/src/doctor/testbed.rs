@@ -6,6 +6,7 @@ use super::session::PAUSE;
 use crate::doctor::{Device, Target};
 use crate::process;
 use anyhow::{Context, Result};
+use cluster::network::Addressing;
 use cluster::{Cluster, ClusterSpec, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
 use descriptor::System;
 use disk::DiskSpec;
@@ -45,6 +46,40 @@ pub struct Testbed {
     pub ready_at: Instant,
 }
 
+/// Turns to real addresses if the nodes start only with those, as a test does.
+pub async fn choose_addressing(
+    target: &Target,
+    report: &mut Report,
+    dir: &std::path::Path,
+    site: &Site,
+) -> Result<()> {
+    let starts = async |addressing: Addressing| {
+        target.addressing.set(addressing);
+        let testbed = Testbed::new(
+            &target.system,
+            &target.nodes,
+            target,
+            dir.join(format!("{addressing:?}").to_lowercase()),
+            site,
+        )?;
+        let started = testbed.cluster.start_all().await;
+        testbed.cluster.stop_all().await;
+        anyhow::Ok(started.is_ok())
+    };
+    if target.addressing.get() == Addressing::Real
+        || target.needs_translation
+        || starts(Addressing::Translated).await?
+    {
+        return Ok(());
+    }
+    if starts(Addressing::Real).await.unwrap_or(false) {
+        report.note("the nodes start only without the tracer");
+    } else {
+        target.addressing.set(Addressing::Translated);
+    }
+    Ok(())
+}
+
 impl Testbed {
     /// Sets up a cluster of these nodes without starting them.
     pub fn new(
@@ -73,6 +108,7 @@ impl Testbed {
                 .contains(&Device::Clock)
                 .then_some(cluster::ClockScope::Wall),
             site: site.clone(),
+            addressing: target.addressing.get(),
         })?;
         let failover = system.failover.map_or(Duration::ZERO, |failover| failover.0);
         Ok(Testbed {

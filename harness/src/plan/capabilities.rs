@@ -4,7 +4,8 @@ use super::config::StepsChoice;
 use super::{Mode, Plan, schedule, stepping};
 use crate::process;
 use anyhow::{Context, Result};
-use cluster::{Capabilities, Need, Site};
+use cluster::network::Addressing;
+use cluster::{Capabilities, Need, Placement, Site};
 use descriptor::{CommandLine, NodeVariables};
 use nemesis::availability::{self, Unsupported};
 use std::collections::BTreeMap;
@@ -12,6 +13,19 @@ use std::net::Ipv4Addr;
 
 /// Workloads whose objects have fixed names, or that involve all data of a cluster.
 const NEEDS_NEW_CLUSTER: [&str; 3] = ["bank", "guarded", "watch"];
+
+/// The limits of nodes without a tracer.
+struct Untraced;
+
+impl Capabilities for Untraced {
+    fn obstacle(&self, need: Need) -> Option<String> {
+        (need == Need::StoppedClocks).then(|| "the nodes start only without the tracer".to_owned())
+    }
+
+    fn scope(&self) -> &'static str {
+        "without the tracer"
+    }
+}
 
 impl Plan {
     /// The plan without the faults that probing shows the site's machines not to support. Must be called
@@ -22,6 +36,20 @@ impl Plan {
     pub fn fitted_to(self, site: &Site) -> Result<Plan> {
         let capabilities = site.probe(&self.system.node, self.sample_commands()?)?;
         self.restricted_to(&*capabilities)
+    }
+
+    /// The plan for nodes that do not start with translated addresses, if it can do without them.
+    pub fn with_real_addresses(&self) -> Option<Plan> {
+        let need = Placement::need_for_translation(&self.system, &self.layout, self.operations.use_udp());
+        if self.addressing == Addressing::Real || need.is_some() {
+            return None;
+        }
+        Plan {
+            addressing: Addressing::Real,
+            ..self.clone()
+        }
+        .restricted_to(&Untraced)
+        .ok()
     }
 
     pub(super) fn restricted_to(self, capabilities: &dyn Capabilities) -> Result<Plan> {

@@ -1,6 +1,8 @@
 //! Chooses the network backend, from the user's request and this machine's capabilities.
 
-use anyhow::{Result, anyhow};
+use super::config::RunConfig;
+use super::systems;
+use anyhow::Result;
 
 use cluster::probe::Capability;
 use cluster::{Backend, Missing};
@@ -45,14 +47,26 @@ impl fmt::Display for Decision {
 
 /// Decides which network to use. Without a request, this probes the machine, so it must be called before the
 /// process starts a thread.
-pub fn decide(requested: Option<Backend>) -> Result<Decision> {
+pub fn decide(config: &RunConfig) -> Result<Decision> {
+    decide_for(config.network, &config.system, &config.set)
+}
+
+/// Like [`decide`], for a system with its settings.
+pub fn decide_for(requested: Option<Backend>, system: &str, set: &[String]) -> Result<Decision> {
     if let Some(backend) = requested {
         return Ok(Decision {
             backend,
             fallback: None,
         });
     }
-    let capabilities = cluster::probe::required().map_err(|error| anyhow!(error))?;
+    let mut capabilities = cluster::probe::required()?;
+    // The plan reports the errors of a descriptor.
+    if systems::find_configured(system, None, set).is_ok_and(|it| it.node.is_on_localhost) {
+        capabilities.push(Capability {
+            required: true,
+            ..cluster::probe::localhost()?
+        });
+    }
     Ok(Decision::from_capabilities(&capabilities))
 }
 
@@ -81,7 +95,7 @@ mod tests {
     #[test]
     fn an_explicit_choice_is_not_probed() {
         for backend in [Backend::Switch, Backend::Proxy] {
-            let decision = decide(Some(backend)).unwrap();
+            let decision = decide_for(Some(backend), "paxos", &[]).unwrap();
             assert_eq!((decision.backend, decision.fallback), (backend, None));
         }
     }

@@ -73,7 +73,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         matches!(it, Unstepped::Optional(_))
             && chosen.kind.model != Model::Decree
             && config.system.ends_with(".toml")
-            && backend == Backend::Switch
+            && backend != Backend::Hosts
     });
     let inputs = schedule::Inputs {
         system: &system,
@@ -106,6 +106,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         operations: Arc::new(chosen.operations),
         extra_args: planted_bug(&config)?,
         placement,
+        addressing: cluster::network::Addressing::Real,
         notes: Vec::from_iter(
             mode.note()
                 .map(str::to_owned)

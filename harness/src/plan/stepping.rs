@@ -44,6 +44,8 @@ pub struct Stepping {
     first_key: u64,
     /// Whether the run fails if the nodes cannot be stepped.
     pub is_requested: bool,
+    /// Whether the requested faults include duplicates. Steps have them even where timed faults cannot.
+    may_duplicate: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -121,6 +123,7 @@ impl Stepping {
             task,
             update,
             is_store,
+            may_duplicate: options::has_packet_fault(config, "duplicate"),
         }))
     }
 

@@ -77,8 +77,45 @@ struct Controls {
 }
 
 impl Testbed {
-    /// Creates the network and the clients, starts the nodes and waits until all are ready.
-    pub async fn set_up(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Testbed> {
+    /// Creates the network and the clients, starts the nodes and waits until all are ready. Also returns a changed plan, if
+    /// the nodes start only without translated addresses.
+    pub async fn set_up(
+        plan: &Plan,
+        files: &RunFiles,
+        context: &RunContext<'_>,
+    ) -> Result<(Testbed, Option<Plan>)> {
+        let mut testbed = Testbed::create(plan, files, context)?;
+        let Err(error) = testbed.start(plan).await else {
+            return Ok((testbed, None));
+        };
+        let Some(fallback) = plan
+            .with_real_addresses()
+            .filter(|_| !context.interrupt.is_requested())
+        else {
+            return Err(error);
+        };
+        testbed.discard(&files.directory).await?;
+        let Ok(mut testbed) = Testbed::create(&fallback, files, context) else {
+            return Err(error);
+        };
+        testbed.start(&fallback).await.map_err(|_| error)?;
+        log::println(
+            "note: the nodes start only without the tracer; `steps = false` in the descriptor saves the first try",
+        );
+        Ok((testbed, Some(fallback)))
+    }
+
+    /// Removes all that a failed start has left, except for the logs.
+    async fn discard(self, directory: &RunDir) -> Result<()> {
+        self.tasks.iter().for_each(JoinHandle::abort);
+        self.cluster.end_private_view().await?;
+        let capture = self.capture.is_some().then_some("capture.pcapng");
+        self.finish().0.end().await;
+        let mut names = capture.into_iter().chain(["history.jsonl"]);
+        Ok(names.try_for_each(|name| std::fs::remove_file(directory.file(name)))?)
+    }
+
+    fn create(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Testbed> {
         let RunContext {
             options,
             site,
@@ -138,7 +175,7 @@ impl Testbed {
         };
         let client_spec = clients::spec(plan, &cluster, &recorder, directory.join("clients"));
         let clients = clients::create(plan, &cluster, &client_spec)?;
-        let mut testbed = Testbed {
+        Ok(Testbed {
             cluster,
             recorder,
             clients,
@@ -155,15 +192,16 @@ impl Testbed {
             primary: None,
             subscribers: None,
             meeting_point: None,
-        };
+        })
+    }
+
+    async fn start(&mut self, plan: &Plan) -> Result<()> {
         // A probe for the primary would be an input that no step records.
         if plan.stepping.is_some() {
-            testbed.start_before_steps(plan).await?;
-        } else {
-            testbed.start_and_monitor(plan).await?;
-            testbed.open_clients(plan).await?;
+            return self.start_before_steps(plan).await;
         }
-        Ok(testbed)
+        self.start_and_monitor(plan).await?;
+        self.open_clients(plan).await
     }
 
     async fn open_clients(&mut self, plan: &Plan) -> Result<()> {

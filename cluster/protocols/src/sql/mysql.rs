@@ -14,7 +14,7 @@ mod tests;
 
 use super::url::ServerUrl;
 use super::{Response, SqlError};
-use crate::connector::{Connector, Stream, connect_tcp};
+use crate::connector::{Connector, Stream};
 use crate::unsolicited::Unsolicited;
 use login::Handshake;
 use packet::PacketStream;
@@ -30,7 +30,7 @@ impl Connection {
     pub async fn open(connector: &Connector, url: &ServerUrl) -> Result<Connection, SqlError> {
         let (host, port) = (url.address.ip().to_string(), url.address.port());
         let tls = connector.tls(port, url.login.encryption);
-        let mut packets = PacketStream::new(connect_tcp(&host, port).await?);
+        let mut packets = PacketStream::new(connector.connect_tcp(&host, port).await?);
         let handshake = Handshake::begin(&mut packets, &url.login, tls.is_some()).await?;
         let mut packets = match &tls {
             Some(tls) => packets.upgrade(|tcp| tls.handshake(tcp, &host)).await?,

@@ -16,7 +16,7 @@ mod tests;
 use super::fields::Fields;
 use super::url::ServerUrl;
 use super::{Response, ServerError, SqlError};
-use crate::connector::{Connector, Stream, connect_tcp};
+use crate::connector::{Connector, Stream};
 use crate::unsolicited::Unsolicited;
 use message::MessageStream;
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub struct Connection(MessageStream<Stream>);
 impl Connection {
     pub async fn open(connector: &Connector, url: &ServerUrl) -> Result<Connection, SqlError> {
         let (host, port) = (url.address.ip().to_string(), url.address.port());
-        let mut tcp = connect_tcp(&host, port).await?;
+        let mut tcp = connector.connect_tcp(&host, port).await?;
         let stream = match connector.tls(port, url.login.encryption) {
             Some(tls) => {
                 login::request_tls(&mut tcp).await?;

@@ -2,6 +2,7 @@
 
 use super::stopped::{SCOPE, create_page, page_path};
 use crate::kernel::trace::Tracing;
+use crate::network::Router;
 use crate::tracer::page::{self, MONOTONIC, PageWriter, StoppedTime};
 use crate::tracer::{self, Tracer};
 use crate::tracer::{Redirection, calls};
@@ -27,7 +28,12 @@ impl ResumedClock {
     }
 
     /// `shared_memory` is the node's private `/dev/shm` in the sandbox.
-    pub fn tracing(&mut self, node: &str, shared_memory: Option<&Path>) -> io::Result<Tracing> {
+    pub fn tracing(
+        &mut self,
+        node: &str,
+        shared_memory: Option<&Path>,
+        router: Option<Router>,
+    ) -> io::Result<Tracing> {
         if let Some((tracer, _)) = &self.running {
             return Ok(tracer.tracing.clone());
         }
@@ -38,7 +44,7 @@ impl ResumedClock {
             .map_err(io::Error::other)?
             .with_page(&page_path(descriptor));
         let (socket, calls) = (tracer::abstract_socket()?, calls::calls(SCOPE));
-        let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, None)?;
+        let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, None, router)?;
         tracer.tracing.descriptor = descriptor;
         Ok(self.running.insert((tracer, page)).0.tracing.clone())
     }

@@ -7,6 +7,7 @@
 use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
 use crate::kernel::trace::Tracing;
+use crate::network::Router;
 use crate::sandbox::SHARED_MEMORY;
 use crate::tracer::emulation::Emulation;
 use crate::tracer::page::PageWriter;
@@ -33,7 +34,7 @@ const READ_BUDGET_NS: i128 = 50_000_000;
 pub fn prepare() -> Result<Redirection, Error> {
     let redirection = Redirection::new()?.without_getrandom();
     let time = StoppedTime::now();
-    let trial = StoppedClock::new("a trial", &redirection, time, Counter::measure(), false)
+    let trial = StoppedClock::new("a trial", &redirection, time, Counter::measure(), false, None)
         .context("cannot start a tracer")?;
     let sample = super::sample(trial.tracing()).context("cannot trace a program")?;
     if !(0..trial.page.usage().spent_ns).contains(&(sample.shown_ns - time.start_wall_ns())) {
@@ -83,6 +84,7 @@ impl StoppedClock {
         time: StoppedTime,
         counter: Counter,
         in_sandbox: bool,
+        router: Option<Router>,
     ) -> io::Result<StoppedClock> {
         let mut page = create_page(None)?;
         page.stop_at(&time)?;
@@ -91,7 +93,15 @@ impl StoppedClock {
         let redirection = redirection.with_page(&page_path(descriptor));
         let socket = tracer::abstract_socket()?;
         let (calls, emulation) = (calls::calls_when_stopped(), Some(Emulation::new(counter)));
-        let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, emulation)?;
+        let mut tracer = Tracer::start(
+            node,
+            page.file(),
+            &socket,
+            &redirection,
+            &calls,
+            emulation,
+            router,
+        )?;
         tracer.tracing.descriptor = descriptor;
         Ok(StoppedClock { tracer, page, time })
     }

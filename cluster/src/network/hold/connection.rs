@@ -101,6 +101,10 @@ impl Connection {
         self.ends[side].address
     }
 
+    pub fn is_full(&self, side: Side) -> bool {
+        self.ends[side].data.len() >= STORED_BYTES_MAX
+    }
+
     /// Whether the data that this side sends can still arrive.
     pub fn has_receiver(&self, side: Side) -> bool {
         !self.ends[1 - side].is_gone

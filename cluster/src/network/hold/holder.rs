@@ -27,6 +27,8 @@ pub struct Holder {
     last_number: u64,
     /// The last message that has been released since the last events, with its connection and its sender.
     last_released: Option<(MessageId, u64, Side)>,
+    /// The datagram that has been delivered alone since the last events.
+    pub(super) single_datagram: Option<MessageId>,
     events: HoldEvents,
     outbox: Outbox,
 }
@@ -96,7 +98,7 @@ impl Holder {
         !self.outbox.is_empty()
     }
 
-    pub(super) fn take_outbox(&mut self) -> Outbox {
+    pub fn take_outbox(&mut self) -> Outbox {
         std::mem::take(&mut self.outbox)
     }
 
@@ -251,8 +253,15 @@ impl Holder {
         }
     }
 
-    pub fn report_lost(&mut self, id: MessageId) {
-        self.events.lost.push(id);
+    /// Reports a datagram as lost, if it was delivered alone.
+    pub fn note_discarded_datagram(&mut self) {
+        self.events.lost.extend(self.single_datagram.take());
+    }
+
+    /// Whether further data from this TCP port would not be acknowledged.
+    pub fn is_full(&self, port: u16) -> bool {
+        let mut connections = self.connections.values();
+        connections.any(|it| (0..2).any(|side| it.is_full(side) && it.address(side).port() == port))
     }
 
     pub fn duplicate(&mut self, id: MessageId) -> Option<MessageId> {
@@ -311,7 +320,7 @@ impl Holder {
     }
 
     pub fn take_events(&mut self) -> HoldEvents {
-        self.last_released = None;
+        (self.last_released, self.single_datagram) = (None, None);
         std::mem::take(&mut self.events)
     }
 }

@@ -1,12 +1,13 @@
 //! Chunks on links: sends them through the rules, and handles those that arrive and those that are
 //! dropped.
 
+use super::super::headers::{Headers, Protocol};
 use super::super::queue::Link;
-use super::Proxies;
 use super::connection::{DIALER, DIALLED, Stage};
 use super::flow::Chunk;
 use super::outbox::Outcome;
 use super::segment::{self, Header, Kind};
+use super::{Proxies, datagrams};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
@@ -33,7 +34,7 @@ impl Proxies {
     }
 
     fn enter(&mut self, link: Link, header: Header, acknowledged: u32, payload: &[u8]) {
-        let addresses = (self.block.own(link.from), self.block.own(link.to));
+        let addresses = (self.routes.block.own(link.from), self.routes.block.own(link.to));
         let packet = segment::write(addresses, header, acknowledged, payload);
         self.pipeline
             .enter(link, &packet, Instant::now(), &mut self.outbox);
@@ -60,6 +61,12 @@ impl Proxies {
     /// Handles all chunks that have left the pipeline.
     pub(super) fn handle_outbox(&mut self) {
         while let Some((outcome, link, packet)) = self.outbox.chunks.pop_front() {
+            if Headers::parse(&packet).protocol == Some(Protocol::Udp) {
+                if let Outcome::Delivered = outcome {
+                    datagrams::send(&self.routes, link, &packet);
+                }
+                continue;
+            }
             let Some((header, payload)) = segment::read(&packet) else {
                 continue;
             };

@@ -3,8 +3,9 @@
 
 use super::super::EndpointId;
 use super::super::queue::Link;
+use super::entrances::Route;
 use super::flow::Flow;
-use super::loopback::Block;
+use super::routes::Routes;
 use mio::net::TcpStream;
 use nix::sys::socket::{setsockopt, sockopt};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -34,6 +35,7 @@ pub enum Stage {
 /// A connection. Arrays are indexed by side, [`DIALER`] or [`DIALLED`].
 #[derive(Debug)]
 pub struct Connection {
+    pub route: Route,
     pub endpoints: [EndpointId; 2],
     pub ports: [u16; 2],
     pub stage: Stage,
@@ -79,7 +81,7 @@ pub struct ProgramSocket {
     /// Whether no more data will come for the program.
     has_finished: bool,
     /// Whether the socket has been shut down for writing.
-    is_shut_down: bool,
+    pub is_shut_down: bool,
 }
 
 impl ProgramSocket {
@@ -158,19 +160,19 @@ fn write(stream: &mut TcpStream, is_writable: &mut bool, bytes: &[u8]) -> io::Re
     }
 }
 
-/// Starts connecting to the endpoint `dialled` on behalf of `dialer`. The source address is the address
-/// at which `dialled` would reach `dialer`.
+/// Starts connecting to the target of a route.
 ///
 /// # Errors
 /// When the kernel refuses the connection immediately.
-pub fn dial(block: &Block, dialer: EndpointId, dialled: EndpointId, port: u16) -> io::Result<TcpStream> {
+pub fn dial(routes: &Routes, route: Route) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM.nonblocking(), Some(Protocol::TCP))?;
     // Defer the choice of the local port until the destination is known, which makes more ports available.
     setsockopt(&socket, sockopt::IpBindAddressNoPort, &true)?;
-    socket.bind(&SocketAddrV4::new(block.seen(dialled, dialer), 0).into())?;
+    // An entrance may need the same port later.
+    socket.set_reuse_address(true)?;
+    socket.bind(&SocketAddrV4::new(routes.source(route.link, route.target), 0).into())?;
     socket.set_tcp_nodelay(true)?;
-    let to = SocketAddrV4::new(block.own(dialled), port);
-    match socket.connect(&to.into()) {
+    match socket.connect(&route.target.into()) {
         Err(why) if why.raw_os_error() != Some(nix::libc::EINPROGRESS) => Err(why),
         _ => Ok(TcpStream::from_std(socket.into())),
     }

@@ -5,14 +5,21 @@
 //!
 //! Read next: `chunks` for the data on links, `sockets` for I/O with programs.
 
+use super::super::headers::Protocol;
 use super::super::worker::{Command, Commands};
 use super::connection::{Connection, DIALER, DIALLED, ProgramSocket, Stage};
+use super::entrances::{self, Route};
 use super::flow::Flow;
+use super::held::{self, HeldSockets};
 use super::segment::Kind;
 use super::{BUFFERED_BYTES_MAX, Proxies};
+use crate::threads::lock;
 use mio::event::Event;
+use mio::net::TcpStream;
 use mio::{Events, Interest, Token};
 use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// Token of the event that signals a command.
@@ -20,6 +27,14 @@ pub const COMMAND: usize = usize::MAX - 1;
 
 /// Delay before a listener retries a failed `accept`.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// The most polls for one command, in case a program never stops sending.
+const POLLS_MAX: usize = 64;
+
+/// Token of a program's socket. Larger tokens belong to `entrances` and to `held`.
+pub fn token(id: u64, side: usize) -> Token {
+    Token(2 * id as usize + side)
+}
 
 impl Proxies {
     /// Forwards data until the [`Worker`](super::Worker) is dropped.
@@ -29,25 +44,51 @@ impl Proxies {
                 Err(why) if why.kind() == ErrorKind::Interrupted => continue,
                 other => other?,
             }
-            // Commands first, so that they apply to the data of this round.
+            // Data of connections is read only after the commands, so that they apply to it.
+            events.iter().for_each(|event| self.handle_event(event));
             let has_commands = events.iter().any(|event| event.token() == Token(COMMAND));
             if has_commands && !commands.run_all(|command| self.run_command(command)) {
                 return Ok(());
             }
-            for event in &events {
-                self.handle_event(event);
+            self.continue_work();
+        }
+    }
+
+    fn continue_work(&mut self) {
+        self.busy_entrances.append(&mut self.accept_retries);
+        for entrance in std::mem::take(&mut self.busy_entrances) {
+            self.accept(entrance);
+        }
+        self.pass_due();
+        self.read_sides();
+        self.exchange_held();
+    }
+
+    fn exchange_held(&mut self) {
+        if let Some(held) = &mut self.held {
+            held.exchange(self.poll.registry(), &self.outbox);
+        }
+    }
+
+    /// Handles all that the programs have sent so far.
+    fn catch_up(&mut self) {
+        let mut events = Events::with_capacity(256);
+        for _ in 0..POLLS_MAX {
+            self.continue_work();
+            if self.poll.poll(&mut events, Some(Duration::ZERO)).is_ok()
+                && events.is_empty()
+                && self.busy_entrances.is_empty()
+            {
+                return;
             }
-            for listener in std::mem::take(&mut self.accept_retries) {
-                self.accept(listener);
-            }
-            self.pass_due();
-            self.read_sides();
+            events.iter().for_each(|event| self.handle_event(event));
         }
     }
 
     /// Time until the next timer or pending read. `None` to wait for events indefinitely.
     fn poll_timeout(&self) -> Option<Duration> {
-        if !self.readable.is_empty() && self.buffered < BUFFERED_BYTES_MAX {
+        if !self.readable.is_empty() && self.buffered < BUFFERED_BYTES_MAX || !self.busy_entrances.is_empty()
+        {
             return Some(Duration::ZERO);
         }
         let accept = (!self.accept_retries.is_empty()).then_some(ACCEPT_RETRY);
@@ -71,10 +112,15 @@ impl Proxies {
                 }
             }
             Command::SetTap(tap) => self.outbox.tap = tap,
-            Command::SetHolder(_) => unreachable!("proxies cannot hold messages"),
+            Command::SetHolder(holder) => {
+                self.routes.is_held.store(holder.is_some(), Ordering::Release);
+                self.held = holder.map(|holder| HeldSockets::new(holder, Arc::clone(&self.routes)));
+            }
             Command::Open(endpoint) => self.set_listening(endpoint, true),
             Command::Close(endpoint) => self.set_listening(endpoint, false),
+            Command::Flush if self.held.is_some() => self.catch_up(),
             Command::Flush => {
+                self.catch_up();
                 // Remove the connections first, so that no late chunk opens a connection to a node.
                 let ids: Vec<_> = self.connections.keys().copied().collect();
                 ids.into_iter().for_each(|id| self.remove(id));
@@ -84,42 +130,26 @@ impl Proxies {
         self.handle_outbox();
     }
 
-    /// Opens or closes all listeners for an endpoint.
-    fn set_listening(&mut self, endpoint: usize, open: bool) {
-        for (index, listener) in self.listeners.iter_mut().enumerate() {
-            if listener.endpoint != endpoint {
-                continue;
-            }
-            let changed = if !open {
-                listener.close()
-            } else {
-                match listener.open() {
-                    Ok(Some(socket)) => {
-                        self.poll
-                            .registry()
-                            .register(socket, Token(index), Interest::READABLE)
-                    }
-                    other => other.map(drop),
-                }
-            };
-            if let Err(why) = changed {
-                let (action, port) = (if open { "open" } else { "close" }, listener.port);
-                tracing::error!("cannot {action} the proxy for port {port} of endpoint {endpoint}: {why}");
-            }
+    fn set_listening(&mut self, endpoint: usize, is_running: bool) {
+        if let Err(why) = self.routes.set_running(endpoint, is_running) {
+            tracing::error!("cannot open the proxies of endpoint {endpoint}: {why}");
         }
     }
 
     fn handle_event(&mut self, event: &Event) {
-        let Token(token) = event.token();
-        if token == COMMAND {
-            return;
+        match event.token().0 {
+            COMMAND => {}
+            held::TOKENS.. => self
+                .held
+                .iter_mut()
+                .for_each(|held| held.handle_event(event.token())),
+            entrances::TOKENS.. => self.accept(event.token()),
+            number => self.handle_socket_event(event, (number / 2) as u64, number % 2),
         }
-        if token < self.listeners.len() {
-            return self.accept(token);
-        }
-        // The inverse of `token`.
-        let number = token - self.listeners.len();
-        let (id, side) = ((number / 2) as u64, number % 2);
+        self.exchange_held();
+    }
+
+    fn handle_socket_event(&mut self, event: &Event, id: u64, side: usize) {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
@@ -147,26 +177,39 @@ impl Proxies {
         self.handle_outbox();
     }
 
-    /// Accepts all connections that wait at a listener.
-    fn accept(&mut self, index: usize) {
+    /// Takes the connections or the datagrams that wait at an entrance.
+    fn accept(&mut self, token: Token) {
+        let Some(entrance) = lock(&self.routes.entrances).find(|it| it.token == token).cloned() else {
+            return;
+        };
+        let (route, endpoint) = (entrance.route, entrance.route.link.to);
+        if route.protocol == Protocol::Udp {
+            return self.receive_datagrams(&entrance);
+        }
         loop {
-            let listener = &mut self.listeners[index];
-            let (viewer, endpoint, port) = (listener.viewer, listener.endpoint, listener.port);
-            let Some(socket) = listener.socket() else { return };
-            match socket.accept() {
-                Ok((stream, from)) => {
-                    self.connect(
-                        [viewer, endpoint],
-                        [from.port(), port],
-                        ProgramSocket::new(stream),
-                    );
+            match entrance
+                .socket
+                .accept4(nix::libc::SOCK_CLOEXEC | nix::libc::SOCK_NONBLOCK)
+            {
+                Ok((socket, from)) => {
+                    let socket = ProgramSocket::new(TcpStream::from_std(socket.into()));
+                    // Fails if the program has already exited, which the first read detects.
+                    let _ = socket.stream.set_nodelay(true);
+                    match &mut self.held {
+                        Some(held) if held.takes(route.link) => {
+                            if let Err(why) = held.accept(route, socket, self.poll.registry()) {
+                                tracing::warn!("closed a connection to endpoint {endpoint}: {why}");
+                            }
+                        }
+                        _ => self.connect(route, from.as_socket().map_or(0, |it| it.port()), socket),
+                    }
                     self.handle_outbox();
                 }
                 Err(why) if why.kind() == ErrorKind::WouldBlock => return,
                 Err(why) if matches!(why.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) => {}
                 Err(why) => {
                     tracing::warn!("cannot accept a connection to endpoint {endpoint} yet: {why}");
-                    self.accept_retries.insert(index);
+                    self.accept_retries.insert(token);
                     return;
                 }
             }
@@ -174,7 +217,9 @@ impl Proxies {
     }
 
     /// Sets up a connection for an accepted dialer, and sends its SYN to the other endpoint.
-    fn connect(&mut self, endpoints: [usize; 2], ports: [u16; 2], mut socket: ProgramSocket) {
+    fn connect(&mut self, route: Route, dialer_port: u16, mut socket: ProgramSocket) {
+        let endpoints = [route.link.from, route.link.to];
+        let ports = [dialer_port, self.routes.swap_port(route.target.port())];
         let id = self.next_id;
         let is_known = self.by_key.contains_key(&(endpoints, ports));
         if is_known || self.connections.len() >= self.connections_max {
@@ -184,9 +229,7 @@ impl Proxies {
             );
             return socket.reset();
         }
-        // Fails if the program has already exited, which the first read detects.
-        let _ = socket.stream.set_nodelay(true);
-        let token = self.token(id, DIALER);
+        let token = token(id, DIALER);
         let interest = Interest::READABLE | Interest::WRITABLE;
         if let Err(why) = self.poll.registry().register(&mut socket.stream, token, interest) {
             tracing::warn!("reset a connection from port {}: {why}", ports[0]);
@@ -200,6 +243,7 @@ impl Proxies {
         self.connections.insert(
             id,
             Connection {
+                route,
                 endpoints,
                 ports,
                 stage: Stage::SynSent,
@@ -209,11 +253,6 @@ impl Proxies {
             },
         );
         self.send(id, DIALER, Kind::Syn, &[]);
-    }
-
-    /// Token of a program's socket. Smaller tokens are indexes of listeners.
-    pub(super) fn token(&self, id: u64, side: usize) -> Token {
-        Token(self.listeners.len() + 2 * id as usize + side)
     }
 
     /// Resumes delayed chunks and retransmits dropped chunks that are due.

@@ -5,20 +5,26 @@
 //!   127.x.0.i     where node i listens
 //!   127.x.j.i     where node j reaches node i: the proxy of the link from j to i
 //!   127.x.254.i   where the client reaches node i
+//!   127.x.253.i   with translated addresses: where node i listens for itself only
+//!   127.x.j.253   with translated addresses: the proxies that node j reaches as 127.0.0.1
 //! ```
 //!
 //! A proxy connects to node i from 127.x.i.j, so that i sees node j at the address at which it
 //! would reach j itself.
 
 use super::super::EndpointId;
-use super::listeners;
+use super::super::headers::Protocol;
+use super::entrances::bind;
 use crate::error::{Error, failure};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 /// Number of the client in addresses. Node numbers start at 1.
 const CLIENT: u8 = 254;
+
+/// The number that stands for 127.0.0.1.
+const LOCAL: u8 = 253;
 
 /// Largest number of nodes. The number of sockets grows with its square: each pair of nodes has two
 /// links, with a socket for each port.
@@ -85,7 +91,7 @@ impl Block {
             let is_vacant = |node| {
                 ports
                     .iter()
-                    .all(|&port| listeners::bind(block.own(node), port).is_ok())
+                    .all(|&port| bind(Protocol::Tcp, SocketAddrV4::new(block.own(node), port)).is_ok())
             };
             if occupied.len() == OCCUPIED_BLOCKS_MAX || (0..nodes).all(is_vacant) {
                 return Ok(block);
@@ -102,6 +108,40 @@ impl Block {
     /// Another endpoint's address as seen by `viewer`, which is the address of the link's proxy.
     pub fn seen(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
         Ipv4Addr::new(127, self.second, self.number(viewer), self.number(endpoint))
+    }
+
+    /// The address of an endpoint's sockets on 127.0.0.1.
+    pub fn private(&self, endpoint: EndpointId) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.second, LOCAL, self.number(endpoint))
+    }
+
+    /// The address of the proxies that `viewer` takes for sockets on 127.0.0.1.
+    pub fn seen_locally(&self, viewer: EndpointId) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.second, self.number(viewer), LOCAL)
+    }
+
+    /// An address at which no program of the run listens.
+    pub fn unused(&self) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.second, LOCAL, LOCAL)
+    }
+
+    pub fn contains(&self, address: Ipv4Addr) -> bool {
+        address.octets()[..2] == [127, self.second]
+    }
+
+    /// The endpoint that an address of the block stands for. `None` if it stands for 127.0.0.1.
+    pub fn endpoint_at(&self, address: Ipv4Addr) -> Option<EndpointId> {
+        let [.., third, last] = address.octets();
+        self.endpoints()
+            .find(|endpoint| third != LOCAL && self.number(*endpoint) == last)
+    }
+
+    pub fn endpoints(&self) -> std::ops::RangeInclusive<EndpointId> {
+        0..=self.client()
+    }
+
+    pub fn client(&self) -> EndpointId {
+        self.nodes
     }
 
     fn number(&self, endpoint: EndpointId) -> u8 {

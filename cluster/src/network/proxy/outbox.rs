@@ -32,14 +32,18 @@ impl Outbox {
             tap: None,
         }
     }
-}
 
-impl PacketSink for Outbox {
-    fn deliver(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
+    pub fn record_delivery(&self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
         if let Some(tap) = &self.tap {
             tap.delivered(link, bytes, actions);
         }
         self.counters.record_delivery(link, bytes.len());
+    }
+}
+
+impl PacketSink for Outbox {
+    fn deliver(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
+        self.record_delivery(link, bytes, actions);
         self.chunks.push_back((Outcome::Delivered, link, bytes.to_vec()));
     }
 

@@ -17,10 +17,10 @@ impl Proxies {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
-        let ([dialer, dialled], [_, port]) = (connection.endpoints, connection.ports);
+        let route = connection.route;
         connection.stage = Stage::Dialling;
-        let token = self.token(id, DIALLED);
-        let started = dial(&self.block, dialer, dialled, port).and_then(|mut stream| {
+        let token = super::event_loop::token(id, DIALLED);
+        let started = dial(&self.routes, route).and_then(|mut stream| {
             let interest = Interest::READABLE | Interest::WRITABLE;
             self.poll.registry().register(&mut stream, token, interest)?;
             Ok(stream)

@@ -1,15 +1,17 @@
 //! The proxies as a network backend, and their unsupported faults.
 
-use super::loopback::Block;
+use super::Router;
+use super::routes::{Addressing, Routes};
 use crate::capabilities::Need;
-use crate::error::{Error, failure};
+use crate::error::Error;
 use crate::network::backend::{Backend, BackendInfo, Transport, obstacle_without_sandbox};
 use crate::network::counters::Counters;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
 use crate::network::{EndpointId, LinkRule};
+use crate::threads::lock;
 use history::fault::PacketEffect;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
 pub static INFO: BackendInfo = BackendInfo {
@@ -17,10 +19,9 @@ pub static INFO: BackendInfo = BackendInfo {
     scope: "with --network proxy",
     alternative: Some("use --network switch"),
     obstacle,
-    check: |_, ports| check_ports(ports),
+    check: |_, _| Ok(()),
     limits: Some(
-        "no loss, duplication, reordering or caught corruption of packets (a stream has none of them), no UDP, no \
-         clock and disk faults",
+        "no loss, duplication, reordering or caught corruption as timed faults, no clock and disk faults",
     ),
     needs_sandbox: false,
     has_connections: true,
@@ -31,9 +32,9 @@ fn obstacle(need: Need) -> Option<&'static str> {
     match need {
         Need::PacketEffect(effect) => effect_obstacle(effect),
         Need::Membership => Some(
-            "all nodes must know a new member by the same address, but each reaches it through another proxy",
+            "all nodes must know a new member by the same address, but without a tracer each reaches it through another proxy",
         ),
-        Need::HeldMessages => Some("the proxy network cannot hold messages"),
+
         _ => obstacle_without_sandbox(need),
     }
 }
@@ -62,33 +63,21 @@ fn effect_obstacle(effect: PacketEffect) -> Option<&'static str> {
     Some(reason)
 }
 
-fn check_ports(ports: &[u16]) -> Result<(), Error> {
-    match ports {
-        [] => Err(failure!(
-            "--network proxy needs the ports that nodes use: add them to the descriptor, as in \
-             [node] ports = [7000, 7001], or use --network switch"
-        )),
-        _ => Ok(()),
-    }
-}
-
 #[derive(Debug)]
 pub struct ProxyTransport {
-    block: Arc<Block>,
+    routes: Arc<Routes>,
     worker: Worker,
 }
 
 impl ProxyTransport {
     pub fn start(
-        names: &[String],
-        ports: &[u16],
+        ports: &[Vec<u16>],
+        addressing: Addressing,
         seed: u64,
         counters: Arc<Counters>,
     ) -> Result<ProxyTransport, Error> {
-        check_ports(ports)?;
-        let block = Arc::new(Block::claim_vacant(names.len() - 1, ports, seed)?);
-        let worker = super::start(Arc::clone(&block), names, ports, counters)?;
-        Ok(ProxyTransport { block, worker })
+        let (worker, routes) = super::start(ports, addressing, seed, counters)?;
+        Ok(ProxyTransport { routes, worker })
     }
 }
 
@@ -98,11 +87,22 @@ impl Transport for ProxyTransport {
     }
 
     fn address(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
-        if viewer == endpoint {
-            self.block.own(endpoint)
-        } else {
-            self.block.seen(viewer, endpoint)
+        match self.router(endpoint) {
+            Some(router) => router.ip(),
+            None if viewer == endpoint => self.routes.block.own(endpoint),
+            None => self.routes.block.seen(viewer, endpoint),
         }
+    }
+
+    fn router(&self, endpoint: EndpointId) -> Option<Router> {
+        (self.routes.addressing != Addressing::Real).then(|| Router {
+            routes: Arc::clone(&self.routes),
+            endpoint,
+        })
+    }
+
+    fn escape(&self) -> Option<(EndpointId, SocketAddrV4)> {
+        *lock(&self.routes.escape)
     }
 
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {

@@ -1,6 +1,6 @@
 //! The switch as a backend: a network namespace for each node. It supports every fault.
 
-use crate::error::{Context, Error, failure};
+use crate::error::{Context, Error, Missing, failure};
 use crate::network::backend::{Backend, BackendInfo, Transport};
 use crate::network::counters::Counters;
 use crate::network::endpoint::{Endpoint, INTERFACE};
@@ -109,9 +109,12 @@ fn build_endpoints(nodes: &[String], localhost: Option<&PortOwners>) -> Result<V
         .map_or(Ok(()), |it| it.configure(id, INTERFACE))
     {
         Ok(()) => Ok(endpoint),
-        Err(why) => Err(failure!(
-            "cannot set up `localhost = true`: {why}; it needs a kernel with policy routing, and a writable /proc/sys \
-             (in Docker: --privileged)"
+        Err(why) => Err(Error::lacking(
+            "set up `localhost = true`",
+            Missing::new(
+                format!("the switch cannot share localhost ({why})"),
+                "the switch needs policy routing and a writable /proc/sys (in Docker: --privileged); --network proxy does not",
+            ),
         )),
     };
     std::thread::scope(|scope| {

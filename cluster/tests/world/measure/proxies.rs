@@ -58,7 +58,13 @@ impl Route<'_> {
 
 pub fn measure(switch: &Network) {
     let nodes = ["n1", "n2", "n3"].map(str::to_owned);
-    let proxies = Network::start_proxies(&nodes, &[PORT], 1).unwrap();
+    let proxies = Network::start_proxies(
+        &nodes,
+        &vec![vec![PORT]; nodes.len()],
+        cluster::network::Addressing::Real,
+        1,
+    )
+    .unwrap();
     let matching = PacketMatch {
         payload: "accept.*ballot=[0-9]+".to_owned(),
         from: 1,

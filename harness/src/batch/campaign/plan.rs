@@ -123,7 +123,7 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
             }
         }
     }
-    let network = network::decide(configs[0].network)?;
+    let network = network::decide(&configs[0])?;
     if network.fallback.is_some() {
         eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
     }

@@ -25,7 +25,7 @@ pub fn check(command: &str) -> Result<ExitCode> {
         Err(error) => return Ok(error.print()),
     };
     let config = test.run.into_config();
-    let network = network::decide(config.network)?;
+    let network = network::decide(&config)?;
     let plan = match Plan::new(config, network.backend) {
         Err(error) if !error.is::<Unsupported>() => return Ok(refuse(error_text(&error))),
         plan => plan,

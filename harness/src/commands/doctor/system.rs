@@ -27,7 +27,7 @@ pub fn check(options: &DoctorOptions) -> Result<ExitCode> {
         return Ok(refuse(MAELSTROM_UNSUPPORTED));
     }
     let name = options.subject.as_deref().unwrap_or_default();
-    let decision = network::decide(options.network.backend())?;
+    let decision = network::decide_for(options.network.backend(), name, &options.set)?;
     crate::plan::systems::build::run(name, &options.set)?;
     let subject = match Target::new(&options.request(name), &Placement::Local(decision.backend)) {
         Ok(subject) => subject,

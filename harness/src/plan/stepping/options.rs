@@ -42,8 +42,13 @@ fn store(plan: &Plan) -> Result<Store> {
 
 /// Whether the requested faults end connections between the nodes. A partition alone only delays their data.
 pub fn breaks_connections(config: &RunConfig) -> bool {
-    let resets = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "reset"));
-    has_fault(config, "kill") || has_fault(config, "terminate") || config.nemesis.packages.iter().any(resets)
+    has_fault(config, "kill") || has_fault(config, "terminate") || has_packet_fault(config, "reset")
+}
+
+pub fn has_packet_fault(config: &RunConfig, name: &str) -> bool {
+    let mut packages = config.nemesis.packages.iter();
+    packages
+        .any(|it| matches!(it, Package::Other("packet", forms) if forms.iter().any(|form| form.name == name)))
 }
 
 /// Whether a kind of fault is not limited to a role, or the node has that role.
@@ -126,7 +131,6 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
         Some(Store::Objects { read, updates }) => (read.0.as_str(), updates[0].0.as_str()),
         _ => ("read", stepping.update),
     };
-    let duplicates = |package: &Package| matches!(package, Package::Other("packet", forms) if forms.iter().any(|form| form.name == "duplicate"));
     let indexes = |is_selected: &dyn Fn(&NodeInfo) -> bool| -> Vec<usize> {
         (0..layout.len())
             .filter(|index| is_selected(&layout[*index]))
@@ -155,7 +159,7 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
         proposals_start_nodes: plan.operations.start_nodes(),
         nodes_propose_unasked: plan.operations.only_observe(),
         may_reset: true,
-        may_duplicate: config.nemesis.packages.iter().any(duplicates),
+        may_duplicate: stepping.may_duplicate,
         may_kill: has_fault(config, "kill"),
         may_cut_power: may_cut_power(config),
         store,

@@ -8,6 +8,7 @@
 use crate::run::finish::disks::Disks;
 use crate::run::monitors::interrupt::Interrupt;
 use anyhow::{Context, Result};
+use cluster::network::Protocol;
 use cluster::{Cluster, NodeState};
 use descriptor::ReadyProbe;
 use results::text::visible;
@@ -160,11 +161,17 @@ impl DetachedCluster {
             return Vec::new();
         }
         let ports = self.ports(node).iter();
-        let forward = |port: &u16| Forward {
-            port: *port,
-            local: SocketAddrV4::new(self.cluster.ip(node), *port),
+        let forward = |port: &u16| {
+            let local = self
+                .cluster
+                .network()
+                .destination(Protocol::Tcp, SocketAddrV4::new(self.cluster.ip(node), *port));
+            Some(Forward {
+                port: *port,
+                local: local.ok().filter(|it| it.port() != 0)?,
+            })
         };
-        ports.map(forward).collect()
+        ports.filter_map(forward).collect()
     }
 
     /// A shell command that sends the descriptor's readiness probe to a node, if the probe has an equivalent

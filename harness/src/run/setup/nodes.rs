@@ -32,6 +32,7 @@ pub fn create_cluster(
         extra_args: plan.extra_args.clone(),
         clocks,
         site: site.clone(),
+        addressing: plan.addressing,
     })?;
     if let Some(latency) = plan.config.latency {
         let latency = plan.config.latency_dist.with_mean(latency);

@@ -238,8 +238,9 @@ impl<'a> Nodes<'a> {
         }
     }
 
-    /// Fails if a node waits for a time that cannot be stopped, or the private view holds a call.
+    /// Fails if a node waits for a time that cannot be stopped or leaves the network, or the private view holds a call.
     fn check_sources(&self) -> Stepped {
+        self.network.check()?;
         self.cluster.check_view()?;
         for (node, name) in self.cluster.nodes().iter().enumerate() {
             if let Some(source) = self.clocks.unserved_source(node) {

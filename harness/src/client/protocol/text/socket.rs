@@ -123,6 +123,12 @@ impl TextCall<'_> {
         )
         .await;
         let (mut lease, socket) = bound.map_err(not_sent)?;
+        let address = address.parse().expect("a node has an IPv4 address");
+        let address = self
+            .cluster()?
+            .network()
+            .destination(cluster::network::Protocol::Udp, address)
+            .map_err(not_sent)?;
         let sent = socket.send_to(text.as_bytes(), address).await;
         sent.map_err(not_sent)?;
         if !self.operation.has_response() {

@@ -10,7 +10,7 @@ use crate::process::mutex::lock;
 use cluster::network::{CLIENT, Network};
 use std::collections::VecDeque;
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::ops::RangeInclusive;
 use std::sync::{LazyLock, Mutex, Once};
 use std::time::Duration;
@@ -222,6 +222,10 @@ pub(super) async fn bind(
                 (lease, (usual, port))
             }
         };
+        let address = SocketAddrV4::new(address.0, address.1);
+        let address = network
+            .router(CLIENT)
+            .map_or(Ok(address), |router| router.bind(address))?;
         match UdpSocket::bind(address).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
             socket => return Ok((lease, socket?)),

@@ -50,7 +50,10 @@ fn run(
     log::open(&RunDir::at(&run))?;
     log::collect_notes();
     let (orders, is_cancelled) = listen(socket.try_clone()?)?;
-    cluster::worker::replace_run_directory(&run, &run.join(CLUSTERS_DIR).join((position + 1).to_string()))?;
+    let run = cluster::worker::replace_run_directory(
+        &run,
+        &run.join(CLUSTERS_DIR).join((position + 1).to_string()),
+    )?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()

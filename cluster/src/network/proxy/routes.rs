@@ -1,0 +1,192 @@
+//! The state that the proxies share with the threads that translate addresses: the entrances and the ports.
+//!
+//! Without translation, programs use the real addresses of `loopback`, and each listed port has an entrance while its
+//! node runs. With translation, `router` opens an entrance when a program first needs it.
+
+use super::super::EndpointId;
+use super::super::headers::Protocol;
+use super::super::queue::Link;
+use super::entrances::{Entrance, Entrances, Route, bind, local_address};
+use super::loopback::Block;
+use crate::error::{Context, Error, failure};
+use crate::threads::lock;
+use socket2::Socket;
+use std::collections::BTreeSet;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+
+/// The real ports of translated addresses follow Linux's ephemeral ports.
+const FIRST_REAL_PORT: u16 = 61_000;
+
+/// The addresses that programs see on the proxy network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Addressing {
+    /// The real addresses, so that each node sees the others at different addresses. This needs no tracer, and carries only TCP.
+    Real,
+    /// The addresses of the switch. A tracer translates them in each system call.
+    Translated,
+    /// The same for `localhost = true`.
+    Localhost,
+}
+
+#[derive(Debug)]
+pub struct Routes {
+    pub block: Block,
+    pub addressing: Addressing,
+    pub entrances: Mutex<Entrances>,
+    /// Whether the proxies hold messages.
+    pub is_held: AtomicBool,
+    /// The first attempt to reach a program outside the network, while messages were held.
+    pub escape: Mutex<Option<(EndpointId, SocketAddrV4)>>,
+    /// Discards the datagrams without a receiver.
+    pub sink: SocketAddrV4,
+    _sink: Socket,
+    ports: Vec<ListedPort>,
+}
+
+#[derive(Debug)]
+struct ListedPort {
+    shown: u16,
+    /// Another port if addresses are translated, so that the user's own cluster can listen on 0.0.0.0 at any time.
+    real: u16,
+    /// The node that lists the port, if only one does.
+    owner: Option<EndpointId>,
+}
+
+impl Routes {
+    /// `listed` has the ports of each node.
+    pub fn new(
+        listed: &[Vec<u16>],
+        addressing: Addressing,
+        seed: u64,
+        entrances: Entrances,
+    ) -> Result<Routes, Error> {
+        let shown = Vec::from_iter(BTreeSet::from_iter(listed.concat()));
+        let mut real = shown.clone();
+        if addressing != Addressing::Real {
+            let free = (FIRST_REAL_PORT..=u16::MAX)
+                .filter(|port| !shown.contains(port) && !is_used_everywhere(*port));
+            real.iter_mut().zip(free).for_each(|(real, free)| *real = free);
+        }
+        let block = Block::claim_vacant(listed.len(), &real, seed)?;
+        for address in real.iter().map(|port| SocketAddrV4::new(block.own(0), *port)) {
+            bind(Protocol::Tcp, address).map_err(|source| {
+                failure!("cannot listen on {address}: {source}; is a program using this port on all addresses (0.0.0.0)?")
+            })?;
+        }
+        let ports = shown.into_iter().zip(real).map(|(shown, real)| {
+            let mut owners = (0..listed.len()).filter(|node| listed[*node].contains(&shown));
+            ListedPort {
+                shown,
+                real,
+                owner: owners.next().filter(|_| owners.next().is_none()),
+            }
+        });
+        let sink = bind(Protocol::Udp, SocketAddrV4::new(block.unused(), 0))
+            .and_then(|socket| Ok((local_address(&socket)?, socket)));
+        let (sink, _sink) = sink.context("cannot start the proxies")?;
+        Ok(Routes {
+            block,
+            addressing,
+            entrances: Mutex::new(entrances),
+            is_held: AtomicBool::new(false),
+            escape: Mutex::default(),
+            sink,
+            _sink,
+            ports: ports.collect(),
+        })
+    }
+
+    /// Turns the port that programs see into the real port, and the other way round.
+    pub fn swap_port(&self, port: u16) -> u16 {
+        match self.ports.iter().find(|it| it.shown == port || it.real == port) {
+            Some(listed) if listed.shown == port => listed.real,
+            Some(listed) => listed.shown,
+            None => port,
+        }
+    }
+
+    pub fn is_listed(&self, real_port: u16) -> bool {
+        self.ports.iter().any(|it| it.real == real_port)
+    }
+
+    pub fn owner(&self, real_port: u16) -> Option<EndpointId> {
+        self.ports.iter().find(|it| it.real == real_port)?.owner
+    }
+
+    /// Opens or closes the entrances that lead to a node, unless addresses are translated.
+    pub fn set_running(&self, node: EndpointId, is_running: bool) -> io::Result<()> {
+        let (block, mut entrances) = (&self.block, lock(&self.entrances));
+        if self.addressing != Addressing::Real {
+            return Ok(());
+        } else if !is_running {
+            entrances.close(|route| route.link.to == node);
+            return Ok(());
+        }
+        for viewer in block.endpoints().filter(|viewer| *viewer != node) {
+            for port in &self.ports {
+                let [entrance, target] =
+                    [block.seen(viewer, node), block.own(node)].map(|ip| SocketAddrV4::new(ip, port.real));
+                if entrances.at(Protocol::Tcp, entrance).is_none() {
+                    entrances.open(
+                        Route {
+                            protocol: Protocol::Tcp,
+                            link: Link::new(viewer, node),
+                            entrance,
+                            target,
+                        },
+                        false,
+                    )?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The address from which the proxies reach a socket in the name of another endpoint.
+    pub fn source(&self, link: Link, target: SocketAddrV4) -> Ipv4Addr {
+        if self.addressing == Addressing::Localhost || *target.ip() == self.block.private(link.to) {
+            self.block.seen_locally(link.to)
+        } else {
+            self.block.seen(link.to, link.from)
+        }
+    }
+
+    /// The entrance from which a datagram is sent to its target, and which takes the reply.
+    pub fn return_entrance(
+        &self,
+        link: Link,
+        sender: SocketAddrV4,
+        target: SocketAddrV4,
+    ) -> io::Result<Entrance> {
+        let entrance = SocketAddrV4::new(self.source(link, target), sender.port());
+        let mut route = Route {
+            protocol: Protocol::Udp,
+            link: link.opposite(),
+            entrance,
+            target: sender,
+        };
+        let mut entrances = lock(&self.entrances);
+        if let Some(known) = entrances.find(|it| Route { entrance, ..it.route } == route) {
+            return Ok(known.clone());
+        }
+        entrances
+            .open(route, !self.is_listed(sender.port()))
+            .or_else(|_| {
+                // A socket that was never bound occupies its port on all addresses.
+                route.entrance.set_port(0);
+                entrances.open(route, true)
+            })
+    }
+}
+
+/// Whether a program has bound a port on 0.0.0.0.
+fn is_used_everywhere(port: u16) -> bool {
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let address = SocketAddrV4::new(Ipv4Addr::new(127, 255, high, low), port);
+    [Protocol::Tcp, Protocol::Udp]
+        .into_iter()
+        .any(|protocol| bind(protocol, address).is_err())
+}
