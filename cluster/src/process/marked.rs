@@ -2,17 +2,24 @@
 //! namespaces.
 
 use crate::procfs::Stat;
+use crate::threads::lock;
 use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read};
+use std::os::unix::fs::DirEntryExt;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 /// The environment variable that holds a node's marker.
 pub const MARK_VARIABLE: &str = "HARNESS_NODE";
 
 /// Maximum number of environment bytes read per process: Linux's default limit for arguments and environment.
 const ENVIRONMENT_BYTES_MAX: u64 = 2 << 20;
+
+/// The processes that can never belong to a node of this process, each with the inode of its directory in `/proc`, which
+/// changes when a pid is used again. Most processes of a machine are among them.
+type Strangers = BTreeMap<Pid, u64>;
 
 struct ProcessInfo {
     entry: PathBuf,
@@ -28,10 +35,42 @@ pub fn find(is_ours: impl Fn(&[u8]) -> bool, sessions: &BTreeSet<Pid>) -> io::Re
     })
 }
 
+/// Like [`find`] for a node of this process, but examines unrelated processes only once.
+pub fn find_own(mark: &str, session: Pid) -> io::Result<BTreeMap<Pid, PathBuf>> {
+    static STRANGERS: Mutex<Strangers> = Mutex::new(BTreeMap::new());
+    let mut strangers = lock(&STRANGERS).clone();
+    let is_root =
+        |_, own, entry: &Path| own == session || read_mark(entry).is_some_and(|it| it == mark.as_bytes());
+    let found = scan(is_root, Some(&mut strangers));
+    *lock(&STRANGERS) = strangers;
+    found
+}
+
+/// Whether a process without a marker is no descendant of this process, or is one of its tracers and workers.
+fn is_stranger(entry: &Path, parent: Pid, strangers: &Strangers) -> bool {
+    let is_helper = || {
+        fs::read(entry.join("comm"))
+            .is_ok_and(|name| name == b"harness-clock\n" || name == b"harness-worker\n")
+    };
+    let is_unrelated =
+        parent.as_raw() == 0 || strangers.contains_key(&parent) || parent == Pid::this() && is_helper();
+    is_unrelated && read_mark(entry).is_none()
+}
+
 /// Returns the processes that `is_root` selects by their ID, session and directory in `/proc`, and all
 /// their descendants. Excludes zombies and the caller.
 pub fn with_descendants(is_root: impl Fn(Pid, Pid, &Path) -> bool) -> io::Result<BTreeMap<Pid, PathBuf>> {
-    let own = Pid::this();
+    scan(is_root, None)
+}
+
+fn scan(
+    is_root: impl Fn(Pid, Pid, &Path) -> bool,
+    mut strangers: Option<&mut Strangers>,
+) -> io::Result<BTreeMap<Pid, PathBuf>> {
+    let (own, known) = (
+        Pid::this(),
+        strangers.as_deref_mut().map(std::mem::take).unwrap_or_default(),
+    );
     let mut all = BTreeMap::new();
     for entry in fs::read_dir("/proc")? {
         let entry = entry?;
@@ -39,6 +78,11 @@ pub fn with_descendants(is_root: impl Fn(Pid, Pid, &Path) -> bool) -> io::Result
         let Some(pid) = pid.map(Pid::from_raw).filter(|pid| *pid != own) else {
             continue;
         };
+        let inode = entry.ino();
+        if let Some(strangers) = strangers.as_mut().filter(|_| known.get(&pid) == Some(&inode)) {
+            strangers.insert(pid, inode);
+            continue;
+        }
         let entry = entry.path();
         // A process that is gone or not readable is not ours.
         let Some((parent, session)) = fs::read(entry.join("stat"))
@@ -48,6 +92,12 @@ pub fn with_descendants(is_root: impl Fn(Pid, Pid, &Path) -> bool) -> io::Result
             continue;
         };
         let is_ours = is_root(pid, session, &entry);
+        if let Some(strangers) = strangers
+            .as_mut()
+            .filter(|it| !is_ours && is_stranger(&entry, parent, it))
+        {
+            strangers.insert(pid, inode);
+        }
         all.insert(
             pid,
             ProcessInfo {

@@ -95,10 +95,7 @@ impl ProcessTree {
                     .collect();
                 marked::with_descendants(|pid, _, _| roots.contains(&pid.as_raw()))
             }
-            ProcessScope::Mark(mark) => marked::find(
-                |variable| variable == mark.as_bytes(),
-                &BTreeSet::from([self.leader]),
-            ),
+            ProcessScope::Mark(mark) => marked::find_own(mark, self.leader),
         }
     }
 }
