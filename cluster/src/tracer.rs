@@ -15,6 +15,7 @@ mod addresses;
 pub mod caller;
 pub mod calls;
 mod clock_calls;
+pub mod counter_patches;
 mod descriptors;
 pub mod emulation;
 pub mod file_calls;

@@ -57,7 +57,7 @@ pub fn prepare() -> Result<Redirection, Missing> {
             format!("unset {OVERRIDE}"),
         ));
     }
-    let fix = "the tracer needs x86-64, and a machine that allows ptrace and seccomp";
+    let fix = "the tracer needs x86-64 or arm64, and a machine that allows ptrace and seccomp";
     stopped::prepare().map_err(|error| Missing::new(error.to_string(), fix))
 }
 

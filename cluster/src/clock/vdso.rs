@@ -1,5 +1,5 @@
 //! Changes the clocks of any program by redirecting its vDSO, the library through which programs in all
-//! languages read the time. This needs x86-64, ptrace and seccomp, but no privileges.
+//! languages read the time. This needs x86-64 or arm64, ptrace and seccomp, but no privileges.
 //!
 //! Read next: `tracer` for the process that changes the programs, `stopped` for a clock that stands still, `resumed` for
 //! a clock that runs on from there.

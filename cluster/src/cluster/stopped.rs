@@ -9,9 +9,10 @@ use crate::clock::stopped::{self, Clocks, NodeTime};
 use crate::error::{Context, Error, failure};
 use crate::process::ThreadTimes;
 use crate::threads::lock;
+use crate::tracer::counter_patches::CounterPatches;
 use std::io;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// While this exists, nodes start with wall and monotonic clocks that stand still. Clock faults do not reach them.
@@ -22,6 +23,7 @@ use std::time::Duration;
 pub struct StoppedClocks {
     shared: Arc<Shared>,
     nodes: Vec<NodeTime>,
+    counter_patches: Option<Mutex<CounterPatches>>,
 }
 
 impl Cluster {
@@ -69,6 +71,7 @@ impl Cluster {
         }
         Ok(StoppedClocks {
             shared: Arc::clone(&self.shared),
+            counter_patches: CounterPatches::new().map(Mutex::new),
             nodes,
         })
     }
@@ -81,6 +84,38 @@ impl StoppedClocks {
     /// Returns the Unix time on the wall clocks: `wall_time_s`, or else a new time.
     pub fn begin_round(&self, seed: u64, wall_time_s: Option<u32>) -> u32 {
         self.change(|clocks| clocks.begin_round(seed, wall_time_s))
+    }
+
+    /// What a reader has to know about any finding on this machine.
+    pub fn caveat() -> Option<&'static str> {
+        CounterPatches::new().map(|_| {
+            "Before Linux 6.12, the counter cntvct_el0 cannot be stopped. No node has read it since its start, but code that \
+             a node loads or generates later is not watched."
+        })
+    }
+
+    /// Where the processor's counter cannot be stopped, makes it an [unserved source](StoppedClocks::unserved_source) for
+    /// the running processes. Call this after each start.
+    ///
+    /// # Errors
+    /// If the kernel refuses to change the code of a node.
+    pub fn watch_counter(&self) -> Result<(), Error> {
+        let Some(patches) = &self.counter_patches else {
+            return Ok(());
+        };
+        let processes = self
+            .shared
+            .nodes
+            .iter()
+            .filter_map(|node| node.lock().process.clone());
+        for member in processes.flat_map(|process| process.members()) {
+            let applied = lock(patches).apply(&member);
+            // The process may have exited meanwhile.
+            if std::fs::read(member.join("cmdline")).is_ok_and(|line| !line.is_empty()) {
+                applied.context("cannot watch for reads of cntvct_el0")?;
+            }
+        }
+        Ok(())
     }
 
     /// Lets each later start see one processor, or all. With one, a runtime has the same threads on any machine.

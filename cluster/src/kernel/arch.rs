@@ -4,7 +4,14 @@
 //!
 //! Other processors compile with the file of x86-64. They have no clock code, so nothing is traced.
 
+#[cfg(target_arch = "aarch64")]
+mod arm64;
+#[cfg(target_arch = "aarch64")]
+pub use arm64::*;
+
+#[cfg(not(target_arch = "aarch64"))]
 mod x86_64;
+#[cfg(not(target_arch = "aarch64"))]
 pub use x86_64::*;
 
 use nix::libc::{self, c_long};
@@ -12,6 +19,14 @@ use nix::libc::{self, c_long};
 const GET_REGISTERS: c_long = libc::PTRACE_GETREGSET as c_long;
 const SET_REGISTERS: c_long = libc::PTRACE_SETREGSET as c_long;
 const NT_PRSTATUS: c_long = 1;
+
+/// How to stop a program at each instruction that reads the counter, if the kernel cannot do that.
+#[derive(Debug, Clone, Copy)]
+pub struct CounterPatch {
+    pub reads_counter: fn(u32) -> bool,
+    /// An instruction that raises SIGTRAP.
+    pub breakpoint: u32,
+}
 
 impl Registers {
     pub fn set_argument(&mut self, index: usize, value: u64) {

@@ -141,6 +141,9 @@ impl Emulation {
                 self.signals.repair(thread, process);
                 Some(Handled::Completely)
             }
+            libc::SIGTRAP if super::counter_patches::is_hit(thread) => {
+                Some(Handled::Never(TimeSource::PatchedCounter))
+            }
             libc::SIGSEGV if self.signals.is_handler_at_risk(thread, process) => {
                 Some(Handled::Never(TimeSource::BlockedCounter))
             }

@@ -52,6 +52,7 @@ impl NewPrograms {
         self.forget(thread);
         let place = random % PLACES;
         move_stack(thread, place);
+        hide_features(thread);
         insert(
             &mut self.0,
             Program {
@@ -111,4 +112,11 @@ fn move_stack(thread: Tracee, place: u64) -> Option<()> {
     }
     registers.stack = stack;
     thread.set_registers(registers).ok()
+}
+
+fn hide_features(thread: Tracee) -> Option<()> {
+    arch::HIDDEN_FEATURES.iter().try_for_each(|(key, bits)| {
+        let value = auxiliary_key(thread, &thread.registers().ok()?, *key).ok()? + 8;
+        thread.write(value, thread.read(value).ok()? & !bits).ok()
+    })
 }

@@ -19,16 +19,20 @@
 //! `since_ns`, by which the harness has advanced it, and the time that its reads have taken.
 //!
 //! The writer reads the true time while the sequence number is odd, and a reader starts again if the number
-//! changes. So no reader applies an old rate to a later time, and the monotonic clock never goes back.
+//! changes. So no reader applies an old rate to a later time, and the monotonic clock never goes back. A system call is no
+//! memory barrier on arm64, so both sides have fences around the sequence number. The other fields need none: they are
+//! single words, or are read after a request or a test for idle threads, whose locks in the kernel order them.
 
 use super::sources::TimeSource;
 use crate::clock_setting::ClockScope;
 use crate::clock_setting::{NS, Setting};
+use crate::kernel::arch;
 use nix::time::{ClockId, clock_gettime};
 use std::fs::{File, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
+use std::sync::atomic::{Ordering, fence};
 
 /// The IDs of the two main clocks.
 pub const WALL: usize = 0;
@@ -305,11 +309,14 @@ impl PageWriter {
 
     fn begin_change(&mut self) -> io::Result<()> {
         self.sequence += 2;
-        self.file.write_all_at(&(self.sequence - 1).to_ne_bytes(), 0)
+        self.file.write_all_at(&(self.sequence - 1).to_ne_bytes(), 0)?;
+        fence(Ordering::SeqCst);
+        Ok(())
     }
 
     fn end_change(&self) -> io::Result<()> {
         let written = self.file.write_all_at(self.words[1..].as_flattened(), 8);
+        fence(Ordering::Release);
         // Also after an error, because the node waits while the number is odd.
         self.file.write_all_at(&self.sequence.to_ne_bytes(), 0)?;
         written
@@ -420,7 +427,12 @@ impl PageReader {
         let (mut page, mut sequence) = ([[0; 8]; DEADLINES as usize / 8], [0; 8]);
         for _ in 0..TRIES_MAX {
             self.0.read_exact_at(page.as_flattened_mut(), 0).ok()?;
+            if !arch::HAS_ORDERED_LOADS {
+                fence(Ordering::Acquire);
+                self.0.read_exact_at(page[1..].as_flattened_mut(), 8).ok()?;
+            }
             let true_ns = true_ns(source);
+            fence(Ordering::Acquire);
             self.0.read_exact_at(&mut sequence, 0).ok()?;
             if page[0] != sequence || u64::from_ne_bytes(sequence) % 2 == 1 {
                 std::thread::yield_now();

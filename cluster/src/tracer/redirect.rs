@@ -52,7 +52,7 @@ pub struct Redirection {
 impl Redirection {
     /// Examines this process's vDSO.
     pub fn new() -> Result<Redirection, Error> {
-        let code = arch::clock_code().ok_or_else(|| failure!("this machine is not x86-64"))?;
+        let code = arch::clock_code().ok_or_else(|| failure!("this machine is neither x86-64 nor arm64"))?;
         let image = own_vdso().context("cannot read the vDSO")?;
         let elf = ElfFile64::<Endianness>::parse(&*image).context("cannot parse the vDSO")?;
         let code_offset = (image.len() - code.len()) as u64;

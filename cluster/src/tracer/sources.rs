@@ -24,10 +24,11 @@ pub enum TimeSource {
     BlockedCounter,
     TimerFile,
     Inaccessible,
+    PatchedCounter,
 }
 
 /// The sources in their order, each with a phrase that can follow "uses".
-const SOURCES: [(TimeSource, &str); 12] = [
+const SOURCES: [(TimeSource, &str); 13] = [
     (
         TimeSource::SocketTimestamps,
         "the time stamps of a socket (SO_TIMESTAMP)",
@@ -51,7 +52,7 @@ const SOURCES: [(TimeSource, &str); 12] = [
     (TimeSource::TooManyTimeouts, "more than 16,000 threads or timers"),
     (
         TimeSource::BlockedCounter,
-        "rdtsc in a thread that blocks SIGSEGV while another thread handles that signal",
+        "rdtsc or cntvct_el0 in a thread that blocks SIGSEGV while another thread handles that signal",
     ),
     (
         TimeSource::TimerFile,
@@ -61,6 +62,7 @@ const SOURCES: [(TimeSource, &str); 12] = [
         TimeSource::Inaccessible,
         "a process that the kernel closes to its tracer (PR_SET_DUMPABLE)",
     ),
+    (TimeSource::PatchedCounter, "cntvct_el0 before Linux 6.12"),
 ];
 
 impl TimeSource {
@@ -168,8 +170,13 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// Measures the frequency, which takes two milliseconds.
+    /// Measures the frequency, which may take two milliseconds.
     pub fn measure() -> Counter {
+        if let Some(frequency) = arch::counter_frequency() {
+            return Counter {
+                ticks_per_second: frequency.into(),
+            };
+        }
         let sample = || {
             let tries = [(); 5].map(|()| {
                 let (before_ns, ticks) = (page::true_ns(MONOTONIC), arch::counter());

@@ -1,12 +1,15 @@
 //! x86-64.
 
-use super::{GET_REGISTERS, NT_PRSTATUS, SET_REGISTERS};
+use super::{CounterPatch, GET_REGISTERS, NT_PRSTATUS, SET_REGISTERS};
 use crate::kernel::trace::Tracee;
 use nix::errno::Errno;
 use nix::libc;
 
 pub const SYSCALL_COLUMN: usize = 0;
 pub const AUDIT_ARCH: u32 = 0xc000_003e;
+
+/// Whether other processors see the loads of a thread in the order of its instructions.
+pub const HAS_ORDERED_LOADS: bool = true;
 
 /// The bytes below the stack pointer that a program may use.
 pub(super) const RED_ZONE: u64 = 128;
@@ -21,6 +24,9 @@ pub const VDSO_FUNCTIONS: &[(&str, u64)] = &[("time", 160), ("gettimeofday", 192
 /// The call with which a new program makes further instructions raise SIGSEGV: `arch_prctl(ARCH_SET_CPUID, 0)`. It fails on a
 /// processor without CPUID faulting.
 pub const TRAP_CALL: (u32, [u64; 6]) = (158, [0x1012, 0, 0, 0, 0, 0]);
+
+/// The bits of the auxiliary vector that announce the processor's random numbers, by key.
+pub const HIDDEN_FEATURES: &[(u64, u64)] = &[];
 
 pub use instructions::{clock_code, counter};
 
@@ -67,6 +73,16 @@ pub fn trap_counter_before_exec() -> Result<(), Errno> {
     let (mode, unused) = (libc::PR_TSC_SIGSEGV as libc::c_ulong, 0 as libc::c_ulong);
     // SAFETY: the call takes only integers.
     Errno::result(unsafe { libc::prctl(libc::PR_SET_TSC, mode, unused, unused, unused) }).map(drop)
+}
+
+/// `None` if the frequency has to be measured.
+pub fn counter_frequency() -> Option<u64> {
+    None
+}
+
+/// `None` if the kernel can trap the counter.
+pub fn counter_patch() -> Option<CounterPatch> {
+    None
 }
 
 /// `struct user_regs_struct`.

@@ -1,7 +1,6 @@
 // Checks what programs may assume about Linux's clocks and timers, and writes one line for each rule.
 // usage: contract OUTPUT rules LENGTH_MS | contract OUTPUT start | contract OUTPUT SOURCE
 #define _GNU_SOURCE
-#include <cpuid.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
@@ -14,6 +13,7 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -25,7 +25,8 @@
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <x86intrin.h>
+
+#include "processor.h"
 
 #define SECOND 1000000000L
 #define RULE(name, holds) dprintf(output, "%s: %s\n", name, (holds) ? "holds" : "BROKEN")
@@ -77,8 +78,7 @@ static long reading(int source) {
 }
 
 static void check_sources(void) {
-    long before[SOURCES], begin = now(CLOCK_MONOTONIC), ticks = __rdtsc();
-    unsigned processor;
+    long before[SOURCES], begin = now(CLOCK_MONOTONIC), ticks = counter();
     for (int source = 0; source < SOURCES; source++) before[source] = reading(source);
     rest(length);
     for (int source = 0; source < SOURCES; source++) {
@@ -87,7 +87,8 @@ static void check_sources(void) {
         // Some sources count whole seconds.
         RULE("advances with the others", passed > length - 2 * SECOND && passed < most + 2 * SECOND);
     }
-    ticks = __rdtscp(&processor) - ticks;
+    ticks = ordered_counter() - ticks;
+    if (prctl(PR_GET_TSC, &(int){0})) return;
     RULE("the counter has 0.2 to 10 GHz", ticks > length / 5 && ticks < (now(CLOCK_MONOTONIC) - begin) * 10);
 }
 
@@ -106,9 +107,9 @@ static void check_readings(void) {
     RULE("the vDSO and the system call agree", agree);
     // The .NET runtime times its spin instruction with batches that grow.
     for (long batch = 100, end = now(CLOCK_MONOTONIC) + 10000; now(CLOCK_MONOTONIC) < end; batch += batch / 4)
-        for (long i = 0; i < batch; i++) _mm_pause();
+        for (long i = 0; i < batch; i++) relax();
     long begin = now(CLOCK_MONOTONIC);
-    for (int i = 0; i < 100000; i++) _mm_pause();
+    for (int i = 0; i < 100000; i++) relax();
     RULE("some work takes microseconds", now(CLOCK_MONOTONIC) - begin > 4000);
     RULE("a spin on a rarely read clock ends", 1);
 }
@@ -192,7 +193,7 @@ static int counter_keeps_signals(void) {
     for (int i = 0; i < 2; i++) {
         pthread_sigmask(SIG_BLOCK, NULL, &masks[i]);
         sigaction(SIGSEGV, NULL, &actions[i]);
-        volatile long ticks = __rdtsc();
+        volatile long ticks = counter();
     }
     return !memcmp(&masks[0], &masks[1], 8) && actions[0].sa_handler == actions[1].sa_handler &&
            actions[0].sa_flags == actions[1].sa_flags;
@@ -274,10 +275,7 @@ static void report_start(void) {
     readv(device, &(struct iovec){&bytes[2], 8}, 1);
     dprintf(output, "%ld %ld %lx %lx %lx %lx\n", time / 1000000 % 1000, uptime, bytes[0], bytes[1], bytes[2], *(long *)getauxval(AT_RANDOM));
     dprintf(output, "%p %p %p\n", (void *)&device, malloc(1), mmap(0, 1 << 20, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
-    unsigned a, b, c, d;
-    __cpuid(1, a, b, c, d);
-    // ARCH_SET_CPUID succeeds only on a processor that can hide a feature.
-    if ((c & bit_RDRND) && syscall(SYS_arch_prctl, 0x1012, 1) == 0) dprintf(output, "rdrand\n");
+    if (shows_random_instruction()) dprintf(output, "rdrand\n");
 }
 
 int main(int count, char **words) {
@@ -298,7 +296,7 @@ int main(int count, char **words) {
         if (count > 4 && !pthread_create(&thread, NULL, after_main, (void *)pthread_self())) pthread_exit(NULL);
     }
     if (IS("start")) report_start();
-    if (IS("rdtsc")) fault_beside_blocked_counter();
+    if (IS("cntvct_el0")) rest(SECOND), fault_beside_blocked_counter();
     if (IS("/proc/uptime")) open(words[2], O_RDONLY);
     if (IS("SO_TIMESTAMP")) setsockopt(socket(AF_INET, SOCK_DGRAM, 0), SOL_SOCKET, SO_TIMESTAMPNS, &(int){1}, sizeof(int));
     if (IS("io_uring") && syscall(SYS_io_uring_setup, 1, parameters) < 0) return 1;

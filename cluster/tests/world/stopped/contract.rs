@@ -19,7 +19,7 @@ fn probe(dir: &Path) -> String {
 }
 
 /// Starts n1, and lets its timeouts pass at once. Returns the source of time that keeps it from getting ready.
-async fn run_probe(cluster: &Cluster, clocks: &StoppedClocks) -> Option<&'static str> {
+async fn run_probe(cluster: &Cluster, clocks: &StoppedClocks, watches_counter: bool) -> Option<&'static str> {
     let let_time_pass = async {
         loop {
             tokio::time::sleep(MS).await;
@@ -28,6 +28,9 @@ async fn run_probe(cluster: &Cluster, clocks: &StoppedClocks) -> Option<&'static
             }
             if let Some(source) = clocks.unserved_source(0) {
                 return source;
+            }
+            if watches_counter {
+                clocks.watch_counter().unwrap();
             }
             clocks.advance(clocks.next_timer(0).unwrap_or_default());
             clocks.fire_timers(0).unwrap();
@@ -72,7 +75,7 @@ fn stopped_clocks_keep_the_rules_that_the_kernel_keeps() {
         );
         let clocks = cluster.stop_clocks().unwrap();
         clocks.begin_round(1, None);
-        assert_eq!(run_probe(&cluster, &clocks).await, None);
+        assert_eq!(run_probe(&cluster, &clocks, false).await, None);
         let [on_kernel, stopped] =
             [output("true"), stopped].map(|path| std::fs::read_to_string(path).unwrap());
         assert!(
@@ -115,12 +118,13 @@ fn a_source_that_cannot_be_stopped_is_named_before_the_program_reads_it() {
         for source in [
             "/proc/uptime",
             "SO_TIMESTAMP",
-            "rdtsc",
+            // Or `rdtsc`. Where the kernel can trap it, only a blocked SIGSEGV is an obstacle.
+            "cntvct_el0",
             "io_uring",
             "optional io_uring",
         ] {
             std::fs::write(&mode, source).unwrap();
-            let named = run_probe(&cluster, &cluster.stop_clocks().unwrap()).await;
+            let named = run_probe(&cluster, &cluster.stop_clocks().unwrap(), true).await;
             match named {
                 Some(named) => assert!(named.contains(source), "{source}: {named}"),
                 None => assert_eq!(source, "optional io_uring"),

@@ -17,7 +17,10 @@
 #include <sys/times.h>
 #include <time.h>
 #include <unistd.h>
-#include <x86intrin.h>
+#include <sys/auxv.h>
+#include <sys/syscall.h>
+
+#include "../../../../cluster/tests/world/stopped/processor.h"
 
 #define IS(name) (strcmp(style, name) == 0)
 enum { LEASE_S = 3, PROMISE_S = 60 };
@@ -43,7 +46,7 @@ static double lease_seconds(void) {
     double uptime = 0;
     if (IS("times")) return times(NULL) / 100.0;
     // A faster counter only shortens the lease.
-    if (IS("rdtsc")) return __rdtsc() / 2e8;
+    if (IS("rdtsc")) return counter() / 2e8;
     if (IS("sysinfo")) return sysinfo(&system), system.uptime;
     if (IS("file")) return close(creat("now", 0644)), stat("now", &file), in_seconds(file.st_mtim);
     if (IS("/proc/uptime")) return fscanf(fopen(style, "r"), "%lf", &uptime), uptime;

@@ -78,6 +78,7 @@ impl Nodes<'_> {
         Handle::current().block_on(async {
             loop {
                 if let Ok(started) = tokio::time::timeout(POLL_PAUSE, &mut start).await {
+                    self.clocks.watch_counter()?;
                     return Ok(started);
                 }
                 if self
