@@ -42,11 +42,12 @@ jobs:
           path: |
             ~/.cargo/bin/harness
             ~/.cargo/.crates*
-      # Nodes run in their own namespaces and network.
-      - name: Allow namespaces and TUN
+      # Step files and the search need no privileges. Namespaces add a private view of the files, and the
+      # faults of disks and clocks.
+      - name: Allow namespaces where possible
         run: |
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 || true
-          sudo chmod 0666 /dev/net/tun || true
+          sudo -n sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 || true
+          sudo -n chmod 0666 /dev/net/tun || true
           harness doctor || true
       # Copy the steps.json of each bug that you have fixed into regressions/.
       - name: Replay the regression suite

@@ -15,7 +15,7 @@
   before_script:
     - export PATH="$CARGO_INSTALL_ROOT/bin:$PATH"
     - {install}
-    # Shows which faults the runner supports. Without namespaces, proxies connect the nodes.
+    # Shows which faults the runner supports. Step files and the search need no privileged container.
     - harness doctor || true
   artifacts:
     # Failed runs are the most interesting ones. Begin with report.html.

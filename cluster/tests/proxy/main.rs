@@ -16,6 +16,8 @@ mod streams;
 mod wire;
 
 // Node behaviour must not depend on the network backend, so run the same tests as for the switch.
+#[path = "../world/held.rs"]
+mod held;
 #[path = "../world/logs.rs"]
 mod logs;
 #[path = "../world/node.rs"]
@@ -38,6 +40,7 @@ use suite::Group;
 const TESTS: Group = Group {
     modules: &[
         streams::TESTS,
+        held::TESTS,
         faults::TESTS,
         nodes::TESTS,
         processes::TESTS,

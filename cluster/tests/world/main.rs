@@ -21,6 +21,7 @@ mod conformance;
 mod disk_faults;
 mod disks;
 mod faults;
+mod held;
 mod images;
 mod logs;
 mod measure;
@@ -56,6 +57,7 @@ const GROUPS: &[Group] = &[
     Group {
         modules: &[
             network::TESTS,
+            held::TESTS,
             faults::TESTS,
             captures::TESTS,
             processes::TESTS,

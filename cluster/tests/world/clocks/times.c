@@ -46,7 +46,10 @@ static void read_in_every_way(void) {
     CHECK(syscall(SYS_clock_gettime, CLOCK_REALTIME, &direct) == 0);
     time(&stored);
     long long seconds[] = {
-        library.tv_sec, kernel.tv_sec, direct.tv_sec, stored, time(NULL), syscall(SYS_time, NULL),
+        library.tv_sec, kernel.tv_sec, direct.tv_sec, stored, time(NULL),
+#ifdef SYS_time
+        syscall(SYS_time, NULL),
+#endif
         now(CLOCK_REALTIME_COARSE) / NS,
     };
     long long after = now(CLOCK_REALTIME) / NS;

@@ -23,7 +23,14 @@ pub const SHRUNK: &str = "shrunk";
 const STEP_LOG_FILE: &str = "steps.log";
 
 pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> {
-    let shown = trace.sampled();
+    let mut shown = trace.sampled();
+    if let Some(caveat) = cluster::StoppedClocks::caveat().filter(|_| trace.has_finding()) {
+        shown.comparison = Some(
+            shown
+                .comparison
+                .map_or(caveat.to_owned(), |text| format!("{caveat} {text}")),
+        );
+    }
     directory.write_json(TRACE_FILE, &shown)?;
     directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?;
     let mut script = Script::from_trace(trace);

@@ -125,23 +125,6 @@ fn output_without_its_usual_newline_has_an_unknown_outcome() {
 }
 
 #[test]
-fn udp_is_refused_with_the_proxy() {
-    let place = Place::new();
-    let workload = r#"[workload.decree.propose]
-        transport = "udp"
-        send = "{key} {value}"
-        answers = [{ match = '(\d+)', outcome = "ok" }]"#;
-    let output = place.run(&[
-        "test",
-        &system_of_commands(&place, workload),
-        "--network",
-        "proxy",
-    ]);
-    assert_eq!(output.status.code(), Some(254), "{}", err(&output));
-    assert!(err(&output).contains("carries only TCP"), "{}", err(&output));
-}
-
-#[test]
 fn a_refused_compare_and_set_is_a_violation_only_if_it_is_an_untrue_mismatch() {
     let honest = "[ $(cat key{key}) = {old} ] && echo {new} >key{key}";
     let refusing = "false {key} {old} {new}";

@@ -54,9 +54,9 @@ fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
     assert!(
         place
             .read("report.html")
-            .contains("a TCP proxy for each directed link")
+            .contains("a proxy for each directed link")
     );
-    assert!(place.read("nodes/n1/stderr.log").contains("listening on 127."));
+    assert!(place.read("nodes/n1/stderr.log").contains("listening on "));
 }
 
 #[test]
@@ -186,13 +186,6 @@ fn unsupported_faults_are_refused_with_the_supported_ones() {
         &place,
         &["--schedule", &schedule],
         &["fault 1 of the schedule", "remove it"],
-    );
-    let built_in = include_str!("../../../../cluster/systems/paxos.toml");
-    let without_ports = place.write("mute.toml", &built_in.replace("ports = [7000, 7001]", ""));
-    refused(
-        &place,
-        &[&without_ports, "--nemesis", "none"],
-        &["[node] ports = [7000, 7001]"],
     );
 }
 

@@ -145,16 +145,15 @@ fn soak_the_power_fails_between_a_response_and_its_sync() {
 /// The live tests show that a machine with namespaces is not refused.
 #[test]
 fn the_built_in_paxos_is_stepped_or_the_error_names_what_the_machine_lacks() {
-    const OBSTACLES: [&str; 2] = [
-        "the proxy network cannot hold messages",
-        "stopping clocks needs x86-64, and a machine that allows ptrace and seccomp",
-    ];
     let (place, bug) = (Place::new(), "--bug accept-below-promise");
     let output = place.run(&Vec::from_iter(format!("test {bug} {SEARCH}").split(' ')));
     let (code, text) = (output.status.code(), out(&output) + &err(&output));
     if text.contains("error: a stepped round is not supported") {
         assert!(matches!(code, Some(254 | 255)), "{code:?}: {text}");
-        assert!(OBSTACLES.iter().any(|it| text.contains(it)), "{text}");
+        assert!(
+            text.contains("a machine that allows ptrace and seccomp"),
+            "{text}"
+        );
         assert!(text.contains("use timed faults"), "{text}");
     } else {
         assert_eq!(code, Some(1), "{text}");
@@ -261,18 +260,6 @@ fn soak_a_program_that_is_never_idle_is_paused_between_its_steps() {
     );
     let text = place.expect(0, &test.replacen("test", "doctor", 1));
     assert!(text.contains("✓ the nodes become idle"), "{text}");
-}
-
-#[test]
-fn a_network_that_cannot_hold_messages_says_so() {
-    let place = Place::new();
-    let text = err(&place.run(&["test", "--network", "proxy", "--bug", CERTAIN_BUG, "--fail-fast"]));
-    assert!(
-        text.contains("no stepped rounds, only timed faults, because the proxy network"),
-        "{text}"
-    );
-    let text = refusal(&place, "test --network proxy --steps on");
-    assert!(text.contains("a stepped round"), "{text}");
 }
 
 #[test]

@@ -223,7 +223,7 @@ fn network(backend: &str) -> String {
                 .to_owned()
         }
         "proxy" => {
-            "proxy: a TCP proxy for each directed link on loopback; no loss, duplication or reordering; \
+            "proxy: a proxy for each directed link on loopback; no timed loss, duplication or reordering; \
              packets are counted as chunks of a stream"
                 .to_owned()
         }
