@@ -165,6 +165,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
     pub op_limit: Option<u64>,
 
+    /// End the search early, after N stepped rounds
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
+    pub round_limit: Option<u64>,
+
     /// Test a single decree in one long run, instead of resetting the nodes for many short rounds
     #[arg(long, help_heading = "Load")]
     pub no_rounds: bool,
@@ -446,6 +450,7 @@ impl RunArgs {
             readers: self.readers,
             time_limit: self.time_limit,
             op_limit: self.op_limit,
+            round_limit: self.round_limit,
             ops_per_key: self.ops_per_key,
             hold: self.hold,
             key_count: self.key_count,

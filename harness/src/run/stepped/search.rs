@@ -119,6 +119,12 @@ impl<'a, 'b> Hunt<'a, 'b> {
             elapsed >= self.budget.last_step(self.state)
         } else {
             elapsed >= self.budget.last_round(self.state)
+                || self
+                    .stepper
+                    .plan
+                    .config
+                    .round_limit
+                    .is_some_and(|limit| self.rounds >= limit)
                 || is_done
                     && !(self.state.rebuilds
                         && self.state.lacks_plans

@@ -41,7 +41,11 @@ fn a_socket_of_another_program_stays_reachable_and_allows_only_one_cluster() {
         "import _socket as s; s.socket(s.AF_UNIX).connect('service')",
     );
     let test = system(&place, "", &hook("ready", "command", "python3 -S connect.py"));
-    let text = place.expect_words(0, &format!("{test} {STEPS} --time-limit 1 --evidence off"));
+    let text = place.expect_words(
+        0,
+        &format!("{test} {STEPS} --time-limit 5m --round-limit 4 --evidence off"),
+    );
+    assert_eq!(place.results()["search"]["rounds"], 4);
     assert!(text.contains(ONE_CLUSTER) && text.contains("/service"), "{text}");
     assert!(place.results()["search"]["clusters"].is_null());
 }

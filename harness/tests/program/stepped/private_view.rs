@@ -74,7 +74,7 @@ fn a_user_without_root_has_a_view_for_each_cluster_that_grows_on_demand() {
     shell(&place, &format!("{CREATE_FILES}; chmod 777 {outside}"));
     let test = system(&place, &format!("mkdir {outside}/$NODE; {CHANGE_FILES}"), "");
     let before = shell(&place, "grep -r . mine | sort");
-    let text = run_without_root(&place, &format!("{test} {STEPS} --time-limit 1"));
+    let text = run_without_root(&place, &format!("{test} {STEPS} --time-limit 5m --round-limit 6"));
     assert!(!text.contains("one cluster"), "{text}");
     assert_eq!(place.results()["search"]["clusters"], 2, "{text}");
     assert_eq!(
@@ -106,7 +106,7 @@ fn a_limit_of_the_view_is_named_and_leads_to_timed_faults() {
         let test = system(&place, &format!("[ $NODE = n1 ] || exec \"$@\"\n{script}"), "");
         let text = place.expect_words(
             0,
-            &format!("{test} --nemesis partition --evidence off --steps on --time-limit 20 --op-limit 10"),
+            &format!("{test} --nemesis partition --evidence off --steps on --time-limit 5m --round-limit 3 --op-limit 10"),
         );
         assert!(text.contains(CANNOT_STEP) && text.contains(reason), "{text}");
     }

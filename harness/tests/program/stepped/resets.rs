@@ -50,16 +50,15 @@ pub fn shell(place: &Place, script: &str) -> String {
 
 /// Runs stepped rounds and timed faults. Returns the output in one line.
 pub fn run(place: &Place, code: i32, test: &str) -> String {
-    place.expect_words(code, &format!("{test} {OPTIONS} --steps on --time-limit 4"))
+    place.expect_words(
+        code,
+        &format!("{test} {OPTIONS} --steps on --time-limit 5m --round-limit 2 --op-limit 20"),
+    )
 }
 
-/// On a busy machine, the first round may not start in time.
 #[track_caller]
 pub fn assert_no_obstacle(text: &str) {
-    assert!(
-        !text.contains(CANNOT_STEP) || text.contains("takes too long"),
-        "{text}"
-    );
+    assert!(!text.contains(CANNOT_STEP), "{text}");
 }
 
 pub fn hook(event: &str, kind: &str, script: &str) -> String {
@@ -115,7 +114,10 @@ fn a_reset_does_not_follow_a_link_that_has_replaced_the_data_directory() {
     let place = Place::new();
     shell(&place, "mkdir n1 n2 n3; echo mine >n1/notes");
     let test = system(&place, "rmdir $DATA; ln -s $PWD/$NODE $DATA", "");
-    place.expect(0, &format!("{test} {OPTIONS} --steps only --time-limit 1"));
+    place.expect(
+        0,
+        &format!("{test} {OPTIONS} --steps only --time-limit 5m --round-limit 3"),
+    );
     assert_eq!(shell(&place, "find n1 n2 n3 -type f"), "n1/notes\n");
 }
 

@@ -71,7 +71,10 @@ fn assert_valid_with_and_without_steps(place: &Place, test: &str) {
         place.results()["search"]["progress"]["passed"].as_u64() > Some(0),
         "{text}"
     );
-    place.expect(0, &format!("{test} --steps on --time-limit 3 --evidence off"));
+    place.expect(
+        0,
+        &format!("{test} --steps on --time-limit 5m --round-limit 2 --op-limit 20 --evidence off"),
+    );
     assert!(place.results()["steps"].is_null());
 }
 

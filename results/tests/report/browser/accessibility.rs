@@ -66,7 +66,7 @@ fn unnamed_elements(chrome: &mut Chrome) -> Vec<String> {
 
 #[test]
 #[ignore = "needs Chromium, axe-core"]
-fn elements_have_accessible_names_and_enough_contrast() {
+fn soak_elements_have_accessible_names_and_enough_contrast() {
     require(&[AXE_CORE]);
     let mut chrome = chrome();
     let narrow = narrow(&json!(0));
