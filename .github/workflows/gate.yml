@@ -30,3 +30,16 @@ jobs:
       - name: Check that Cargo.lock is current
         run: cargo fetch --locked
       - run: .ci/run
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init --volume /tmp
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - name: Allow namespaces
+        run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - run: .ci/arm64

@@ -12,7 +12,7 @@ mod operators;
 mod own_proposals;
 mod parallel_clusters;
 mod parallel_runs;
-pub mod private_view;
+mod private_view;
 pub mod replays;
 pub mod resets;
 mod search;

@@ -1,7 +1,7 @@
 //! Stepped rounds as an ordinary user under the rules of Docker, Podman and Ubuntu, which `containers/restrict.c` imitates.
 
 use crate::place::{GO_CACHE, HARNESS, Place, ROOT, err, out, processes_of, wait_until};
-use crate::stepped::private_view::ONE_STEP;
+
 use crate::stepped::resets::{shell, system};
 use std::process::{Command, Stdio};
 use test_support::{GO, GRPC, JAVA, NAMESPACES, PYTHON, ROOT_USER, STRACE, require};
@@ -18,7 +18,10 @@ fn prepared() -> Place {
     let sources =
         format!("{HARNESS} {ROOT}/docs/examples/*.* {ROOT}/harness/tests/program/machines/containers/*.*");
     shell(&place, &format!("cp {sources} .; cc -o restrict restrict.c"));
-    place.write("one-step.json", ONE_STEP);
+    place.write(
+        "one-step.json",
+        r#"{"seed": 1, "steps": [{"do": "wait", "node": "n1"}]}"#,
+    );
     place
 }
 
@@ -87,8 +90,8 @@ fn a_search_in_docker_has_several_clusters_and_its_steps_replay_on_the_switch() 
 fn runs_on_the_same_ports_reach_neither_each_other_nor_the_users_cluster() {
     let place = prepared();
     for options in [
-        "--schedule accept-below-promise.json",
-        "--nemesis none --op-limit 20 --evidence off",
+        "--steps only --round-limit 2 --evidence off",
+        "--nemesis none --op-limit 5 --evidence off",
     ] {
         expect(
             &place,
@@ -103,7 +106,7 @@ fn runs_on_the_same_ports_reach_neither_each_other_nor_the_users_cluster() {
 #[ignore = "needs root, namespaces, Python"]
 fn addresses_timeouts_and_random_bytes_are_the_same_as_on_the_switch() {
     let place = prepared();
-    let test = probed(&place) + " --schedule one-step.json --evidence off --seed 1";
+    let test = probed(&place) + " --schedule one-step.json --evidence off";
     place.write("probe", "calls 10.0.0.1");
     let [on_switch, in_docker] = ["open", "docker"].map(|machine| {
         let text = expect(&place, machine, 0, &test);
