@@ -81,7 +81,7 @@ an_evicted_pod_loses_no_finished_run() {
     wait_until page
     kill $!
 
-    expect 255 kubectl exec harness-reports -- harness doctor
+    expect 0 kubectl exec harness-reports -- harness doctor
     has 'privileged: true' '✓ partition' '✓ kill' '– disk' '– clock' '– member'
     lacks 'as root|sudo|--device'
     kubectl delete pod harness-reports --now --wait=false >/dev/null

@@ -64,7 +64,7 @@ impl ProcessSpec<'_> {
     }
 
     /// Builds the command, without setting its standard streams.
-    pub(super) fn to_command(&self, temporary: Option<&Path>) -> std::process::Command {
+    pub(super) fn to_command(&self, temporary: Option<&Path>, is_traced: bool) -> std::process::Command {
         let mut command = std::process::Command::new(&self.command.argv[0]);
         command
             .args(&self.command.argv[1..])
@@ -86,7 +86,7 @@ impl ProcessSpec<'_> {
             command.env(TEMPORARY, dir);
             // The JVM ignores that variable, and would write to the machine's /tmp.
             let is_set = command.get_envs().any(|(name, _)| name == JAVA_OPTIONS) || self.messages.is_some();
-            if dir != Path::new("/tmp") && !is_set {
+            if is_traced && dir != Path::new("/tmp") && !is_set {
                 command.env(JAVA_OPTIONS, format!("-Djava.io.tmpdir=\"{}\"", dir.display()));
             }
         }

@@ -17,8 +17,9 @@ use crate::network::Router;
 use channel::Purpose;
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::stat::stat;
 use socket_address::SocketAddress;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::net::UnixStream;
 
 /// `struct msghdr` begins with the pointer to its address. `struct mmsghdr` adds the number of transferred bytes.
@@ -34,9 +35,11 @@ pub struct Addresses {
     /// From [`serve`].
     pub harness: Option<UnixStream>,
     binds: Vec<(Tracee, Stage)>,
+    /// The inodes of the latest sockets that have sent a datagram, and so have an address.
+    bound: [u64; 64],
 }
 
-/// The calls for one `bind`. The thread repeats its call between them.
+/// The calls that bind a socket. The thread repeats its own call between them.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// Without a network namespace, TIME_WAIT cannot be turned off, and would keep a node from restarting.
@@ -44,6 +47,9 @@ enum Stage {
     Bind,
     /// A socket for IPv6 only gets an address that no program knows.
     Hide,
+    /// Before the first datagram of the socket with this inode. The kernel would bind it to 0.0.0.0, where a late reply of
+    /// another cluster could reach it.
+    BindSender(u64),
 }
 
 impl Addresses {
@@ -53,6 +59,7 @@ impl Addresses {
             router,
             harness: None,
             binds: table(),
+            bound: [0; 64],
         }
     }
 
@@ -82,7 +89,7 @@ impl Addresses {
                 let real = match call {
                     sys::bind => match self.stage(thread, arguments[0])? {
                         Stage::SetReuse => return set_reuse(thread, registers).map(Some),
-                        Stage::Bind => self.route(Purpose::Bind, address)?,
+                        Stage::Bind | Stage::BindSender(_) => self.route(Purpose::Bind, address)?,
                         Stage::Hide => SocketAddress::HIDDEN,
                     },
                     sys::connect if is_stream(thread, arguments[0])? => {
@@ -90,6 +97,9 @@ impl Addresses {
                     }
                     _ => self.route(Purpose::Datagram, address)?,
                 };
+                if call == sys::sendto && real != address && self.bind_sender(thread, registers, address)? {
+                    return Ok(Some(Handled::UntilEnd));
+                }
                 real.write(thread, copy)?;
                 registers.set_argument(index, copy);
             }
@@ -97,7 +107,11 @@ impl Addresses {
                 let mut fields = thread.read_bytes::<HEADER_BYTES>(arguments[1])?;
                 let name = &mut fields.as_chunks_mut().0[0];
                 if let Some(address) = SocketAddress::read(thread, u64::from_ne_bytes(*name))? {
-                    self.route(Purpose::Datagram, address)?.write(thread, copy)?;
+                    let real = self.route(Purpose::Datagram, address)?;
+                    if real != address && self.bind_sender(thread, registers, address)? {
+                        return Ok(Some(Handled::UntilEnd));
+                    }
+                    real.write(thread, copy)?;
                     *name = copy.to_ne_bytes();
                 } else if call == sys::sendmsg {
                     return Ok(None);
@@ -116,6 +130,32 @@ impl Addresses {
             }
         }
         thread.set_registers(registers).map(|()| Some(Handled::UntilEnd))
+    }
+
+    /// Replaces a call with a `bind`, which fails if the socket has an address. Returns false if that is known.
+    fn bind_sender(
+        &mut self,
+        thread: Tracee,
+        registers: Registers,
+        destination: SocketAddress,
+    ) -> Result<bool, Errno> {
+        let (socket, copy) = (registers.arguments()[0], registers.scratch(SCRATCH_BYTES));
+        let inode = in_proc(thread, "fd", socket as i32, stat)
+            .map_err(|_| Errno::EBADF)?
+            .st_ino;
+        if self.bound.contains(&inode) {
+            return Ok(false);
+        }
+        self.route(
+            Purpose::Bind,
+            destination.with(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0)),
+        )?
+        .write(thread, copy)?;
+        self.forget(thread);
+        insert(&mut self.binds, (thread, Stage::BindSender(inode))).ok_or(Errno::ENOMEM)?;
+        thread
+            .set_registers(registers.with_call(sys::bind, &[socket, copy, socket_address::BYTES as u64]))
+            .map(|()| true)
     }
 
     fn stage(&mut self, thread: Tracee, socket: u64) -> Result<Stage, Errno> {
@@ -152,10 +192,16 @@ impl Addresses {
             SocketAddress::read(thread, pointer)
                 .is_ok_and(|it| it.is_some_and(SocketAddress::is_ipv6_wildcard))
         };
-        let stage = take(&mut self.binds, |(id, _)| {
-            *id == thread && original.call as u32 == sys::bind
-        });
+        let stage = take(&mut self.binds, |(id, _)| *id == thread);
         let next = match stage.map(|(_, stage)| stage) {
+            Some(Stage::BindSender(inode)) => {
+                self.bound.rotate_right(1);
+                self.bound[0] = inode;
+                original.repeat_call();
+                return thread.set_registers(original);
+            }
+            // A signal handler has come between two stages, so the `bind` begins again.
+            _ if original.call as u32 != sys::bind => None,
             Some(Stage::SetReuse) => Some(Stage::Bind),
             Some(Stage::Bind) if result == -(Errno::EINVAL as i64) && is_ipv6_wildcard() => Some(Stage::Hide),
             // On a machine without IPv6 addresses, nothing can reach the socket anyway.

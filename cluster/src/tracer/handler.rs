@@ -82,6 +82,13 @@ impl StopHandler<'_> {
             }
             (libc::PTRACE_EVENT_EXEC, _) => {
                 let is_stopped = self.emulate(|emulation, _| emulation.note_exec(tracee)).is_some();
+                if !is_stopped
+                    && self.addresses.is_some()
+                    && tracee.registers().is_err_and(|it| it == Errno::ENOEXEC)
+                {
+                    // The filter misses the calls of a 32-bit program, which would therefore leave the network.
+                    return tracee.signal(nix::sys::signal::Signal::SIGKILL);
+                }
                 // After an error the program has the true time.
                 let redirected = self.clock.as_ref().map(|clock| clock.redirection.begin(tracee));
                 (is_stopped && redirected == Some(Err(Errno::ENOEXEC)))

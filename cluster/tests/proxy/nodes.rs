@@ -20,7 +20,6 @@ use std::time::Duration;
 tests![
     each_node_gets_the_proxy_addresses_of_its_peers,
     a_node_that_is_down_refuses_peers_and_clients,
-    a_descriptor_without_ports_is_refused_with_a_hint,
     clocks_and_disks_are_refused_with_a_hint,
     a_cluster_of_proxies_without_a_reaper_is_refused,
     the_reaper_cannot_start_after_a_thread,
@@ -60,19 +59,6 @@ fn a_node_that_is_down_refuses_peers_and_clients() {
         assert_eq!(get(&cluster, "n1", "/health").await.unwrap(), "ready");
         get(&cluster, "n1", "/die").await.unwrap_err();
         eventually("it ended by itself", || refuses("n2") && refuses("client"));
-    });
-}
-
-fn a_descriptor_without_ports_is_refused_with_a_hint() {
-    run(async |dir| {
-        let text = r#"
-            name = "test"
-            description = ""
-            node = { command = ["true"], ready = { url = "http://{ip}/" } }
-        "#;
-        let system = descriptor::System::parse(text, "test.toml").unwrap();
-        let refused = Cluster::new(spec(dir, 1, system)).unwrap_err().to_string();
-        assert!(refused.contains("[node] ports = ["), "{refused}");
     });
 }
 

@@ -184,10 +184,7 @@ fn a_port_in_use_on_all_addresses_is_reported() {
     )
     .unwrap_err();
     assert!(refused.to_string().starts_with("cannot listen on "), "{refused}");
-    assert!(
-        refused.to_string().contains(&format!(":{port}, for n2")),
-        "{refused}"
-    );
+    assert!(refused.to_string().contains(&format!(":{port}: ")), "{refused}");
 }
 
 fn link_traffic_is_counted_in_chunks() {

@@ -1,7 +1,7 @@
 //! Where nodes run: in images, on other hosts, as services, and without a sandbox.
 
 mod attached;
-mod containers;
+pub mod containers;
 mod hosts;
 mod images;
 mod kubernetes;

@@ -175,7 +175,7 @@ impl Routes {
         entrances
             .open(route, !self.is_listed(sender.port()))
             .or_else(|_| {
-                // A socket that was never bound occupies its port on all addresses.
+                // On a shared localhost, the sockets of two endpoints can have the same port.
                 route.entrance.set_port(0);
                 entrances.open(route, true)
             })

@@ -6,7 +6,10 @@ use nix::errno::Errno;
 use nix::libc::{AF_INET, AF_INET6};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 
-#[derive(Clone, Copy)]
+/// The size of the larger structure.
+pub const BYTES: usize = 28;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct SocketAddress(SocketAddr);
 
 impl SocketAddress {
@@ -59,8 +62,8 @@ impl SocketAddress {
         thread.write_bytes(pointer, &self.to_bytes()[..if self.0.is_ipv4() { 8 } else { 24 }])
     }
 
-    fn to_bytes(self) -> [u8; 28] {
-        let (mut bytes, family) = ([0; 28], if self.0.is_ipv4() { AF_INET } else { AF_INET6 });
+    fn to_bytes(self) -> [u8; BYTES] {
+        let (mut bytes, family) = ([0; BYTES], if self.0.is_ipv4() { AF_INET } else { AF_INET6 });
         bytes[..2].copy_from_slice(&(family as u16).to_ne_bytes());
         bytes[2..4].copy_from_slice(&self.0.port().to_be_bytes());
         match self.0.ip() {

@@ -226,6 +226,25 @@ fn soak_the_store_tutorial_works_as_printed() {
 }
 
 #[test]
+#[ignore = "needs root, namespaces, Python, luck"]
+fn soak_the_readme_and_both_tutorials_work_without_namespaces() {
+    use crate::machines::containers::{expect, prepared};
+    crate::place::two_at_a_time(["docker", "ubuntu"], |machine| {
+        for path in [
+            "README.md",
+            "docs/tutorials/your-paxos.md",
+            "docs/tutorials/your-raft.md",
+        ] {
+            let (place, page) = (prepared(), Page::read(&Path::new(ROOT).join(path)));
+            place.write("page.sh", &page.script().unwrap());
+            let script =
+                "PROGRAM=$PWD/harness; mkdir empty; cd empty; $PROGRAM init --examples; . ../page.sh";
+            expect(&place, machine, 0, &format!("sh -ec '{script}'"));
+        }
+    });
+}
+
+#[test]
 fn a_page_with_a_failing_command_fails() {
     let mut page = Page::read(&Path::new(ROOT).join("README.md"));
     for (info, commands, works) in [

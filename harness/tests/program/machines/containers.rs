@@ -12,7 +12,7 @@ const BUG: &str = "--set bug=accept-below-promise";
 const SEARCH: &str = "--steps only --time-limit 5m --no-shrink";
 
 /// A directory with the harness, the tutorials' examples and the programs of these tests.
-fn prepared() -> Place {
+pub fn prepared() -> Place {
     require(&[ROOT_USER, NAMESPACES, PYTHON]);
     let place = Place::new();
     let sources =
@@ -36,7 +36,7 @@ fn command(place: &Place, machine: &str, script: &str) -> Command {
 
 /// Returns the output in one line.
 #[track_caller]
-fn expect(place: &Place, machine: &str, code: i32, script: &str) -> String {
+pub fn expect(place: &Place, machine: &str, code: i32, script: &str) -> String {
     let output = command(place, machine, script).output().unwrap();
     let text = out(&output) + &err(&output);
     assert_eq!(output.status.code(), Some(code), "{machine}: {script}: {text}");

@@ -28,7 +28,7 @@ def addresses(own: str) -> None:
             server.bind(address)
             client.sendmsg([b"request"], [], 0, address)
             data, sender = server.recvfrom(100)
-            assert (data, sender[0]) == (b"request", address[0])
+            assert (data, sender[:2]) == (b"request", (address[0], client.getsockname()[1]))
             server.sendto(b"reply", sender)
             assert client.recvmsg(100)[3][:2] == address
     with socket.create_server(("", 4322)), socket.create_server(("::", 4322), family=socket.AF_INET6):
