@@ -288,7 +288,7 @@ impl Network {
 
     /// The address that programs see in place of the real address of a socket.
     pub(crate) fn shown(&self, real: SocketAddr) -> SocketAddr {
-        let translated = self.router(CLIENT).zip(crate::process::listening::to_ipv4(real));
+        let translated = self.router(CLIENT).zip(crate::listening::to_ipv4(real));
         translated.map_or(real, |(router, real)| router.shown(real).into())
     }
 

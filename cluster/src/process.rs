@@ -10,7 +10,6 @@
 mod activity;
 mod cleanup;
 mod exit;
-pub(crate) mod listening;
 mod load;
 pub(crate) mod marked;
 mod members;

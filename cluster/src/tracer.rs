@@ -29,7 +29,6 @@ mod redirect;
 pub mod seccomp;
 mod signals;
 pub mod sources;
-pub mod syscalls;
 mod table;
 pub mod timeouts;
 mod translate;

@@ -1,6 +1,6 @@
 //! All that the tracer has to know about a processor: registers, signal frames, counters, and the *clock code* that it
 //! copies into the vDSO of each program. Each architecture has one file with the same items, and one file of assembly.
-//! The numbers of the system calls are columns of the table in `tracer/syscalls/sys.rs`.
+//! The numbers of the system calls are columns of the table in `syscalls/sys.rs`.
 //!
 //! Other processors compile with the file of x86-64. They have no clock code, so nothing is traced.
 

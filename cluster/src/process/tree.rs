@@ -3,8 +3,9 @@
 //! In the sandbox, a node has a separate network namespace, which its processes cannot leave. Elsewhere,
 //! processes are identified by an environment marker, which they inherit and rarely lose.
 
-use super::{Control, ProcessCount, listening, marked, members, pause, tagged};
+use super::{Control, ProcessCount, marked, members, pause, tagged};
 use crate::error::Error;
+use crate::listening;
 use crate::procfs::Stat;
 use crate::sandbox::Namespaces;
 use nix::sys::signal::{Signal, kill, killpg};

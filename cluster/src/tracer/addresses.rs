@@ -10,10 +10,10 @@ pub use channel::serve;
 
 use super::descriptors::in_proc;
 use super::emulation::Handled;
-use super::syscalls::sys;
 use super::table::{insert, table, take};
 use crate::kernel::trace::{self, Registers, Tracee};
 use crate::network::Router;
+use crate::syscalls::sys;
 use channel::Purpose;
 use nix::errno::Errno;
 use nix::libc;

@@ -6,8 +6,8 @@
 use super::file_calls::CHANGING_IOCTLS;
 use super::page::{self, MONOTONIC, WALL};
 use super::sources::{Report, TimeSource};
-use super::syscalls::{self, FILES, NETWORK, sys};
 use crate::clock_setting::ClockScope;
+use crate::syscalls::{self, FILES, NETWORK, sys};
 use nix::libc;
 
 /// The representation of a time in a system call.
@@ -375,7 +375,7 @@ pub const RECEIVING_CALLS: [(u32, Option<usize>); 7] = [
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tracer::syscalls::{RANDOMNESS, TIME};
+    use crate::syscalls::{RANDOMNESS, TIME};
     use std::collections::BTreeSet;
 
     #[test]

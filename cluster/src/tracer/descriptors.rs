@@ -4,11 +4,11 @@
 use super::caller::HAS_OWN_PROC;
 use super::calls::Format;
 use super::processes::Processes;
-use super::syscalls::sys;
 use super::table::{insert, table, take};
 use super::translate::read_time;
 use crate::clock_setting::NS;
 use crate::kernel::trace::{self, Registers, Tracee};
+use crate::syscalls::sys;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl, open};
 use nix::libc;

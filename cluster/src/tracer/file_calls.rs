@@ -3,8 +3,8 @@
 //! A tracer reports each such call before the kernel executes it, and a thread of the harness decides whether the call
 //! may proceed. The tracer cannot decide that itself, because it cannot allocate.
 
-use super::syscalls::{self, FILES, UNSUPPORTED, sys};
 use crate::kernel::trace::{Registers, Tracee, is_refusal, request_channel};
+use crate::syscalls::{self, FILES, UNSUPPORTED, sys};
 use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv};
 use nix::unistd::Pid;

@@ -5,9 +5,9 @@
 //! lets the thread repeat its call after each of them.
 
 use super::seccomp::Filter;
-use super::syscalls::sys;
 use super::table::{insert, table, take};
 use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
 use nix::errno::Errno;
 use nix::libc;
 

@@ -4,10 +4,10 @@
 //! numbers on each node, so the tracer moves the stack, the heap and later mappings by itself.
 
 use super::redirect::{AT_NULL, auxiliary_key};
-use super::syscalls::sys;
 use super::table::{insert, table, take};
 use crate::kernel::arch;
 use crate::kernel::trace::{self, Registers, Tracee};
+use crate::syscalls::sys;
 use nix::libc;
 
 /// Environments up to this size lead to the same addresses. The kernel maps twice as much stack below the environment.

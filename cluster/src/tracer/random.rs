@@ -4,8 +4,8 @@
 
 use super::page::Seed;
 use super::redirect::{AT_RANDOM, auxiliary_key};
-use super::syscalls::sys;
 use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -2,8 +2,8 @@
 
 use super::calls::{Call, Meaning, RECEIVING_CALLS, STAT_CALLS};
 use super::sources::Report;
-use super::syscalls::{self, FILES, sys};
 use crate::kernel::arch::AUDIT_ARCH;
+use crate::syscalls::{self, FILES, sys};
 use nix::libc::{self, sock_filter};
 
 /// A filter for frequent calls, which a process gets only when it needs it.

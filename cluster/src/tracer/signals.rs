@@ -3,10 +3,10 @@
 //! That instruction raises SIGSEGV. If the thread blocks or ignores the signal, Linux unblocks it and resets its
 //! handler before the tracer hears of it. So the tracer follows every change of both, and restores them.
 
-use super::syscalls::sys;
 use super::table::{insert, table, take};
 use crate::kernel::arch::SAVED_MASK;
 use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
 use nix::libc::{self, SIGSEGV};
 
 /// The size of a set of signals, which each call has as its last argument.

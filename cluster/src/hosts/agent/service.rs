@@ -2,7 +2,8 @@
 
 use crate::error::{Context, Error, failure};
 use crate::hosts::protocol::{FoundBy, Service};
-use crate::process::{ProcessId, ProcessScope, ProcessTree, listening, marked};
+use crate::listening;
+use crate::process::{ProcessId, ProcessScope, ProcessTree, marked};
 use crate::procfs::Stat;
 use history::text::visible;
 use nix::unistd::Pid;

@@ -8,7 +8,7 @@ use super::super::queue::Link;
 use super::super::{EndpointId, names};
 use super::entrances::{Route, bind};
 use super::routes::{Addressing, Routes};
-use crate::process::listening;
+use crate::listening;
 use crate::threads::lock;
 use nix::errno::Errno;
 use std::io::{self, ErrorKind};

@@ -1,6 +1,6 @@
 //! The system call in which a thread of the harness sleeps. It shows what can wake the thread.
 
-use crate::tracer::syscalls::sys;
+use crate::syscalls::sys;
 use nix::libc;
 use std::os::fd::RawFd;
 

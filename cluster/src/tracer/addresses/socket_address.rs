@@ -1,7 +1,7 @@
 //! A `struct sockaddr_in` or `struct sockaddr_in6` in the memory of a program.
 
 use crate::kernel::trace::Tracee;
-use crate::process::listening::to_ipv4;
+use crate::listening::to_ipv4;
 use nix::errno::Errno;
 use nix::libc::{AF_INET, AF_INET6};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};

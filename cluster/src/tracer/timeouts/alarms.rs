@@ -3,8 +3,8 @@
 
 use crate::clock_setting::NS;
 use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
 use crate::tracer::calls::Format;
-use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, table, take};
 use crate::tracer::translate::{read_time, write_time};
 use nix::sys::signal::Signal;

@@ -3,11 +3,11 @@
 
 use crate::clock_setting::ClockScope;
 use crate::kernel::trace::{Registers, TimerSignal, Tracee};
+use crate::syscalls::sys;
 use crate::tracer::calls::Format;
 use crate::tracer::emulation::Handled;
 use crate::tracer::page::{self, PageReader};
 use crate::tracer::processes::Processes;
-use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table};
 use crate::tracer::translate::{read_time, write_time};
 use nix::libc;

@@ -5,10 +5,10 @@
 //! recognise the file later, it sets the kernel's timer to a distant time, with an ID in place of the period.
 
 use crate::kernel::trace::{Registers, TimerFile, Tracee};
+use crate::syscalls::sys;
 use crate::tracer::calls::{Call, Format};
 use crate::tracer::page::PageReader;
 use crate::tracer::processes::Processes;
-use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table, take};
 use crate::tracer::translate::{self, read_time, write_time};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};

@@ -7,11 +7,11 @@
 use super::Expiry;
 use super::naps::Naps;
 use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
 use crate::tracer::calls::{Call, Format, Meaning};
 use crate::tracer::emulation::Handled;
 use crate::tracer::page::{Deadlines, PageReader};
 use crate::tracer::processes::Processes;
-use crate::tracer::syscalls::sys;
 use crate::tracer::table::{insert, is_full, table, take};
 use crate::tracer::translate::{self, ERESTART_RESTARTBLOCK};
 use nix::errno::Errno;

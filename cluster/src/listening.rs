@@ -1,6 +1,6 @@
 //! The addresses on which the processes of a node listen, as reported by the kernel.
 //!
-//! They help to explain why an expected port is closed. [`super::tree`] finds the processes.
+//! They help to explain why an expected port is closed. `process::tree` finds the processes.
 
 use crate::kernel::trace::Tracee;
 use nix::errno::Errno;

@@ -1,4 +1,4 @@
-//! The classes of system calls. The table in [`sys`] assigns them, and `calls` builds each seccomp filter from that table.
+//! The classes of system calls. The table in [`sys`] assigns them, and `tracer::calls` builds each seccomp filter from that table.
 
 pub mod sys;
 
@@ -9,12 +9,12 @@ pub type Classes = u8;
 
 /// The call runs without the tracer. It may use a file or a socket that a traced call has opened.
 pub const HARMLESS: Classes = 0;
-/// The call takes or returns a time, or a stopped clock has to follow it. `calls` has the arguments.
+/// The call takes or returns a time, or a stopped clock has to follow it. `tracer::calls` has the arguments.
 pub const TIME: Classes = 1;
 pub const RANDOMNESS: Classes = 2;
-/// The call may open or change a file, or reach another program without the network; see `file_calls`.
+/// The call may open or change a file, or reach another program without the network; see `tracer::file_calls`.
 pub const FILES: Classes = 4;
-/// The call takes or returns an IP address; see `addresses`.
+/// The call takes or returns an IP address; see `tracer::addresses`.
 pub const NETWORK: Classes = 8;
 /// The call changes the whole machine, is obsolete, or is missing from the table. It fails with `ENOSYS`, and the run names it.
 pub const UNSUPPORTED: Classes = 16;
