@@ -303,7 +303,8 @@ mod tests {
     #[test]
     fn exactly_the_calls_of_the_class_are_decoded() {
         // Also the address of a Unix socket.
-        let name = b"\x01\0file\0".as_ptr() as u64;
+        let bytes = [libc::AF_UNIX as u8, 0, b'f', 0];
+        let name = bytes.as_ptr() as u64;
         for number in 0..1000 {
             let call = Report {
                 thread: Tracee::new(Pid::this()),

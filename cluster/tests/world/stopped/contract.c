@@ -293,7 +293,8 @@ int main(int count, char **words) {
         check_timers();
         check_waits();
         pthread_t thread;
-        if (count > 4 && !pthread_create(&thread, NULL, after_main, (void *)pthread_self())) pthread_exit(NULL);
+        int loses_main = count > 4 && !strcmp(words[4], "without the main thread");
+        if (loses_main && !pthread_create(&thread, NULL, after_main, (void *)pthread_self())) pthread_exit(NULL);
     }
     if (IS("start")) report_start();
     if (IS("cntvct_el0")) rest(SECOND), fault_beside_blocked_counter();

@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-import grpc  # type: ignore[import]
+import grpc  # type: ignore[import-untyped]
 
 Message = dict[str, Any]
 INDEX, BUG = int(sys.argv[1]), sys.argv[2]
