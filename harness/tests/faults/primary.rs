@@ -157,7 +157,7 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn random_faults_query_the_primary_each_time() {
+fn soak_random_faults_query_the_primary_each_time() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n2"));
@@ -182,7 +182,7 @@ fn random_faults_query_the_primary_each_time() {
 fn several_claimed_primaries_are_hit_in_turn() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    let file = descriptor(&place, "url = \"http://{ip}:7000/health\"");
+    let file = descriptor(&place, "url = \"http://{ip}:7000/health\"\ntimeout_ms = 5000");
     let pause = |start_ms: u64| {
         json!({
             "start_ms": start_ms, "end_ms": start_ms + 100, "fault": {"kind": "pause", "nodes": ["primary"]},

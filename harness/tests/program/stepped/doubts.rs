@@ -78,7 +78,7 @@ fn search(place: &Place, code: i32, may_restart: &str) -> String {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_finding_that_does_not_recur_alone_is_unknown() {
+fn soak_a_finding_that_does_not_recur_alone_is_unknown() {
     let place = Place::new();
     let text = search(&place, 2, IS_FIRST);
     assert_eq!(place.results()["reason"]["code"], "findings-confirmed", "{text}");

@@ -11,7 +11,7 @@ fn step_file(place: &Place) -> Value {
 
 #[test]
 #[ignore = "needs namespaces, Go"]
-fn overdue_timers_get_a_step_with_all_their_output_and_a_needed_time_is_stored() {
+fn soak_overdue_timers_get_a_step_with_all_their_output_and_a_needed_time_is_stored() {
     test_support::require(&[NAMESPACES, GO]);
     let place = Place::new();
     let source = place.write("node.go", include_str!("replays/node.go"));

@@ -44,7 +44,7 @@ const MISSES: [(&str, &str); 4] = [
 
 #[test]
 #[ignore = "needs a long run"]
-fn each_bug_is_found_with_most_seeds() {
+fn soak_each_bug_is_found_with_most_seeds() {
     let is_too_rare = |setup: &Setup| {
         let seeds = 1..=if RARE.contains(&setup.bug) {
             RARE_SEEDS
