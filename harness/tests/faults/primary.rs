@@ -179,7 +179,7 @@ fn soak_random_faults_query_the_primary_each_time() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn several_claimed_primaries_are_hit_in_turn() {
+fn soak_several_claimed_primaries_are_hit_in_turn() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, "url = \"http://{ip}:7000/health\"\ntimeout_ms = 5000");
@@ -188,7 +188,7 @@ fn several_claimed_primaries_are_hit_in_turn() {
             "start_ms": start_ms, "end_ms": start_ms + 100, "fault": {"kind": "pause", "nodes": ["primary"]},
         })
     };
-    let faults = json!([pause(300), pause(900), pause(1500)]);
+    let faults = json!([pause(300), pause(2000), pause(3700)]);
     let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
     run.assert_no_violation();
     for (id, node) in [(1, "n2"), (2, "n3"), (3, "n4")] {
