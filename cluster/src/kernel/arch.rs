@@ -41,7 +41,7 @@ impl Registers {
             .for_each(|(argument, value)| *argument = *value);
     }
 
-    /// Turns the registers at the start of a call into those of another call.
+    /// Rewrites the registers at system call entry, so that another system call runs.
     pub fn with_call(mut self, number: u32, arguments: &[u64]) -> Registers {
         self.call = number.into();
         self.set_arguments(arguments);
