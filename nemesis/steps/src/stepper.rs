@@ -92,6 +92,8 @@ pub struct Options {
     pub removable: Vec<usize>,
     /// Whether a client may send an update again.
     pub may_retry: bool,
+    /// The names of plans and other parts of the search that the benchmark leaves out, to measure what they add.
+    pub left_out: Vec<String>,
 }
 
 /// A request that a descriptor has for the operator.
@@ -186,6 +188,11 @@ impl Options {
         self.store
             .as_ref()
             .map_or(call.argument.is_some(), |store| !store.is_read(call))
+    }
+
+    /// Whether the search uses one of its parts.
+    pub(crate) fn uses(&self, part: &str) -> bool {
+        self.left_out.iter().all(|name| name != part)
     }
 
     pub(crate) fn may_crash(&self) -> bool {

@@ -162,6 +162,7 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
         may_duplicate: stepping.may_duplicate,
         may_kill: has_fault(config, "kill"),
         may_cut_power: may_cut_power(config),
+        left_out: Vec::new(),
         store,
     })
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"flag"
 	"log"
+	"sort"
 	"strings"
 )
 
@@ -20,7 +21,9 @@ const knownBugs = `none
 	vote-not-stored term-not-stored leader-log-not-stored replay-keeps-conflicts
 	no-sync no-vote-sync reply-before-sync no-snapshot-sync no-directory-sync
 	snapshot-without-sessions uncommitted-duplicate lease-during-transfer endless-transfer
-	overlapping-changes snapshot-without-members removed-leader-stays`
+	overlapping-changes snapshot-without-members removed-leader-stays
+	second-snapshot relayed-snapshot large-snapshot stale-prefix
+	early-heir pending-members-in-snapshot install-keeps-pending-members`
 
 // checkBug rejects an unknown name, and enables leases for the bugs that need them.
 func checkBug() {
@@ -33,4 +36,18 @@ func checkBug() {
 		}
 	}
 	log.Fatalf("unknown bug %s; expected one of: %s", *bug, knownBugs)
+}
+
+// firstChunk keeps the first 64 keys.
+func firstChunk(data registers) registers {
+	var keys []string
+	for key := range data {
+		keys = append(keys, key)
+	}
+	sort.Strings(keys)
+	chunk := registers{}
+	for _, key := range keys[:min(len(keys), 64)] {
+		chunk[key] = data[key]
+	}
+	return chunk
 }

@@ -77,6 +77,10 @@ type node struct {
 	reads     []pendingRead
 	transfer  transfer
 
+	// For planted bugs: the log that the last installed snapshot has replaced, and the number of such snapshots.
+	oldLog   raftLog
+	installs int
+
 	messages  []message
 	responses []response
 }
@@ -403,8 +407,17 @@ func (n *node) replicate(p *peer, limit int) {
 	if *readMode == "lease" {
 		m.LeaseEnd = n.now() + leaseDuration
 	}
+	if *bug == "stale-prefix" && p.next > n.oldLog.snapshot.Index && p.next <= n.oldLog.lastIndex() {
+		m.Index, m.LogTerm, m.Commit = p.next-1, n.oldLog.termAt(p.next-1), n.commit
+		m.Entries = n.oldLog.after(m.Index, limit)
+		n.send(p.id, m)
+		return
+	}
 	if p.next <= n.log.snapshot.Index {
 		latest := n.log.snapshot
+		if *bug == "relayed-snapshot" && n.oldLog.snapshot.Data != nil {
+			latest.Data = n.oldLog.snapshot.Data
+		}
 		m.Type, m.Snapshot = snapshotRequest, &latest
 	} else {
 		m.Index = p.next - 1
@@ -530,11 +543,22 @@ func (n *node) handleSnapshot(m message) {
 	if *bug == "snapshot-clears-log" {
 		n.log.entries = nil
 	}
+	if *bug == "large-snapshot" {
+		s.Data = firstChunk(s.Data)
+	}
+	if *bug == "install-keeps-pending-members" && n.isChangePending {
+		s.Members = n.members
+	}
+	old := n.log
+	old.truncateAfter(min(old.lastIndex(), s.Index))
+	old.snapshot.Data = old.snapshot.Data.clone()
 	n.compact(s)
+	n.oldLog = old
+	n.installs++
 	n.commit = s.Index
 	n.applied = s.Index
 	data := s.Data.clone()
-	if *bug == "snapshot-not-applied" {
+	if *bug == "snapshot-not-applied" || *bug == "second-snapshot" && n.installs > 1 {
 		data = n.data
 	}
 	n.data = data
@@ -557,7 +581,7 @@ func (n *node) compact(s snapshot) {
 	if n.log.termAt(s.Index) == s.Term {
 		rest = n.log.after(s.Index, len(n.log.entries))
 	}
-	n.log = raftLog{s, rest}
+	n.log, n.oldLog = raftLog{s, rest}, raftLog{}
 }
 
 // Clients

@@ -7,12 +7,13 @@ use std::fmt::Debug;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use serde_json::Value;
 use steps::{
-    Action, Call, Crash, Exit, Fate, Message, Operation, Options, Outcome, Request, Step, Stepper, Stopped,
-    Trace,
+    Action, Attempt, Call, Crash, Exit, Fate, Message, Operation, Options, Outcome, Request, Step, Stepper,
+    Stopped, Trace,
 };
 
-use super::registers::{Command, is_linearizable};
+use super::registers::{Command, has_one_value, is_linearizable};
 use super::styles::{Habit, Setup, Timers, Transport};
 
 /// What a replica sees of its machine during one event.
@@ -86,6 +87,14 @@ pub trait Replica: Sized {
         true
     }
 
+    /// The number of the call to which a packet belongs, if the replica makes blocking calls with timeouts.
+    fn blocking_call(_packet: &Self::Packet) -> Option<u64> {
+        None
+    }
+
+    /// Both ends of such a call learn that its connection has ended.
+    fn fail_call(&mut self, _call: u64, _machine: &mut Machine<Self::Packet>) {}
+
     fn disk_of_new_member() -> Self::Disk {
         Self::Disk::default()
     }
@@ -98,7 +107,7 @@ enum Input<P> {
 
 pub struct Cluster<R: Replica> {
     setup: Setup,
-    options: Options,
+    pub options: Options,
     seed: u64,
     /// Whether each round has the seed of the last round, as a replay has.
     pub is_repeating: bool,
@@ -193,7 +202,7 @@ impl<R: Replica> Cluster<R> {
             let connection = match self.setup.transport {
                 Transport::Datagrams => None,
                 Transport::Streams => Some(self.streams[node][to]),
-                Transport::Calls => Some(self.packets.len() as u64),
+                Transport::Calls => R::blocking_call(&packet).or(Some(self.packets.len() as u64)),
             };
             self.send(node, to, packet, connection);
         }
@@ -259,6 +268,22 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
+    fn begin_call(&mut self, node: usize, function: &str, key: u64, argument: Option<Value>) {
+        let index = self.trace.calls.len();
+        self.trace.calls.push(Call {
+            node,
+            function: function.to_owned(),
+            key,
+            attempt: Attempt::First,
+            argument,
+            started: self.trace.steps.len(),
+            ended: None,
+            outcome: Outcome::Pending,
+        });
+        let command = Command::of(&self.trace.calls[index]);
+        self.input(node, Input::Request(index, command));
+    }
+
     fn handle_inputs(&mut self, node: usize) {
         for (_, input) in Vec::from_iter(self.inputs.extract_if(.., |(receiver, _)| *receiver == node)) {
             self.handle(node, |replica, machine| match input {
@@ -321,17 +346,25 @@ impl<R: Replica> Cluster<R> {
 
     /// Loses the held messages that pass a test, and ends their streams.
     fn lose(&mut self, test: impl Fn(usize, &Message) -> bool) {
+        let mut failed = Vec::new();
         for (index, message) in self.trace.messages.iter_mut().enumerate() {
             if message.fate == Fate::Held && test(index, message) {
                 message.fate = Fate::Lost(self.trace.steps.len());
                 self.streams[message.from][message.to] += 100;
+                failed.extend(
+                    R::blocking_call(&self.packets[index]).map(|call| (call, [message.from, message.to])),
+                );
+            }
+        }
+        for (call, ends) in failed {
+            for node in ends {
+                self.handle(node, |replica, machine| replica.fail_call(call, machine));
             }
         }
         (0..self.setup.nodes).for_each(|node| self.send_packets(node));
     }
 
     fn restart(&mut self, node: usize, disk: R::Disk) {
-        self.lose(|_, message| message.to == node && message.connection.is_some());
         self.streams[node].iter_mut().for_each(|stream| *stream += 100);
         for call in self
             .trace
@@ -344,12 +377,17 @@ impl<R: Replica> Cluster<R> {
         (self.now_ms, self.budget) = (self.now_ms + 10, self.budget - 14);
         self.inputs.retain(|(receiver, _)| *receiver != node);
         self.replicas[node] = self.start(node, disk);
+        self.lose(|_, message| message.to == node && message.connection.is_some());
     }
 
     fn record(&mut self, action: Action, start_ms: u64) {
         let (step, calls) = (self.trace.steps.len(), &self.trace.calls);
         let mut ended = calls.iter().filter(|call| call.ended == Some(step));
-        if let Some(call) = ended.find(|call| !is_linearizable(calls, call.key)) {
+        let is_right = |key| match self.options.store {
+            Some(_) => is_linearizable(calls, key),
+            None => has_one_value(calls),
+        };
+        if let Some(call) = ended.find(|call| !is_right(call.key)) {
             (self.trace.is_violation, self.trace.violated_key) = (true, call.key);
         }
         self.now_ms += 1;
@@ -430,6 +468,8 @@ impl<R: Replica> Stepper for Cluster<R> {
                 let disk = self.replicas[node].0.disks()[usize::from(kind == Crash::PowerFailure)];
                 self.restart(node, disk.clone());
             }
+            Action::Propose { node, value } => self.begin_call(node, "propose", 0, Some(value.into())),
+            Action::Read { node } => self.begin_call(node, "read", 0, None),
             _ => panic!("{action:?}"),
         }
         self.record(action, start_ms);
@@ -438,19 +478,9 @@ impl<R: Replica> Stepper for Cluster<R> {
 
     fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped> {
         self.spend(2)?;
-        let index = self.trace.calls.len();
-        self.trace.calls.push(Call {
-            node,
-            function: operation.function.clone(),
-            key: operation.key,
-            attempt: operation.attempt,
-            argument: Some(operation.argument.clone()).filter(|argument| !argument.is_null()),
-            started: self.trace.steps.len(),
-            ended: None,
-            outcome: Outcome::Pending,
-        });
-        let command = Command::of(&self.trace.calls[index]);
-        self.input(node, Input::Request(index, command));
+        let argument = Some(operation.argument.clone()).filter(|argument| !argument.is_null());
+        self.begin_call(node, &operation.function, operation.key, argument);
+        self.trace.calls.last_mut().unwrap().attempt = operation.attempt;
         self.record(Action::Call { node }, self.now_ms);
         Ok(())
     }

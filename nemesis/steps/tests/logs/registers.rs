@@ -44,6 +44,16 @@ impl Registers {
     }
 }
 
+/// Whether the calls on a decree agree.
+pub fn has_one_value(calls: &[Call]) -> bool {
+    let mut values = calls
+        .iter()
+        .filter(|call| call.is_ok() && call.outcome != Outcome::Ok(Value::Null));
+    values
+        .next()
+        .is_none_or(|first| values.all(|call| call.outcome == first.outcome))
+}
+
 pub fn is_linearizable(calls: &[Call], key: u64) -> bool {
     let is_seen = |value: i64| {
         calls.iter().any(|call| {

@@ -74,7 +74,9 @@ impl Agenda {
     /// Whether some plan has not had its first turn. Without a leader, these turns are not urgent.
     fn is_in_first_pass(&self, options: &Options, profile: &Profile) -> bool {
         let is_new = |(index, plan): (usize, &Plan)| {
-            self.turns[index] + self.running[index] == 0 && plan.obstacle(options, profile).is_none()
+            self.turns[index] + self.running[index] == 0
+                && options.uses(plan.name)
+                && plan.obstacle(options, profile).is_none()
         };
         !profile.is_leaderless && PLANS.iter().enumerate().any(is_new)
     }
@@ -114,7 +116,9 @@ impl Agenda {
                 )
             })
             .filter(|(plan, _)| {
-                plan.obstacle(options, profile).is_none() && due.is_none_or(|due| share(plan) == due)
+                options.uses(plan.name)
+                    && plan.obstacle(options, profile).is_none()
+                    && due.is_none_or(|due| share(plan) == due)
             });
         let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
             let turns = turns.saturating_sub(plan.weight / HEAVY);

@@ -1,0 +1,192 @@
+/* Single-decree Paxos. Each node is proposer, acceptor and learner. ../README.md says how to write code that can be mutated. */
+#include "protocol.h"
+
+enum {
+    VOTES_TO_ALL = 1,   /* Every node counts the votes. */
+    ANNOUNCES = 2,      /* The proposer sends the decision to all nodes. */
+    TELLS_DECISION = 4, /* A node that knows the decision responds to each request with the decision. */
+    RETRANSMITS = 8,    /* At its first timeout, a phase repeats its requests. */
+    BACKS_OFF = 16,     /* A rejection ends a ballot. Otherwise only a timeout does. */
+};
+
+static const struct style STYLES[] = {
+    {"datagrams", 3, DATAGRAMS, false, RETRANSMITS | BACKS_OFF},
+    {"queues", 3, QUEUES, true, VOTES_TO_ALL | BACKS_OFF},
+    {"connections", 3, CONNECTIONS, true, VOTES_TO_ALL | ANNOUNCES | TELLS_DECISION},
+    {"blocking", 3, BLOCKING, true, ANNOUNCES},
+    {"five", 5, DATAGRAMS, true, VOTES_TO_ALL | RETRANSMITS},
+    {0},
+};
+
+enum { IS_DECREE = true, CLIENTS_MAX = 64 };
+enum { IDLE, PREPARING, ACCEPTING, DECIDED };
+static const char *const ROLES[] = {"idle", "preparing", "accepting", "decided", NULL};
+enum { PREPARE = FIRST_TYPE, PROMISE, ACCEPT, ACCEPTED, REJECT, DECIDE };
+static const char *const KINDS[] = {COMMON_KINDS, "PREPARE", "PROMISE", "ACCEPT", "ACCEPTED", "REJECT", "DECIDE", NULL};
+
+/* `other` is the ballot of the last vote in a PROMISE, and the promised ballot in a REJECT. */
+struct message { HEADER, ballot, other, value; };
+
+static struct disk {
+    int round;    /* Reset: race */
+    int promised; /* Reset: race */
+    int voted;    /* Reset: handover */
+    int value;    /* Reset: handover */
+} *disk;
+
+static struct memory {
+    int role;        /* Reset: race */
+    int promised_by; /* Reset: race */
+    int promises;    /* Reset: late-promises */
+    int highest;     /* Reset: handover */
+    int voted_by;    /* Reset: race */
+    int counted;     /* Reset: race */
+    int ballot, wish, value, votes, has_repeated, decision;
+    int client_count, clients[CLIENTS_MAX];
+} *memory;
+
+static size_t disk_size(const struct disk *of) { return sizeof *of; }
+
+static void broadcast(const struct message *m) { EACH_NODE(node) send_to(node, m); }
+
+static void send_requests(void) {
+    if (memory->role == PREPARING) broadcast(MESSAGE(PREPARE, .ballot = memory->ballot));
+    else broadcast(MESSAGE(ACCEPT, .ballot = memory->ballot, .value = memory->value));
+    set_timer(500, 700);
+}
+
+/* Rule: race */
+
+static void on_prepare(const struct message *m) {
+    disk->promised = m->ballot;
+    save();
+    reply(MESSAGE(PROMISE, .ballot = m->ballot, .other = disk->voted, .value = disk->value));
+}
+
+static void on_accept(const struct message *m) {
+    disk->promised = m->ballot;
+    /* Rule: handover */
+    disk->voted = m->ballot;
+    disk->value = m->value;
+    save();
+    reply(MESSAGE(ACCEPTED, .ballot = m->ballot, .value = m->value));
+    EACH_NODE(node) {
+        if (has(VOTES_TO_ALL) && node != m->from)
+            send_to(node, MESSAGE(ACCEPTED, .ballot = m->ballot, .value = m->value));
+    }
+}
+
+/* Rule: race */
+
+static void on_request(const struct message *m) {
+    if (has(TELLS_DECISION) && memory->role == DECIDED) {
+        reply(MESSAGE(DECIDE, .value = memory->decision));
+        return;
+    }
+    if (m->ballot < disk->promised) {
+        reply(MESSAGE(REJECT, .ballot = m->ballot, .other = disk->promised));
+        return;
+    }
+    return m->type == PREPARE ? on_prepare(m) : on_accept(m);
+}
+
+static void begin_ballot(void) {
+    disk->round++;
+    save();
+    memory->role = PREPARING;
+    memory->ballot = disk->round * 10;
+    memory->ballot += self;
+    memory->value = memory->wish;
+    memory->highest = 0;
+    memory->promised_by = 0;
+    memory->promises = 0;
+    memory->has_repeated = false;
+    send_requests();
+}
+
+/* Rule: late-promises */
+
+static void on_promise(const struct message *m) {
+    if (memory->role != PREPARING || m->ballot != memory->ballot || memory->promised_by & 1 << m->from)
+        return;
+    memory->promised_by |= 1 << m->from;
+    memory->promises++;
+    /* Rule: handover */
+    if (m->value && m->other > memory->highest) {
+        memory->highest = m->other;
+        memory->value = m->value;
+    }
+    if (memory->promises >= majority()) {
+        memory->role = ACCEPTING;
+        memory->has_repeated = false;
+        send_requests();
+    }
+}
+
+static void on_reject(const struct message *m) {
+    disk->round = max(disk->round, m->other / 10);
+    if (has(BACKS_OFF) && m->ballot == memory->ballot && memory->role != DECIDED) {
+        memory->role = IDLE;
+        set_timer(10, 60);
+    }
+}
+
+static void learn(int value) {
+    memory->role = DECIDED;
+    memory->decision = value;
+    while (memory->client_count) respond(memory->clients[--memory->client_count], memory->decision);
+}
+
+/* A learner counts only the votes of the highest ballot that it has seen. */
+static void on_accepted(const struct message *m) {
+    if (memory->role == DECIDED || m->ballot < memory->counted)
+        return;
+    if (m->ballot > memory->counted) {
+        memory->counted = m->ballot;
+        memory->voted_by = 0;
+        memory->votes = 0;
+    }
+    if (memory->voted_by & 1 << m->from)
+        return;
+    memory->voted_by |= 1 << m->from;
+    memory->votes++;
+    if (memory->votes >= majority()) {
+        learn(m->value);
+        if (has(ANNOUNCES) && m->ballot == memory->ballot)
+            broadcast(MESSAGE(DECIDE, .value = m->value));
+    }
+}
+
+static void on_message(const struct message *m) {
+    switch (m->type) {
+    case PROMISE: return on_promise(m);
+    case ACCEPTED: return on_accepted(m);
+    case REJECT: return on_reject(m);
+    case DECIDE: return learn(m->value);
+    default: return on_request(m);
+    }
+}
+
+/* A call without a value reads what this node has learned. */
+static void on_client(int id, int key, int value) {
+    if (memory->decision || !value) return respond(id, memory->decision);
+    if (memory->client_count == CLIENTS_MAX) return respond(id, REFUSED);
+    memory->clients[memory->client_count++] = id;
+    memory->wish = value;
+    if (memory->role == IDLE)
+        begin_ballot();
+}
+
+static void on_timer(void) {
+    if (!memory->client_count) return;
+    if (has(RETRANSMITS) && memory->role != IDLE && !memory->has_repeated) {
+        memory->has_repeated = true;
+        send_requests();
+    } else {
+        begin_ballot();
+    }
+}
+
+static void on_start(void) {
+    memory->role = IDLE;
+}

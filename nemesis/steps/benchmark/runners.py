@@ -1,0 +1,115 @@
+"""Searches for one bug, on real processes or on simulated nodes."""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import tomllib
+from mutants import HERE, PROGRAMS, PROTOCOLS, ROOT, Mutant, build, find_mutation, styles
+
+# A mutant, or the name of a planted bug.
+Bug = Mutant | str
+
+
+@dataclass(frozen=True)
+class Job:
+    bug: Bug
+    seed: int
+    rounds: int
+    # Only for simulated nodes.
+    steps: int = sys.maxsize
+    left_out: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Result:
+    is_found: bool
+    rounds: int
+    # The names of the rules that the run calls tested.
+    tested: frozenset[str]
+
+
+def tested(rules: list[dict[str, Any]]) -> frozenset[str]:
+    return frozenset(rule["plan"] for rule in rules if not rule.get("gap"))
+
+
+class Simulated:
+    def __init__(self, work: Path) -> None:
+        self.program = os.environ.get("SIMULATED") or self.compile()
+        self.libraries = {it: str(build(it, "node.c", work / it, "-shared", "-fPIC")) for it in PROTOCOLS}
+
+    @staticmethod
+    def compile() -> str:
+        command = ["cargo", "build", "-q", "-p", "steps", "--example", "simulated"]
+        lines = subprocess.check_output([*command, "--message-format=json-render-diagnostics"], cwd=ROOT).splitlines()
+        return next(str(it["executable"]) for it in map(json.loads, lines) if it.get("executable"))
+
+    def planted(self, name: str) -> list[str]:
+        bugs = subprocess.check_output([self.program, "list"], text=True).splitlines()
+        return [bug for bug in bugs if ("/operated/" in bug) == (name == "deep")]
+
+    def subject(self, bug: Bug) -> object:
+        if isinstance(bug, str):
+            return bug
+        return vars(bug) | {"library": self.libraries[bug.protocol], "mutation": find_mutation(bug)[0]}
+
+    def run(self, jobs: list[Job]) -> Iterator[Result]:
+        with subprocess.Popen([self.program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            assert process.stdout
+            for job in jobs:
+                request = {"subject": self.subject(job.bug), "seed": job.seed, "rounds": job.rounds, "work": job.steps}
+                print(json.dumps(request | {"left_out": job.left_out}), file=process.stdin, flush=True)
+                if not (line := process.stdout.readline()):
+                    raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
+                result = json.loads(line)
+                yield Result(result["is_found"], result["rounds"], tested(result["rules"]))
+
+
+class Real:
+    def __init__(self, work: Path) -> None:
+        self.work = work
+        self.groups = tomllib.loads((HERE / "planted.toml").read_text())
+        for protocol in PROTOCOLS:
+            build(protocol, "process.c", work / protocol, "-pthread")
+
+    def planted(self, name: str) -> dict[str, dict[str, Any]]:
+        return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in self.groups[name] for bug in it["bugs"].split()}
+
+    def mutant_options(self, bug: Mutant) -> list[str]:
+        settings = {"build": self.work, "style": bug.style, "mutation": find_mutation(bug)[0], "scope": bug.scope}
+        options = [str(PROGRAMS / f"{bug.protocol}.toml"), f"--node-count={styles(bug.protocol)[bug.style]}"]
+        return options + [f"--set={key}={value}" for key, value in settings.items()]
+
+    def planted_options(self, bug: str) -> list[str]:
+        group, (subject, name) = (self.planted("planted") | self.planted("deep"))[bug], bug.split("/")
+        descriptor, built = ROOT / "harness/tests/subjects" / group["descriptor"], self.work / "planted" / subject
+        if not built.exists():
+            built.mkdir(parents=True)
+            command = [word.format(build=built) for word in self.groups["build"][subject].split()]
+            subprocess.run(command, cwd=descriptor.parent, check=True)
+        return [str(descriptor), f"--set=build={built}", f"--set=bug={name}", *group.get("options", "").split()]
+
+    def run(self, jobs: list[Job]) -> Iterator[Result]:
+        for job in jobs:
+            options = self.planted_options(job.bug) if isinstance(job.bug, str) else self.mutant_options(job.bug)
+            # Some deep bugs only stall or crash. Any other bug has to show as a wrong answer.
+            is_deep = job.bug in self.planted("deep")
+            options += ["--steps=only", "--jobs=1", "--no-shrink", "--time-limit=1h", *["--fail-fast"] * is_deep]
+            with tempfile.TemporaryDirectory() as store:
+                options += [f"--seed={job.seed}", f"--round-limit={job.rounds}", f"--store={store}"]
+                command = [os.environ.get("HARNESS", "harness"), "test", *options]
+                run = subprocess.run(command, capture_output=True, text=True, check=False)
+                if not (path := Path(store, "latest/results.json")).exists():
+                    raise SystemExit(f"error: the run on {job.bug} has no results:\n{run.stderr}")
+                results = json.loads(path.read_text())
+            trace = results.get("steps") or {}
+            has_failed = trace.get("exit") or (trace.get("progress_check") or {}).get("is_stall")
+            is_found = bool(results["violations"] or is_deep and has_failed)
+            rounds = (results.get("search") or {}).get("rounds", 0)
+            yield Result(is_found, rounds, tested(results.get("protocol_rules") or []))
