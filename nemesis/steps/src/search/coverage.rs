@@ -163,6 +163,8 @@ pub(crate) struct PlanResult {
 #[derive(Clone, Copy)]
 pub(crate) enum PlanFate {
     Reached,
+    /// Reached, but too seldom to find most bugs against the rule.
+    Seldom,
     /// With the probable cause.
     Missed(Option<Need>),
     NotPlayed,
@@ -173,7 +175,7 @@ impl PlanResult {
     pub(super) fn add_to(&self, report: &mut SearchReport) {
         let name = self.name.to_owned();
         match self.fate {
-            PlanFate::Reached => report.plans_reached.push(name),
+            PlanFate::Reached | PlanFate::Seldom => report.plans_reached.push(name),
             PlanFate::Missed(_) => report.plans_missed.push(name),
             PlanFate::NotPlayed => report.plans_not_played.push(name),
             PlanFate::RuledOut(need) => drop(report.plans_skipped.insert(name, need.gap().reason)),
@@ -191,6 +193,7 @@ impl PlanResult {
                 "the search could not steer the nodes there",
                 "try a longer run, or write a step file",
             ),
+            PlanFate::Seldom => Gap::new("too few rounds had the situation", MORE_TIME),
             PlanFate::NotPlayed => Gap::new("no time was left", MORE_TIME),
         })
     }
