@@ -16,6 +16,7 @@ mod labels;
 mod log;
 mod operator;
 mod outline;
+mod phases;
 mod text;
 mod times;
 mod values;

@@ -16,14 +16,26 @@ pub fn exit_records(history: &History) -> impl Iterator<Item = (u64, ExitRecord)
 
 /// The first failed restart of a node of a fault that could not be healed, with its time in nanoseconds.
 pub fn failed_restart(history: &History, span: &FaultSpan) -> Option<(u64, ExitRecord)> {
-    let (error, installed_ns) = (span.trouble.as_deref()?, span.installed_ns?);
+    failed_restarts(history, span)
+        .into_iter()
+        .min_by_key(|(at_ns, _)| *at_ns)
+}
+
+/// Like [`failed_restart`] for each node, in the order of the fault's nodes. The fault's error has the same order.
+pub fn failed_restarts(history: &History, span: &FaultSpan) -> Vec<(u64, ExitRecord)> {
+    let (Some(error), Some(installed_ns)) = (span.trouble.as_deref(), span.installed_ns) else {
+        return Vec::new();
+    };
     let (nodes, from_ns) = (span.fault.nodes(), span.healing_ns.unwrap_or(installed_ns));
     if exit_records(history).next().is_none() {
-        return Some((from_ns, of_older_history(&nodes, error)?));
+        return Vec::from_iter(of_older_history(&nodes, error).map(|exit| (from_ns, exit)));
     }
-    exit_records(history).find(|(at_ns, exit)| {
-        *at_ns >= from_ns && exit.during_start && nodes.contains(&&*exit.node) && !was_killed(exit)
-    })
+    let of_node = |node: &&str| {
+        exit_records(history).find(|(at_ns, exit)| {
+            *at_ns >= from_ns && exit.during_start && exit.node == *node && !was_killed(exit)
+        })
+    };
+    nodes.iter().filter_map(of_node).collect()
 }
 
 /// Some faults kill a node during its start.

@@ -93,17 +93,18 @@ pub fn confirmed(history: &History, coverage: &Coverage) -> Rule {
         );
     }
     if let Some(span) = unhealed_fault(coverage) {
+        let failure = failed_restarts::failure(history, &coverage.faults, span);
+        let mut error = span.trouble.as_deref().unwrap_or_default();
+        // The further lines quote the log, which is shown with the crash.
+        if failure == crate::Failure::Crash {
+            error = error.lines().next().unwrap_or_default();
+        }
         let value = format!(
             "{} could not be healed: {}",
             coverage.names.describe(span, history::text::fault),
-            one_line(span.trouble.as_deref().unwrap_or_default(), 300)
+            one_line(error, 300)
         );
-        return Rule::of_system(
-            failed_restarts::failure(history, &coverage.faults, span),
-            NAME,
-            false,
-            value,
-        );
+        return Rule::of_system(failure, NAME, false, value);
     }
     let value = format!("{confirmed} of {installed} faults had an observable effect");
     match unexplained_miss(coverage, installed - confirmed, installed) {

@@ -36,7 +36,7 @@ mod upgrades;
 pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
-pub use failed_restarts::{exit_records, failed_restart};
+pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
 pub use operator::{OperatorNote, futile_operator_requests};

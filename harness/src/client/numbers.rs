@@ -27,13 +27,12 @@ pub(super) fn decode(result: &mut Value) {
             Value::Array(elements) => pending.extend(elements),
             Value::Object(fields) => pending.extend(fields.values_mut()),
             Value::String(_) => {
-                let Some((number, encoding)) = integer(value) else {
+                let Some(number) = integer(value) else {
                     continue;
                 };
                 NOTE.call_once(|| {
                     crate::ui::log::println(&format!(
-                        "note: the system returned the text {value}, which counts as the number {number}; a rule \
-                         in `answers` can declare that with value = {{ at = .., encoding = \"{encoding}\" }}"
+                        "note: the system returned the text {value}, which counts as the number {number}"
                     ));
                 });
                 *value = number.into();
@@ -43,10 +42,10 @@ pub(super) fn decode(result: &mut Value) {
     }
 }
 
-/// The integer in a text, and the name of its encoding.
-fn integer(text: &Value) -> Option<(i64, &'static str)> {
-    let mut encodings = [(Encoding::Text, "text"), (Encoding::Base64, "base64")].into_iter();
-    encodings.find_map(|(encoding, name)| Some((encoding.decode(text, "").ok()?.as_i64()?, name)))
+fn integer(text: &Value) -> Option<i64> {
+    [Encoding::Text, Encoding::Base64]
+        .into_iter()
+        .find_map(|encoding| encoding.decode(text, "").ok()?.as_i64())
 }
 
 #[cfg(test)]

@@ -33,8 +33,9 @@ pub struct ClientSpec {
     pub framing: Arc<Framing>,
     /// Shared counters for clients that run jobs under a lock.
     pub resources: Option<Arc<Resources>>,
-    /// The model that results have to fit. Without a model, all results are recorded unchanged.
-    pub model: Option<AnyModel>,
+    pub model: AnyModel,
+    /// Whether a result that does not fit the model is recorded. Otherwise its outcome is unknown.
+    pub keeps_malformed_results: bool,
     /// The offset between the keys in the history and the keys in requests.
     pub keys: KeyShift,
     /// Whether a read of a register first waits for its node to catch up.
@@ -79,7 +80,7 @@ impl ClientSpec {
 
     /// Whether the workload is the user's own, so that a program is its model.
     pub(super) fn has_model_program(&self) -> bool {
-        self.model.is_some_and(crate::model_program::is_custom)
+        crate::model_program::is_custom(self.model)
     }
 
     /// The role, number and ports of a node.

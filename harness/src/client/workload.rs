@@ -96,14 +96,15 @@ impl Client {
         }
         // The result of any other operation is an acknowledgement.
         let returns_data = request.argument.is_null() || request.f == "txn";
-        if returns_data && self.spec.model.is_some_and(numbers::are_expected) {
+        if returns_data && numbers::are_expected(self.spec.model) {
             outcome.value.iter_mut().for_each(numbers::decode);
         }
         self.tap.record(|exchange| exchange.failure = outcome.failure);
         if self.built_in_function(request) == "txn" {
             outcome = transaction::checked(&request.argument, outcome);
         }
-        recorded::recorded(self.spec.model, request.f, &request.argument, outcome)
+        let model = (!self.spec.keeps_malformed_results).then_some(self.spec.model);
+        recorded::recorded(model, request.f, &request.argument, outcome)
     }
 
     /// Updates the state of the workload before a completion is recorded.

@@ -357,8 +357,8 @@ fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
         return Some(hint);
     }
     let hint = if expected.contains(&Value::Null) {
-        "if this answer means that the object is empty, set value = { at = .., missing = \"null\" }; \
-             otherwise correct the pointer"
+        "if this answer means that the object is empty, add `missing`, as in \
+         value = { at = \"/value\", missing = \"null\" }; otherwise correct the pointer"
     } else {
         "the pointer in `value` matches nothing in this answer: correct it"
     };
@@ -378,13 +378,17 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
         }
         Expected::Described(_) | Expected::Unknown => return None,
     };
-    if let Some(encoding) = encoding::detect(actual, expected) {
+    // A client program's response has a fixed format, so there is nothing to search.
+    let document = http_body(&mismatch.exchange.received).filter(|_| !mismatch.is_program);
+    let located = document
+        .and_then(|document| locate::hint(&document, expected, false, mismatch.completion.key.as_ref()));
+    if let (None, Some(encoding)) = (&located, encoding::detect(actual, expected)) {
         let description = encoding::describe(encoding);
         return Some(if mismatch.is_program {
             format!("the value is {description}: answer with the decoded value")
         } else {
             format!(
-                "the value is {description}: set value = {{ at = .., encoding = {:?} }} in `answers`",
+                "the value is {description}: add `encoding`, as in value = {{ at = \"/value\", encoding = {:?} }}",
                 encoding::name(encoding)
             )
         });
@@ -397,12 +401,8 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
                 .to_owned(),
         );
     }
-    // A client program's response has a fixed format, so there is nothing to search.
-    let document = http_body(&mismatch.exchange.received).filter(|_| !mismatch.is_program);
-    if let Some(hint) = document
-        .and_then(|document| locate::hint(&document, expected, false, mismatch.completion.key.as_ref()))
-    {
-        return Some(hint);
+    if located.is_some() {
+        return located;
     }
     if mismatch.is_other_node {
         return Some(

@@ -231,7 +231,8 @@ impl Session {
             framing: Arc::default(),
             resources: None,
             // The doctor's checks explain malformed results themselves.
-            model: Some(workload.kind.model).filter(|it| model_program::is_custom(*it)),
+            keeps_malformed_results: !model_program::is_custom(workload.kind.model),
+            model: workload.kind.model,
         };
         let new_client = |(number, node): (u64, &String)| {
             let maelstrom = cluster.network().maelstrom_client(number + 1);

@@ -147,7 +147,12 @@ impl SteppedRounds<'_> {
         if let Some(found) = &played.found {
             stored::save_trace(found.trace(), self.plan, self.directory)?;
             final_reads::perform(&mut stepper, found);
-            story = Some(self.explain(&mut stepper, &mut workers, found, played.search.as_ref()));
+            let mut trace = self.explain(&mut stepper, &mut workers, found, played.search.as_ref());
+            played
+                .search
+                .iter()
+                .for_each(|search| search.label_phases(&mut trace));
+            story = Some(trace);
         }
         // 4. Record the results.
         if stepper.rebuilds {

@@ -33,7 +33,8 @@ pub use search::{
 pub use shrink::{FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies};
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
-    Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, Operation, Outcome, Step, Trace,
+    Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome,
+    Step, Trace,
 };
 pub use trace::{
     Attempt, Conditions, Exit, Finding, MemberStep, OperatorCall, OtherFinding, ProgressCheck, Reliability,

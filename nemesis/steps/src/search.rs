@@ -198,6 +198,13 @@ impl Search {
         }
     }
 
+    /// Fills [`Trace::phases`] of a finished round.
+    pub fn label_phases(&self, trace: &mut Trace) {
+        if let Strategy::Decree(search) = &self.strategy {
+            search.label_phases(trace);
+        }
+    }
+
     /// Leaves out crashes and resets from now on, for nodes that cannot be stepped after a connection has ended.
     pub fn avoid_broken_connections(&mut self) {
         self.options.may_reset = false;

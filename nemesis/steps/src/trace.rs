@@ -34,6 +34,9 @@ pub struct Trace {
     pub steps: Vec<Step>,
     /// The messages between the nodes, in the order in which they were sent.
     pub messages: Vec<Message>,
+    /// The phases of binary messages, by the index of the message, as far as the search has recognised them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub phases: BTreeMap<usize, MessagePhase>,
     /// The operations of clients, in the order in which they started.
     pub calls: Vec<Call>,
     /// The requests of the operator, in the order in which they started.
@@ -250,6 +253,20 @@ pub struct Message {
     pub copy_of: Option<usize>,
     /// What became of the message.
     pub fate: Fate,
+}
+
+/// The part of a message in the two phases of Paxos.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum MessagePhase {
+    /// A request for a promise.
+    Prepare,
+    /// A promise or a refusal.
+    PrepareReply,
+    /// A request for a vote.
+    Accept,
+    /// A vote or a refusal.
+    AcceptReply,
 }
 
 /// What became of a message.

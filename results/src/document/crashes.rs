@@ -32,6 +32,9 @@ static COMPLAINT: LazyLock<Regex> = LazyLock::new(|| {
     .expect("the expression is valid")
 });
 
+static STACK_FRAME: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#"^\s+(at |from |File ")"#).expect("the expression is valid"));
+
 /// Numbers and addresses, which differ between crashes with the same cause.
 static VARYING: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"0x[0-9a-fA-F]+|\b[0-9a-f]{12,}\b|[0-9]+").expect("the expression is valid")
@@ -81,7 +84,7 @@ impl CrashRow {
         for (at_ns, exit) in faults
             .iter()
             .filter(|span| span.fault.kind() != "upgrade")
-            .filter_map(|span| evidence::failed_restart(history, span))
+            .flat_map(|span| evidence::failed_restarts(history, span))
         {
             let is_new = rows.len() < CRASHES_MAX && rows.iter().all(|row| row.node != exit.node);
             if let Some(NodeExit { program, ending }) = exit.status.as_deref().map(NodeExit::parse)
@@ -154,8 +157,9 @@ impl CrashRow {
 
     /// Whether the program may have chosen to exit.
     pub(super) fn may_be_intended(&self) -> bool {
-        let is_accident =
-            |line: &String| Severity::of(line) >= Severity::Exception || line.contains("Error:");
+        let is_accident = |line: &String| {
+            Severity::of(line) >= Severity::Exception || line.contains("Error:") || STACK_FRAME.is_match(line)
+        };
         self.status.is_some() && !self.log.iter().any(is_accident)
     }
 
@@ -173,11 +177,11 @@ impl CrashRow {
 
     /// Fills in the log excerpt and extends the signature from the program's last output.
     fn add_output(&mut self, output: &[String]) {
-        let reason = output.iter().rposition(|line| is_fatal(line));
-        self.log = excerpt(output, reason);
         // A program that a signal killed had no warning, so its last line is unrelated to the crash.
         let stopped_on_purpose = self.status.is_some() || self.signal.as_deref() == Some("SIGABRT");
         let lines = fatal_lines(output, stopped_on_purpose);
+        let reason = output.iter().rposition(|line| Some(line) == lines.first());
+        self.log = excerpt(output, reason);
         self.signature += &without_numbers(lines);
         self.message = message(lines).or(self.message.take());
     }
@@ -336,5 +340,29 @@ mod tests {
         assert_eq!(log.len(), LINES_MAX);
         assert_eq!((&*log[0], &*log[5], &*log[7]), (output[1], "…", "main.f49()"));
         assert_eq!(row("exit status 2", &["up", "no"]).log, ["up", "no"]);
+    }
+
+    #[test]
+    fn the_excerpt_of_an_uncaught_exception_has_its_message_and_innermost_frame() {
+        for (error, frame, end) in [
+            ("Error: wrong state", "    at", &["Node.js v20.1.0"][..]),
+            (
+                "Error: ENOENT",
+                "    at",
+                &["  errno: -2,", "  path: 'log'", "}", "Node.js v20.1.0"],
+            ),
+            ("java.io.IOException: closed", "    at", &["    ... 3 more"]),
+            ("Unhandled exception. System.Exception: no", "   at", &[]),
+            ("a.rb:2:in 'vote': no (RuntimeError)", "    from", &[]),
+        ] {
+            let (inner, outer) = (format!("{frame} inner"), format!("{frame} outer"));
+            let crash = row(
+                "exit status 1",
+                &[&["up", error, &inner][..], &[&*outer; 12], end].concat(),
+            );
+            assert_eq!(crash.log[..2], [error, &inner]);
+            assert_eq!(crash.fatal_message(), Some(error));
+            assert!(!crash.may_be_intended(), "{error}");
+        }
     }
 }

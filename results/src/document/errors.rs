@@ -68,6 +68,11 @@ struct Group<'a> {
     first: u32,
 }
 
+/// A key that errors share if they are counted together.
+pub(super) fn error_pattern(error: &str) -> Vec<&str> {
+    pattern(&parts(error))
+}
+
 /// Splits a text into its numbers and the pieces between them.
 fn parts(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();

@@ -179,7 +179,7 @@ fn unhealed_sentence(history: &History, coverage: &Coverage) -> Option<String> {
     let span = evidence::unhealed_fault(coverage)?;
     let (event, (_, exit)) = (
         span.trouble.as_deref()?.lines().next()?,
-        evidence::failed_restart(history, span)?,
+        evidence::failed_restarts(history, span).into_iter().next()?,
     );
     let mut cause = text::visible(&crate::story::without_timestamp(&exit.fatal_lines.join(" ")), 200);
     if !cause.is_empty() {

@@ -90,18 +90,10 @@ fn is_other_field(before: &str) -> bool {
     name == "id" || !name.contains("key") && ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
-/// Says which key a name stands for.
+/// Says which key a name stands for, so that a reader can search the history and the logs.
 pub fn note(trace: &Trace) -> Option<String> {
-    are_shortened(trace).then(|| {
-        format!(
-            "k1 stands for the key {}, k2 for the next, and so on.",
-            trace.key.saturating_add(1)
-        )
-    })
-}
-
-/// The true key of the violation, with which a reader can search the history and the logs.
-pub fn of_violation(trace: &Trace) -> Option<String> {
-    let offset = trace.violated_key;
-    are_shortened(trace).then(|| format!(" (k{offset} is {})", trace.key.saturating_add(offset)))
+    let offset = if trace.is_violation { trace.violated_key } else { 1 };
+    let key = trace.key.saturating_add(offset);
+    are_shortened(trace)
+        .then(|| format!("Keys have short names: k{offset} stands for the key {key} of the history."))
 }

@@ -75,7 +75,10 @@ impl<'a> Parsed<'a> {
 
 impl Labels {
     pub fn new(trace: &Trace) -> Labels {
-        let Labels { texts, notes, .. } = Labels::within(trace, SHORT_CHARS);
+        let Labels {
+            mut texts, mut notes, ..
+        } = Labels::within(trace, SHORT_CHARS);
+        notes.extend(super::phases::add(trace, &mut texts));
         let texts = Vec::from_iter(texts.iter().map(|text| super::keys::shorten(trace, text)));
         Labels {
             common_words: common_words(&texts),

@@ -1,7 +1,7 @@
 //! The main events in the story of a replicated log.
 
+use super::Story;
 use super::values::{Span, Style};
-use super::{Story, keys};
 use crate::text::listed;
 use steps::{Attempt, Call, Outcome, Reign};
 
@@ -44,11 +44,15 @@ impl Story<'_> {
         for step in 0..trace.steps.len() {
             if let Some(reign) = self.reign(step) {
                 let voters = Vec::from_iter(reign.voters.iter().map(|&voter| self.node(voter)));
-                let text = format!(
-                    "{} becomes the leader, with {}",
-                    self.node(reign.leader),
-                    listed(&voters, "and")
-                );
+                let support = match voters.len() {
+                    0 => String::new(),
+                    // Some of these responses may have been refusals.
+                    many if many > trace.nodes.len() / 2 => {
+                        format!(", after responses from {}", listed(&voters, "and"))
+                    }
+                    _ => format!(", with {}", listed(&voters, "and")),
+                };
+                let text = format!("{} becomes the leader{support}", self.node(reign.leader));
                 events.push((step, vec![Span::plain(text)]));
             }
             events.extend(
@@ -88,8 +92,6 @@ impl Story<'_> {
             );
             events.retain(|(step, _)| *step < check.first_step);
             events.push((check.first_step, vec![Span::plain(text)]));
-        } else if let Some((_, last)) = events.last_mut() {
-            last.extend(keys::of_violation(trace).map(|text| Span::new(text, Style::Quiet)));
         }
         let digits = trace.steps.len().to_string().len();
         let line = |(step, event): (usize, Vec<Span>)| {

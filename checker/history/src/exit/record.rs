@@ -63,19 +63,33 @@ pub fn fatal_lines(output: &[String], has_stopped_itself: bool) -> &[String] {
         // A Rust panic prints the location on one line and the message on the next.
         Some(line) if output[line].ends_with(':') => &output[line..output.len().min(line + 2)],
         Some(line) => &output[line..=line],
-        None if has_stopped_itself => output
-            .iter()
-            .rposition(|line| !is_trailer(line))
-            .map_or(&[], |line| &output[line..=line]),
+        None if has_stopped_itself => last_statement(output).map_or(&[], |line| &output[line..=line]),
         None => &[],
     }
 }
 
-/// Whether a line is of a kind that follows an error: a rule of dashes, a stack frame, or the version of Node.js.
-fn is_trailer(line: &str) -> bool {
-    !line.contains(char::is_alphabetic)
-        || line.trim_start().starts_with("at ")
-        || line.starts_with("Node.js v")
+/// The position of the last line, or of the error above a final stack trace.
+fn last_statement(output: &[String]) -> Option<usize> {
+    let is_frame = |line: &String| {
+        line.trim_start().starts_with("at ") || is_indented(line) && line.trim_start().starts_with("from ")
+    };
+    let is_trailer = |line: &String| {
+        !line.contains(char::is_alphabetic) || is_frame(line) || line.starts_with("Node.js v")
+    };
+    // Other indented lines can follow the frames, such as the fields of the error.
+    let block = output
+        .iter()
+        .rposition(|line| !is_trailer(line) && !is_indented(line))
+        .unwrap_or(0);
+    let end = output[block..]
+        .iter()
+        .position(is_frame)
+        .map_or(output.len(), |frame| block + frame);
+    output[..end].iter().rposition(|line| !is_trailer(line))
+}
+
+fn is_indented(line: &str) -> bool {
+    line.starts_with(char::is_whitespace)
 }
 
 /// An unexpected exit or a failed restart: the content of an [`ExtensionNote`](crate::ExtensionNote).

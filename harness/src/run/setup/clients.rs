@@ -48,7 +48,8 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
         backlog: Arc::default(),
         framing: Arc::default(),
         resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),
-        model: Some(plan.kind.model),
+        model: plan.kind.model,
+        keeps_malformed_results: false,
         decrees: plan
             .workload_recipe()
             .filter(|_| plan.kind.model == Model::Decree)

@@ -79,7 +79,7 @@ fn a_default_run_of_a_store_finds_a_lost_write_and_tells_its_story() {
         "succeeds on",
         "returns no value on",
         " key k",
-        "k1 stands for the key",
+        " stands for the key",
         "leader change",
     ] {
         assert!(text.contains(part), "{part}: {text}");

@@ -145,6 +145,10 @@ impl DecreeSearch {
         self.recognition.is_settled()
     }
 
+    pub(super) fn label_phases(&self, trace: &mut crate::Trace) {
+        self.recognition.label_phases(&self.profile, trace);
+    }
+
     pub(super) fn fill(&self, report: &mut SearchReport) {
         report.protocol = self.recognition.protocol(&self.profile);
         self.agenda.fill(report);

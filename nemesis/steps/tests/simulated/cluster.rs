@@ -31,7 +31,7 @@ pub struct Cluster {
     nodes: Vec<Node>,
     trace: Trace,
     /// For each message of the trace.
-    packets: Vec<Packet>,
+    pub packets: Vec<Packet>,
     connections: Vec<Connection>,
     /// The sender, the receiver and the content of each message that waits in its sender.
     queued: Vec<(usize, usize, Packet)>,

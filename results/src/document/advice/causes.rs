@@ -3,6 +3,7 @@
 use super::options::{Flag, round_down};
 use super::suggestion::Response;
 use super::{AdviceRow, Run};
+use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
 pub use history::Cause;
 use history::{History, Operation, Outcome};
@@ -76,6 +77,11 @@ impl<'a> Run<'a> {
         })
     }
 
+    fn share(&self, is_counted: impl Fn(&Miss<'_>) -> bool) -> String {
+        let all = counted(self.history.operations.len(), "operation");
+        format!("{} of {all}", count(self.misses().filter(is_counted).count()))
+    }
+
     pub(super) fn successes(&self) -> impl Iterator<Item = &'a Operation> + use<'a> {
         let operations = self.history.operations.iter();
         operations.filter(|operation| operation.outcome == Outcome::Ok)
@@ -140,9 +146,22 @@ impl<'a> Run<'a> {
 }
 
 impl Dominant<'_> {
+    /// Selects the operations that had the most frequent error, apart from numbers such as keys.
+    pub fn has_error(&self) -> impl Fn(&Miss<'_>) -> bool {
+        let pattern =
+            most_frequent(self.misses.iter().map(|miss| error_pattern(miss.error))).unwrap_or_default();
+        move |miss| miss.cause == self.cause && error_pattern(miss.error) == pattern
+    }
+
     /// The most frequent error.
     pub fn error(&self) -> String {
-        let error = most_frequent(self.misses.iter().map(|miss| miss.error));
+        let error = most_frequent(
+            self.misses
+                .iter()
+                .copied()
+                .filter(self.has_error())
+                .map(|miss| miss.error),
+        );
         visible(error.unwrap_or_default().trim_end_matches([':', ' ', '.']), 160)
     }
 
@@ -161,30 +180,31 @@ impl Dominant<'_> {
 
     /// The operations with this cause in the whole run: `212 of 400 operations`.
     pub fn share(&self, run: &Run<'_>) -> String {
-        let all = counted(run.history.operations.len(), "operation");
-        format!(
-            "{} of {all}",
-            count(run.misses().filter(|miss| miss.cause == self.cause).count())
-        )
+        run.share(|miss| miss.cause == self.cause)
     }
 
     /// `212 of 400 operations had an error like this: Connection refused.`
     pub fn finding(&self, run: &Run<'_>) -> String {
         match self.cause {
             Cause::TimedOut => format!("{} timed out.", self.share(run)),
-            _ => format!("{} had an error like this: {}.", self.share(run), self.error()),
+            _ => format!(
+                "{} had an error like this: {}.",
+                run.share(self.has_error()),
+                self.error()
+            ),
         }
     }
 }
 
 /// The smallest of the most frequent items.
-fn most_frequent<T: Ord + std::hash::Hash + Copy>(items: impl Iterator<Item = T>) -> Option<T> {
+fn most_frequent<T: Ord + std::hash::Hash>(items: impl Iterator<Item = T>) -> Option<T> {
     let mut counts: FxHashMap<T, usize> = FxHashMap::default();
     items.for_each(|item| *counts.entry(item).or_default() += 1);
     let most = counts
         .into_iter()
-        .min_by_key(|(item, count)| (std::cmp::Reverse(*count), *item));
-    most.map(|(item, _)| item)
+        .map(|(item, count)| (std::cmp::Reverse(count), item))
+        .min();
+    most.map(|(_, item)| item)
 }
 
 /// Advice for a harness that ran out of file descriptors, in a client or in a fault.
@@ -211,7 +231,7 @@ pub fn unsent_requests(run: &Run<'_>) -> Option<AdviceRow> {
     let dominant = run.dominant(|_| true).filter(|it| it.cause == Cause::NotSent)?;
     let finding = format!(
         "The harness could not send {}: {}.",
-        dominant.share(run),
+        run.share(dominant.has_error()),
         dominant.error()
     );
     Some(AdviceRow::new(

@@ -107,6 +107,8 @@ fn after_faults(run: &Run<'_>, dominant: &Dominant<'_>) -> String {
     let nodes = dominant
         .misses
         .iter()
+        .copied()
+        .filter(dominant.has_error())
         .filter_map(|miss| run.history.node_name(miss.operation));
     let nodes = Vec::from_iter(nodes.collect::<BTreeSet<&str>>());
     format!(

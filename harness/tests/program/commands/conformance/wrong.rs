@@ -167,25 +167,33 @@ fn a_wrong_pointer_is_reported_with_the_correct_one() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn numbers_in_strings_are_reported_with_their_encoding() {
+fn numbers_in_strings_pass_as_in_a_test_and_a_wrong_pointer_gets_their_encoding() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let texts = descriptor(&place, "texts");
+    let output = doctor(&place, &texts, &["--node-count", "1"]);
+    assert!(output.status.success(), "{}", out(&output));
+    assert!(err(&output).contains("the text \"1\", which counts as the number 1"));
+    let pointer = r#"value = { at = "/other", missing = "null" }"#;
+    let wrong = fs::read_to_string(&texts)
+        .unwrap()
+        .replace(r#"value = "/value""#, pointer);
+    let texts = place.write("pointer.toml", &wrong);
     let text = assert_finds(
         &place,
         &texts,
         &[
-            "✕ cas-register read: expected 1, was \"1\"",
+            "✕ cas-register read: expected 1, was null",
             "sent      GET http://10.0.0.1:8000/keys/",
             "{\"value\": \"1\"}",
-            "hint      the value is JSON in a string: set value = { at = .., encoding = \"text\" } in `answers`",
+            "as JSON in a string: set value = { at = \"/value\", encoding = \"text\" }",
             "– skipped the rest of cas-register",
         ],
     );
     // A narrow terminal keeps the rule on one line, so that it can be copied.
     let narrow = crate::timed::summary::in_80_columns(&place, 255, &format!("doctor {texts} --node-count 1"));
     assert!(
-        narrow.contains("set value =\n              { at = .., encoding = \"text\" } in"),
+        narrow.contains("{ at = \"/value\", encoding = \"text\" }"),
         "{narrow}"
     );
     // The quoted response is escaped and truncated.

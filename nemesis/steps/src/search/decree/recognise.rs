@@ -7,6 +7,7 @@
 
 mod experiment;
 mod handshake;
+mod labels;
 mod profile;
 mod stages;
 mod survey;

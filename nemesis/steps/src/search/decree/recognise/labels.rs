@@ -1,0 +1,30 @@
+//! Names the phases of the binary messages in a finished round, for its story.
+
+use super::Recognition;
+use super::profile::{ACCEPT, PREPARE, Profile};
+use super::traffic::{Broadcast, Role, Traffic};
+use crate::trace::{MessagePhase, Trace};
+
+impl Recognition {
+    /// Fills [`Trace::phases`]. A wrong label would mislead, so guessed phases and encrypted messages get none.
+    pub(crate) fn label_phases(&self, profile: &Profile, trace: &mut Trace) {
+        if !self.is_confirmed || profile.stages.is_opaque {
+            return;
+        }
+        let (mut traffic, mut profile) = (Traffic::new(trace.nodes.len()), profile.clone());
+        for step in 0..trace.steps.len() {
+            traffic.observe(trace, step, false, &mut profile);
+        }
+        for (index, role) in traffic.roles.iter().enumerate() {
+            let phase = match role {
+                _ if trace.messages[index].hex.is_none() => continue,
+                Role::Request(Broadcast { phase: PREPARE, .. }) => MessagePhase::Prepare,
+                Role::Response(Broadcast { phase: PREPARE, .. }) => MessagePhase::PrepareReply,
+                Role::Request(Broadcast { phase: ACCEPT, .. }) => MessagePhase::Accept,
+                Role::Response(Broadcast { phase: ACCEPT, .. }) => MessagePhase::AcceptReply,
+                _ => continue,
+            };
+            trace.phases.insert(index, phase);
+        }
+    }
+}
