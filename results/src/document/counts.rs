@@ -42,7 +42,7 @@ pub struct FunctionRow {
     pub fail: usize,
     /// Operations with an unknown outcome.
     pub info: usize,
-    /// Latencies of the operations that succeeded; null if none succeeded.
+    /// Latencies of the operations that succeeded outside stepped rounds; null if there are none.
     pub latency_ms: Option<Latency>,
 }
 
@@ -81,10 +81,11 @@ pub fn operations(history: &History, coverage: &Coverage, main_s: f64) -> Operat
     let nodes = history.nodes.iter().map(String::as_str);
     let functions = history.functions.iter().map(String::as_str);
     let (main_start_ns, main_end_ns) = coverage.main_ns;
-    let main_ok = history.operations.iter().filter(|operation| {
-        operation.outcome == Outcome::Ok && (main_start_ns..=main_end_ns).contains(&operation.start_ns)
-    });
-    let mut latencies_ns: Vec<u64> = main_ok.map(latency_ns).collect();
+    let main = history
+        .operations
+        .iter()
+        .filter(|operation| (main_start_ns..=main_end_ns).contains(&operation.start_ns));
+    let mut latencies_ns: Vec<u64> = main.filter_map(|it| latency_ns(history, it)).collect();
     Operations {
         total: coverage.operations.total(),
         ok: coverage.operations.ok,
@@ -102,8 +103,10 @@ pub fn operations(history: &History, coverage: &Coverage, main_s: f64) -> Operat
     }
 }
 
-fn latency_ns(operation: &Operation) -> u64 {
-    operation.end_ns.saturating_sub(operation.start_ns)
+/// `None` unless the operation succeeded. In a stepped round, the harness decides how long an operation takes.
+fn latency_ns(history: &History, operation: &Operation) -> Option<u64> {
+    (operation.outcome == Outcome::Ok && !history.setup.is_stepped(history.keys[operation.key as usize]))
+        .then(|| operation.end_ns.saturating_sub(operation.start_ns))
 }
 
 /// Counts operations by group. `group_of` returns the index of an operation's group in `names`.
@@ -118,7 +121,7 @@ fn by_group<'a>(
     for operation in &history.operations {
         if let Some((_, tally, latencies_ns)) = group_of(operation).and_then(|index| groups.get_mut(index)) {
             tally.add(operation.outcome);
-            latencies_ns.extend((operation.outcome == Outcome::Ok).then(|| latency_ns(operation)));
+            latencies_ns.extend(latency_ns(history, operation));
         }
     }
     groups.retain(|(_, tally, _)| tally.total() > 0);

@@ -103,7 +103,7 @@ impl Results {
     }
 
     /// `41 stepped rounds took the first 40.0 s.`
-    pub(super) fn stepped_sentence(&self) -> Option<String> {
+    pub(crate) fn stepped_sentence(&self) -> Option<String> {
         let rounds = self.stepped_rounds?;
         let all = counted(rounds, "stepped round");
         Some(match self.stopped {

@@ -2,15 +2,25 @@
 
 use super::Results;
 use super::advice::run_command;
-use crate::text::{line, listed, visible};
+use crate::text::{counted, line, listed, visible};
+use steps::Shortfall;
 
 impl Results {
-    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached`
+    /// `16 stepped rounds with 37 leader changes`
     pub(crate) fn search_summary(&self) -> Option<String> {
         let search = self.search.as_ref()?;
-        // A violation in the first rounds leaves nothing to say.
-        let is_early = search.protocol.is_none() && search.log.is_none() && self.has_violating_steps();
-        (!is_early).then(|| line(&search.summary()))
+        let rounds = counted(self.stepped_rounds.unwrap_or(search.rounds), "stepped round");
+        Some(match (search.log, &search.protocol) {
+            _ if search.shortfall() == Some(Shortfall::NoMessages) => {
+                format!("{rounds}; no message between the nodes was seen")
+            }
+            (Some(log), _) if log.is_leaderless => format!("{rounds} of a store with no leader"),
+            (Some(log), _) => format!("{rounds} with {}", counted(log.leader_changes, "leader change")),
+            (None, Some(protocol)) => line(&format!("{rounds} of Paxos ({})", protocol.summary())),
+            // A violation in the first rounds leaves nothing to say.
+            (None, None) if self.has_violating_steps() => return None,
+            (None, None) => format!("{rounds}; the phases of Paxos were not recognised"),
+        })
     }
 
     /// Says that the violation has the restart of a node that stores nothing, and how to look for other bugs.

@@ -64,7 +64,7 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.label())];
     sections.extend(blocks(summary::explanation(results)));
-    let figures = summary::figures(results).into_iter();
+    let figures = summary::figures(results, false).into_iter();
     sections.push(list(figures.map(|(label, text)| match label {
         "" => prose(&text),
         label => format!("{label}: {}", prose(&text)),

@@ -13,6 +13,7 @@ use evidence::Rule;
 
 const CRASHES_MAX: usize = 3;
 const ERRORS_MAX: usize = 3;
+const TESTED_RULES_MAX: usize = 3;
 /// An error ends with the node's response, which is worth a second line.
 const ERROR_CHARS_MAX: usize = 140;
 
@@ -142,18 +143,12 @@ fn checker_limit<'a>(results: &Results, unknown: &UnknownRow) -> [Block<'a>; 4] 
 }
 
 /// The key figures, each with a label of one word. An empty label continues the previous figure.
-pub fn figures(results: &Results) -> Vec<(&'static str, String)> {
+pub fn figures(results: &Results, is_verbose: bool) -> Vec<(&'static str, String)> {
     let mut figures = Vec::from_iter(system(results).map(|system| ("system", system)));
     if results.verdict != Outcome::Error {
         figures.push(("ops", operations(results)));
-        let mut rules = results.coverage.evidence.iter();
-        let stepped = rules.find(|rule| rule.rule == "stepped-rounds-decided" && rule.asked);
-        let stepped = stepped.filter(|_| results.verdict == Outcome::Valid && !results.is_step_replay());
-        let lines = results
-            .search_summary()
-            .into_iter()
-            .chain(stepped.map(|rule| line(&rule.value)));
-        figures.extend(["search", ""].into_iter().zip(lines));
+        let labels = std::iter::once("search").chain(std::iter::repeat(""));
+        figures.extend(labels.zip(search(results, is_verbose)));
         figures.extend(faults(results).map(|faults| ("faults", faults)));
         let actions = results.uninterpreted_actions().len();
         figures.extend((actions > 0).then(|| {
@@ -171,8 +166,23 @@ pub fn figures(results: &Results) -> Vec<(&'static str, String)> {
     figures
 }
 
+/// What the stepped rounds have tested. The search's own counts are only for `-v`.
+fn search(results: &Results, is_verbose: bool) -> Vec<String> {
+    let tested = results
+        .tested_rules(TESTED_RULES_MAX)
+        .map(|rules| format!("tested {rules}"));
+    let mut lines = Vec::from_iter(results.search_summary().into_iter().chain(tested));
+    if is_verbose && !lines.is_empty() {
+        lines.extend(results.search.as_ref().map(|search| line(&search.summary())));
+        let mut rules = results.coverage.evidence.iter();
+        let decided = rules.find(|rule| rule.rule == "stepped-rounds-decided" && rule.asked);
+        lines.extend(decided.map(|rule| line(&rule.value)));
+    }
+    lines
+}
+
 /// `etcd (3.4.23), workload register`
-fn system(results: &Results) -> Option<String> {
+pub fn system(results: &Results) -> Option<String> {
     let run = results.run.as_ref()?;
     let version = results.system.as_ref().and_then(|system| system.version.as_ref());
     let version = version.map_or(String::new(), |version| format!(" ({})", visible(version, 60)));

@@ -15,7 +15,7 @@ pub struct BlockOptions {
     pub color: bool,
     /// Number of columns. Only a single word, such as a path, may be wider.
     pub width: usize,
-    /// Whether a trace has all its steps, with all their output.
+    /// Whether a trace has all its steps, with all their output, and the search all its counts.
     pub is_verbose: bool,
 }
 
@@ -59,7 +59,7 @@ pub fn final_block_of_command(
         screen.block(block);
     }
     screen.gap();
-    for (label, text) in summary::figures(results) {
+    for (label, text) in summary::figures(results, options.is_verbose) {
         screen.labelled(label, &text);
     }
     if !results.violations.is_empty() {

@@ -16,7 +16,7 @@ function drawGrounds({ context, run, lines, view, layout, latency, palette, text
     context.fillRect(view.left, layout.lane(index) + 1, width, LANE - 2);
     text(nodeName(name, (view.left - 7) / 6), view.left - 7, layout.lane(index) + 9, { align: "right", size: 10 });
   });
-  for (const [us, label] of scene.untimed ? [] : latency.labels) {
+  for (const [us, label] of layout.hasLatency ? latency.labels : []) {
     const y = Math.round(layout.latency + latency.y(us));
     context.fillStyle = palette.line;
     context.fillRect(view.left, y, width, 1);
@@ -46,7 +46,7 @@ function drawTitles({ context, run, lines, holds, core, layout, palette, text })
   const isShared = lines.length > 0 && lines[0].name === "";
   if (!run.scene.untimed) {
     if (run.scene.nodes.length) title("Faults", layout.lanes - 5, "");
-    title("Latency", layout.latency - 5, "one mark per operation, log scale; top: never answered");
+    if (layout.hasLatency) title("Latency", layout.latency - 5, "one mark per operation, log scale; top: never answered");
   }
   const ofCore = core.length ? "; with a letter and a frame: operations of the counterexample" : "";
   const ofHolds = holds.length ? "; thin bar: the client holds a lock" : "";

@@ -15,10 +15,11 @@ function layoutOf({ scene }) {
   const height = lineHeight(scene.lines.length);
   const lanes = HEAD;
   const latency = lanes + scene.nodes.length * LANE + GAP;
-  const lines = scene.untimed ? latency : latency + LATENCY + GAP;
+  const hasLatency = !scene.untimed && !scene.stepped;
+  const lines = hasLatency ? latency + LATENCY + GAP : latency;
   const axis = lines + scene.lines.length * height;
   return {
-    lanes, latency, lines, axis, height, all: axis + AXIS,
+    lanes, latency, hasLatency, lines, axis, height, all: axis + AXIS,
     lane: (index) => lanes + index * LANE,
     line: (index) => lines + index * height,
     // The lane or line at a y coordinate, or -1.

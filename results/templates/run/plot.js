@@ -44,7 +44,7 @@ function plotOf(canvas, run, format, lines, view, state) {
     drawQuorum(plot);
     drawViolation(plot);
     drawFaults(plot);
-    if (!run.scene.untimed) drawLatencies(plot);
+    if (layout.hasLatency) drawLatencies(plot);
     drawHolds(plot);
     drawLines(plot);
     drawCore(plot);

@@ -19,6 +19,13 @@ fn a_node_that_cannot_restart_is_a_crash_in_a_test_and_in_a_campaign() {
         text.contains("CRASH Kill n1 could not be healed") && text.contains("it printed: mkdir"),
         "{text}"
     );
+    let report = place.read("report.html");
+    assert!(
+        !report.contains("<p class=\"detail\">Kill n1") && !text.contains("its last lines"),
+        "{text}"
+    );
+    let (before, _) = report.split_once(" % of the main phase").unwrap();
+    assert!(before.rsplit(' ').next().unwrap().parse::<u32>().unwrap() <= 100);
     let (_, exit) = evidence::exit_records(&place.history()).next().unwrap();
     assert!(
         exit.during_start && exit.fatal_lines[0].starts_with("mkdir"),

@@ -14,6 +14,7 @@ mod scene;
 mod selection;
 mod strings;
 
+use super::overview::Window;
 use super::overview::lanes::LaneSpan;
 use crate::document::CoreRow;
 use crate::text::{count, encoded, visible};
@@ -26,6 +27,7 @@ use std::io::Write;
 
 /// The context that the interactive view shows alongside the operations.
 pub struct ViewContext<'a> {
+    pub window: Window,
     pub coverage: &'a Coverage,
     pub faults: &'a [LaneSpan],
     /// The explained violations, in page order.
@@ -54,7 +56,12 @@ pub struct EmbeddedOps {
 /// the operations around the violations.
 pub fn embed(history: &History, view_context: &ViewContext<'_>, ops_max: Option<usize>) -> EmbeddedOps {
     let ops_max = ops_max.unwrap_or(selection::OPERATIONS_MAX);
-    let selection = selection::select(history, view_context.violations, ops_max);
+    let selection = selection::select(
+        history,
+        view_context.window.skipped,
+        view_context.violations,
+        ops_max,
+    );
     let lines = lines::lines(history, &selection.numbers);
     let mut strings = strings::StringTable::default();
     let columns = columns::columns(history, &selection.numbers, &lines.line_of, &mut strings);

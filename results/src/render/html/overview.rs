@@ -8,6 +8,9 @@
 
 pub mod lanes;
 mod legend;
+mod window;
+
+pub use window::Window;
 
 use super::axis::Axis;
 use super::svg::Svg;
@@ -51,7 +54,8 @@ struct Bins {
 }
 
 impl Bins {
-    fn new(history: &History, start_ns: u64, end_ns: u64) -> Bins {
+    fn new(history: &History, window: Window) -> Bins {
+        let (start_ns, end_ns) = window.range;
         // Half a second or a 120th of the run, whichever is less, but at most 600 bins.
         let duration_ns = end_ns - start_ns;
         let width_ns = (duration_ns / 120).min(500_000_000).max(duration_ns / 600).max(1);
@@ -62,7 +66,7 @@ impl Bins {
             counts: vec![[0; 3]; length],
             latencies_ns: vec![Vec::new(); length],
         };
-        for operation in &history.operations {
+        for operation in window.operations(history) {
             let end = operation.known_end_ns();
             let bin = ((end.saturating_sub(start_ns) / width_ns) as usize).min(length - 1);
             bins.counts[bin][operation.outcome as usize] += 1;
@@ -83,40 +87,32 @@ impl Bins {
     }
 }
 
-/// The time range of the overview, in nanoseconds: from the first operation to the last event.
-/// Never empty.
-pub fn time_range(history: &History) -> (u64, u64) {
-    let end_ns = history.end_ns().max(1);
-    let first = history.operations.first();
-    (
-        first.map_or(0, |operation| operation.start_ns).min(end_ns - 1),
-        end_ns,
-    )
-}
-
 /// Draws the run. `violations` has the listed operations of each violation that the page explains.
 pub fn draw(
     history: &History,
+    window: Window,
     coverage: &Coverage,
     faults: &[LaneSpan],
     violations: &[&[CoreRow]],
 ) -> Overview {
-    let (start_ns, end_ns) = time_range(history);
+    let (start_ns, end_ns) = window.range;
     let axis = &Axis::linear((start_ns, end_ns), LEFT, RIGHT);
-    let bins = Bins::new(history, start_ns, end_ns);
+    let bins = Bins::new(history, window);
     let nodes = history.nodes.len().max(1) as f64;
     // Violation tags need an extra row under the legend.
     let lanes_top = if violations.is_empty() { 26.0 } else { 48.0 };
     let throughput_top = lanes_top + nodes * LANE + GAP;
     let latency_top = throughput_top + THROUGHPUT + GAP;
-    let bottom = latency_top + LATENCY;
+    let bottom = latency_top + if window.has_steps { -GAP } else { LATENCY };
     let mut svg = Svg::new(WIDTH, bottom + 26.0);
     bands(&mut svg, violations, axis, bottom);
     let (versions, version_names) = lanes::versions(history, coverage, end_ns);
     let primaries = lanes::primaries(history);
     lanes::draw_background(&mut svg, history, lanes_top);
     lanes::draw(&mut svg, faults, axis, lanes_top);
-    lanes::draw_stepped_phases(&mut svg, history, axis, lanes_top);
+    if window.has_steps {
+        lanes::draw_stepped_phases(&mut svg, history, axis, lanes_top);
+    }
     lanes::draw(&mut svg, &versions, axis, lanes_top);
     lanes::draw(&mut svg, &primaries, axis, lanes_top);
     let main_end = Some(coverage.main_ns.1).filter(|at_ns| *at_ns < end_ns && history.header.is_some());
@@ -137,7 +133,13 @@ pub fn draw(
     legend::draw(&mut svg, &[entries, version_names].concat());
     axis.shade_lost_quorum(&mut svg, coverage, throughput_top, bottom);
     let clipped = throughput(&mut svg, &bins, coverage.main_ns, axis, throughput_top);
-    let point_step = latency(&mut svg, history, &bins, axis, latency_top);
+    let operations = window.operations(history).len();
+    let caption = if window.has_steps {
+        "Stepped rounds have no latencies, because the harness decides when each message arrives.".to_owned()
+    } else {
+        let point_step = latency(&mut svg, history, window, &bins, axis, latency_top);
+        caption(operations, point_step, bins.width_ns, clipped)
+    };
     axis.draw_ticks(&mut svg, bottom);
     if let Some(x) = main_end.map(|at_ns| axis.x(at_ns)) {
         svg.line("phase", [x, lanes_top, x, bottom]);
@@ -145,25 +147,26 @@ pub fn draw(
     tags(&mut svg, violations, axis);
     let description = format!(
         "{} operations over {:.1} seconds, {} faults, {:.1} seconds without quorum.",
-        count(history.operations.len()),
+        count(operations),
         (end_ns - start_ns) as f64 / 1e9,
         coverage.faults.len(),
         coverage.no_quorum_ns() as f64 / 1e9
     );
     Overview {
         svg: svg.finish("whole-run", "The whole run", &description),
-        caption: caption(history.operations.len(), point_step, bins.width_ns, clipped),
+        caption,
     }
 }
 
 /// Like [`draw`], for a history whose times are [positions in its file](untimed).
 pub fn draw_untimed(
     history: &History,
+    window: Window,
     unit: &str,
     faults: &[LaneSpan],
     violations: &[&[CoreRow]],
 ) -> Overview {
-    let (start_ns, end_ns) = time_range(history);
+    let (start_ns, end_ns) = window.range;
     let axis = &Axis::linear((start_ns, end_ns), LEFT, RIGHT);
     let lanes_top = TAGS + LANE;
     let top = GAP
@@ -180,7 +183,7 @@ pub fn draw_untimed(
         lanes::draw(&mut svg, faults, axis, lanes_top);
         legend::draw(&mut svg, &legend::of_faults(faults));
     }
-    let bins = Bins::new(history, start_ns, end_ns);
+    let bins = Bins::new(history, window);
     plot_title(
         &mut svg,
         "Outcomes",
@@ -316,7 +319,7 @@ fn bars(svg: &mut Svg, bins: &Bins, limit: usize, axis: &Axis, top: f64) {
 }
 
 /// Draws the latencies on a log scale. Returns n if every nth operation is a point.
-fn latency(svg: &mut Svg, history: &History, bins: &Bins, axis: &Axis, top: f64) -> usize {
+fn latency(svg: &mut Svg, history: &History, window: Window, bins: &Bins, axis: &Axis, top: f64) -> usize {
     let note =
         "ok operations, log scale; thick line: median, thin line: 99th percentile; top: unknown outcomes";
     plot_title(svg, "Latency", note, top);
@@ -343,8 +346,9 @@ fn latency(svg: &mut Svg, history: &History, bins: &Bins, axis: &Axis, top: f64)
             svg.grid_line([LEFT, RIGHT], y(time_ns), label);
         }
     }
-    let step = history.operations.len().div_ceil(POINTS_MAX).max(1);
-    for operation in history.operations.iter().step_by(step) {
+    let operations = window.operations(history);
+    let step = operations.len().div_ceil(POINTS_MAX).max(1);
+    for operation in operations.iter().step_by(step) {
         match operation.outcome {
             Outcome::Ok => {
                 let latency_ns = operation.end_ns.saturating_sub(operation.start_ns);

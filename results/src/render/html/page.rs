@@ -11,16 +11,17 @@ mod losses;
 mod messages;
 mod outputs;
 mod replays;
+mod scope;
 mod shapes;
 mod tables;
 mod undecided;
 mod violation;
 
 use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link};
-use super::overview::{self, Overview, lanes, whole_period};
+use super::overview::{self, Overview, Window, lanes, whole_period};
 use super::stepped::{SteppedView, stepped};
 use super::untimed;
-use crate::document::{CrashRow, Outcome, Results, RunInfo, UnknownRow, ViolationRow};
+use crate::document::{CrashRow, Outcome, Results, RunInfo, UnknownRow, ViolationRow, as_sentence};
 use crate::highlight::palette::Palette;
 use crate::highlight::span::{StyledSpan, styled};
 use crate::run::Run;
@@ -30,6 +31,7 @@ use ::evidence::crashes::CODE as CRASH;
 use askama::Template;
 use checker::AnyAnalysis;
 use history::History;
+use scope::Scope;
 use shapes::Shapes;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -64,6 +66,8 @@ struct Page<'a> {
     has_times: bool,
     /// Whether another tool wrote the history, so that it may have had faults which the file does not show.
     is_foreign: bool,
+    scope: Option<Scope>,
+    window: Window,
     overview: Overview,
     operations: EmbeddedOps,
 }
@@ -144,8 +148,10 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
     };
     let embedded = Vec::from_iter(shapes.shown.iter().chain(&shapes.others).map(embedded));
     let members = Vec::from_iter(shapes.shown.iter().map(|index| &listed[*index][..]));
-    let faults = lanes::faults(history, by_position.as_ref().unwrap_or(coverage));
+    let window = Window::new(history, embedded.iter().map(|it| it.span.0).min());
+    let faults = lanes::faults(history, by_position.as_ref().unwrap_or(coverage), window);
     let view_context = ViewContext {
+        window,
         coverage,
         faults: &faults,
         violations: &embedded,
@@ -167,9 +173,11 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         has_operations: !history.operations.is_empty() || data.analysis.is_some(),
         has_times: axis_unit.is_none(),
         is_foreign: history.header.is_none() && run.is_none(),
+        scope: Scope::new(results),
+        window,
         overview: match axis_unit {
-            Some(unit) => overview::draw_untimed(history, unit, &faults, &members),
-            None => overview::draw(history, coverage, &faults, &members),
+            Some(unit) => overview::draw_untimed(history, window, unit, &faults, &members),
+            None => overview::draw(history, window, coverage, &faults, &members),
         },
         operations: embed(
             history,
@@ -222,12 +230,25 @@ impl Page<'_> {
     /// The details and circumstances of the verdict that the page does not have higher up.
     fn details(&self) -> Vec<String> {
         let results = self.results;
+        if self.scope.is_some() {
+            let in_scope = results.stepped_sentence();
+            return results
+                .conditions()
+                .into_iter()
+                .filter(|it| Some(it) != in_scope.as_ref())
+                .collect();
+        }
         let rule = self.violations.first().and_then(|view| view.layout.rule.clone());
-        let above = [
+        let mut above = vec![
             Some(results.reason.sentence.clone()),
             rule,
             results.losses_sentence(),
         ];
+        above.extend(
+            evidence::failed_rules(results)
+                .into_iter()
+                .map(|rule| Some(visible(&as_sentence(rule), 600))),
+        );
         let details = results
             .reason
             .detail
@@ -237,11 +258,18 @@ impl Page<'_> {
         let all = all.chain(
             results
                 .search_summary()
-                .map(|summary| format!("Stepped rounds: {summary}.")),
+                .map(|summary| format!("The search played {summary}.")),
         );
         let all = all.chain(results.untested_sentences());
         all.filter(|sentence| !above.iter().flatten().any(|it| it == sentence))
             .collect()
+    }
+
+    /// The circumstances that a page with a [`Scope`] shows further down.
+    fn statistics(&self) -> Vec<String> {
+        let (mut sentences, above) = (self.results.circumstances(), self.results.conditions());
+        sentences.retain(|it| self.scope.is_some() && !above.contains(it));
+        sentences
     }
 
     /// `6 decrees without a legal order`, or `5 violations` if one object has several.
@@ -256,6 +284,15 @@ impl Page<'_> {
                 counted(invalid, noun(self.data.history))
             )
         }
+    }
+}
+
+/// Splits a sentence at its pairs of backticks. Each part says whether it is code.
+fn code_spans(text: &str) -> Vec<(&str, bool)> {
+    if text.matches('`').count().is_multiple_of(2) {
+        text.split('`').zip([false, true].into_iter().cycle()).collect()
+    } else {
+        vec![(text, false)]
     }
 }
 

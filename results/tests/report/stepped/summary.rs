@@ -69,6 +69,7 @@ fn a_violation_in_a_stepped_round_is_not_described_as_a_run_without_faults_that_
         "{block}"
     );
     assert!(page.contains("+ 6.0 s shrinking") && page.contains(">stepped rounds</text>"));
+    assert!(results.ops.latency_ms.is_none() && !page.contains(">Latency</text>"));
     assert!(!page.contains("was active.") && !page.contains("--fail-fast"));
 }
 
@@ -85,7 +86,7 @@ fn the_time_limit_covers_the_stepped_rounds_and_the_main_phase() {
         "{whole}"
     );
     assert!(
-        whole.contains("1 stepped round took the first 39.0 s.") && whole.contains(" search   in 1 of 1"),
+        whole.contains("1 stepped round took the first 39.0 s."),
         "{whole}"
     );
     assert!(block(50_000).contains("Ran 49.0 s of 60 s."));
@@ -187,4 +188,64 @@ fn a_secret_at_the_end_of_a_quoted_symptom_is_redacted_before_the_quote_is_cut()
     assert!(block(&results).contains("hunter2"));
     results.redact(results::Redaction::parse("hunter2hunter2").unwrap());
     assert!(!block(&results).contains("hunter2"), "{}", block(&results));
+}
+
+/// The documents of a valid run with a search, and with one operation of 2 ms under timed faults.
+fn searched_and_timed() -> (Results, String, String) {
+    let mut script = stepped_round(17);
+    let protocol = json!({"acceptors": 3, "quorum": 2, "phases": ["ask", "<i>"], "is_confirmed": true});
+    let search = json!({"rounds": 1, "rounds_with_messages": 1, "contests": 10, "protocol": protocol});
+    let rules = json!([
+        {"rule": "two proposals at once"},
+        {"rule": "restarts", "gap": {"reason": "no kills", "remedy": "add `kill`"}},
+        {"rule": "copies", "gap": {"reason": "it needs UDP"}},
+    ]);
+    for (kind, value) in [
+        (steps::SearchReport::NOTE, search),
+        (steps::Coverage::NOTE, rules),
+    ] {
+        script.line(
+            2_000,
+            json!({"type": "info", "process": "harness", "f": kind, "value": value}),
+        );
+    }
+    script.phase(40_000, "run");
+    for (time_ms, kind) in [(41_000, "invoke"), (41_002, "ok")] {
+        script.line(
+            time_ms,
+            json!({"type": kind, "process": 2, "f": "propose", "key": 1, "value": 5}),
+        );
+    }
+    documents(&script.phase(60_000, "tear-down").history(), Value::Null)
+}
+
+#[test]
+fn plots_and_latencies_leave_out_the_stepped_rounds() {
+    let (results, _, page) = searched_and_timed();
+    assert_eq!(results.ops.by_f["propose"].latency_ms.as_ref().unwrap().max, 2.0);
+    assert!(page.contains(" over 20.0 seconds") && !page.contains(">stepped rounds<"));
+    assert_eq!(page.matches("class=\"point\"").count(), 1);
+}
+
+#[test]
+fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbose_summary() {
+    let (results, block, page) = searched_and_timed();
+    let (_, table) = page.split_once("<dl class=\"card scope\">").unwrap();
+    let (table, _) = table.split_once("</dl>").unwrap();
+    for text in [table, &block] {
+        assert!(
+            text.contains("1 of 2 rules: two proposals at once") && !text.contains("contests"),
+            "{text}"
+        );
+    }
+    assert!(
+        table.contains("no kills; add <code>kill</code>") && !table.contains("<i>"),
+        "{table}"
+    );
+    assert!(!page.contains("`kill`") && !page.contains("<p class=\"detail\">"));
+    let verbose = BlockOptions {
+        is_verbose: true,
+        ..BlockOptions::PLAIN
+    };
+    assert!(final_block(&results, None, verbose).contains("10 contests"));
 }

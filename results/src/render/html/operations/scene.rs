@@ -48,7 +48,7 @@ pub fn scene(
         let [from, to] = in_us(violation.span);
         json!([from, to, super::search_for_key(history, violation.key), members])
     };
-    let [start, end] = in_us(crate::render::html::overview::time_range(history));
+    let [start, end] = in_us(view_context.window.range);
     let whole = [start, end.max(start + 1)];
     // The page opens with the first violation and a margin in view.
     let window = view_context.violations.first().map_or(whole, |violation| {
@@ -87,6 +87,9 @@ pub fn scene(
     });
     if let Some(unit) = view_context.axis_unit {
         scene["untimed"] = unit.into();
+    }
+    if view_context.window.has_steps {
+        scene["stepped"] = true.into();
     }
     if history.source_lines().are_recorded() {
         scene["unit"] = untimed::unit(history).into();

@@ -17,11 +17,16 @@ pub struct Selection {
     pub left_out: String,
 }
 
-/// Selects all operations if there are at most `ops_max`. Otherwise prefers operations on the violated
-/// objects, then operations near the violations in time. Without violations, selects the first operations.
-pub fn select(history: &History, violations: &[EmbeddedViolation<'_>], ops_max: usize) -> Selection {
+/// Selects all operations after the `skipped` ones if there are at most `ops_max`. Otherwise prefers operations on the
+/// violated objects, then operations near the violations in time. Without violations, selects the first operations.
+pub fn select(
+    history: &History,
+    skipped: usize,
+    violations: &[EmbeddedViolation<'_>],
+    ops_max: usize,
+) -> Selection {
     let operations = &history.operations;
-    let mut numbers: Vec<u32> = (0..operations.len() as u32).collect();
+    let mut numbers: Vec<u32> = (skipped as u32..operations.len() as u32).collect();
     numbers.sort_by_cached_key(|number| operations[*number as usize].start_ns);
     if numbers.len() <= ops_max {
         return Selection {
@@ -92,7 +97,7 @@ mod tests {
 
     #[test]
     fn a_history_within_the_limit_is_embedded_whole() {
-        let selection = select(&history(50), &[], 50);
+        let selection = select(&history(50), 0, &[], 50);
         assert_eq!((selection.numbers.len(), selection.left_out.as_str()), (50, ""));
     }
 
@@ -103,7 +108,7 @@ mod tests {
             span: (20_000_000_000, 21_000_000_000),
             members: &[],
         }];
-        let selection = select(&history(50), &violations, 40);
+        let selection = select(&history(50), 0, &violations, 40);
         assert_eq!(
             selection.numbers,
             [3].into_iter().chain(15..=26).collect::<Vec<_>>()
@@ -115,7 +120,7 @@ mod tests {
             "{}",
             selection.left_out
         );
-        let selection = select(&history(50), &violations, 4);
+        let selection = select(&history(50), 0, &violations, 4);
         assert_eq!(
             selection.numbers,
             [3, 15, 16, 17],
@@ -125,7 +130,7 @@ mod tests {
 
     #[test]
     fn without_a_violation_the_first_operations_are_kept() {
-        let selection = select(&history(50), &[], 10);
+        let selection = select(&history(50), 0, &[], 10);
         assert_eq!(selection.numbers, (0..10).collect::<Vec<_>>());
         assert!(
             selection

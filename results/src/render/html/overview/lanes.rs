@@ -6,7 +6,7 @@
 //! run with upgrades. Read next: `legend`.
 
 use super::legend::Entry;
-use super::{LANE, LEFT, RIGHT};
+use super::{LANE, LEFT, RIGHT, Window};
 use crate::document::phases::{SHRINK, STEPS, named_phases};
 use crate::document::versions::of_node;
 use crate::log_file::noted_line;
@@ -69,7 +69,7 @@ pub fn band(class: &str) -> (f64, f64) {
 
 /// The faults and crashes, in drawing order: partitions, then stopped periods (when the node's links matter
 /// less), then disturbances.
-pub fn faults(history: &History, coverage: &Coverage) -> Vec<LaneSpan> {
+pub fn faults(history: &History, coverage: &Coverage, window: Window) -> Vec<LaneSpan> {
     let end_ns = history.end_ns().max(1);
     let mut spans = Vec::new();
     for (index, node) in history.nodes.iter().enumerate() {
@@ -80,6 +80,10 @@ pub fn faults(history: &History, coverage: &Coverage) -> Vec<LaneSpan> {
             .filter(|span| span.fault.nodes().contains(&node.as_str()));
         spans.extend(faults.filter_map(|span| fault_span(history, &coverage.names, span, index, end_ns)));
         for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node.as_str()) {
+            // The timed faults begin on new nodes.
+            if window.skipped > 0 && start_ns < window.range.0 {
+                continue;
+            }
             // The downtime after a crash ends with the node's next successful operation.
             let first = history.operations.partition_point(|it| it.start_ns < start_ns);
             let mut later = history.operations[first..].iter();

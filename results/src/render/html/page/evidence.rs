@@ -3,6 +3,7 @@
 
 use crate::document::{Outcome, Results};
 use crate::render::html::operations;
+use crate::render::html::overview::Window;
 use crate::run::Run;
 use crate::text::{self, counted, moment, noun, seconds, stretch, times, visible};
 use evidence::Rule;
@@ -65,12 +66,12 @@ pub fn behaviour(coverage: &Coverage) -> Vec<(&'static str, String)> {
 }
 
 /// Describes the moment with the most concurrent operations on one object, and returns a link to it.
-pub fn peak(history: &History, coverage: &Coverage) -> Option<(String, String)> {
+pub fn peak(history: &History, coverage: &Coverage, window: &Window) -> Option<(String, String)> {
     /// How much time the link shows before and after the moment.
     const MARGIN_NS: u64 = 100_000_000;
     let mut best: Option<(usize, u64, u32)> = None;
     let mut open: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
-    for operation in &history.operations {
+    for operation in window.operations(history) {
         let ends = open.entry(operation.key).or_default();
         ends.retain(|end| *end > operation.start_ns);
         ends.push(operation.known_end_ns());

@@ -67,7 +67,7 @@ pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
     match results.stepped_rounds.filter(|_| results.is_only_stepped()) {
         Some(rounds) => tiles.push(Tile::new("Stepped rounds", count(rounds), String::new())),
         None if is_foreign => tiles.extend((!data.coverage.faults.is_empty()).then(|| faults(data))),
-        None => tiles.extend([faults(data), no_quorum(data, results)]),
+        None => tiles.extend([faults(data), no_quorum(data)]),
     }
     tiles.extend(data.analysis.map(check));
     tiles
@@ -148,7 +148,7 @@ fn faults(data: &Run<'_>) -> Tile {
     Tile::new("Faults", count(installed), note)
 }
 
-fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
+fn no_quorum(data: &Run<'_>) -> Tile {
     if !data.coverage.knows_nodes {
         return Tile::new(
             "No quorum for",
@@ -159,8 +159,14 @@ fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
     let duration_s = seconds(data.coverage.no_quorum_ns());
     let mut note = times(data.coverage.no_quorum.len());
     if !data.coverage.no_quorum.is_empty() {
-        let percent = duration_s / results.tested_s().max(0.001) * 100.0;
-        note += &format!(", {percent:.0} % of the run");
+        let (start_ns, end_ns) = data.coverage.main_ns;
+        let within = |&(from_ns, to_ns): &(u64, u64)| to_ns.min(end_ns).saturating_sub(from_ns.max(start_ns));
+        let within_s = seconds(data.coverage.no_quorum.iter().map(within).sum());
+        let percent = within_s / seconds(end_ns.saturating_sub(start_ns)).max(0.001) * 100.0;
+        note += &format!(", {percent:.0} % of the main phase");
+        if duration_s - within_s >= 1.0 {
+            note += &format!(", and {:.1} s outside it", duration_s - within_s);
+        }
     }
     let on_and_off_ns = data.coverage.quorum_on_and_off_ns();
     if on_and_off_ns > 0 {

@@ -1,0 +1,54 @@
+//! The table below the verdict of a valid run with a search: what was checked, under which faults, and for which rules.
+
+use crate::document::phases::STEPS;
+use crate::document::{Outcome, Results};
+use crate::render::summary;
+use crate::text::{counted, listed, visible};
+
+const TESTED_RULES_MAX: usize = 6;
+
+pub struct Scope {
+    /// Labels and their sentences.
+    pub rows: Vec<(&'static str, String)>,
+    pub tested: Option<String>,
+    /// Rules, and why they were not tested.
+    pub untested: Vec<(String, String)>,
+}
+
+impl Scope {
+    /// `None` for any other run, whose few sentences need no table.
+    pub fn new(results: &Results) -> Option<Scope> {
+        let search = results
+            .search_summary()
+            .filter(|_| results.verdict == Outcome::Valid)?;
+        let calls = results
+            .ops
+            .by_f
+            .iter()
+            .map(|(f, row)| format!("{} of `{f}`", counted(row.ok + row.fail + row.info, "call")));
+        let system = summary::system(results).map_or(String::new(), |system| format!("{system}: "));
+        let checked = format!(
+            "{system}the responses to {}.",
+            listed(&Vec::from_iter(calls), "and")
+        );
+        let time = results
+            .phase_s(STEPS)
+            .map_or(String::new(), |time_s| format!(" for {time_s:.1} s"));
+        let stepped = format!("The harness chose the order of all messages and timeouts{time}, in {search}.");
+        let timed = if results.is_only_stepped() || results.reason.detail.is_empty() {
+            "None.".to_owned()
+        } else {
+            format!(
+                "The nodes then ran in real time for {:.1} s. {}",
+                results.duration_s,
+                results.reason.detail.join(" ")
+            )
+        };
+        let rows = [("Checked", checked), ("Search", stepped), ("Timed faults", timed)];
+        Some(Scope {
+            rows: rows.map(|(label, text)| (label, visible(&text, 600))).into(),
+            tested: results.tested_rules(TESTED_RULES_MAX),
+            untested: results.untested_rules(),
+        })
+    }
+}
