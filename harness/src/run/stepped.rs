@@ -107,6 +107,8 @@ struct Played {
     has_begun: bool,
     /// Whether the doubt about a finding has remained.
     has_unconfirmed: bool,
+    /// See [`Hunt::end`].
+    end: Option<std::time::Duration>,
 }
 
 impl SteppedRounds<'_> {
@@ -146,8 +148,13 @@ impl SteppedRounds<'_> {
         }
         if let Some(found) = &played.found {
             stored::save_trace(found.trace(), self.plan, self.directory)?;
-            final_reads::perform(&mut stepper, found);
-            let mut trace = self.explain(&mut stepper, &mut workers, found, played.search.as_ref());
+            let mut trace = self.explain(
+                &mut stepper,
+                &mut workers,
+                found,
+                played.search.as_ref(),
+                played.end,
+            );
             played
                 .search
                 .iter()
@@ -193,7 +200,9 @@ impl SteppedRounds<'_> {
         self.progress.phase("steps", Some(budget.search));
         let mut hunt = Hunt::new(stepper, workers, budget, Some(self.directory));
         let start = std::time::Instant::now();
-        hunt.run(&|_, report| {
+        hunt.run(&|_, report, state| {
+            self.progress
+                .longest(budget.last_check(state), Some(budget.longest(state)));
             if !is_whole_run && start.elapsed() > budget.patience() && report.shortfall().is_some() {
                 return true;
             }
@@ -224,8 +233,10 @@ impl SteppedRounds<'_> {
                 report.explain(shortfall)
             ));
         }
+        let end = Some(hunt.end());
         let (found, others) = hunt.findings.split();
         Played {
+            end,
             is_doubtful: !hunt.has_served || report.rounds_with_messages == 0,
             found,
             others,

@@ -71,6 +71,8 @@ pub struct CurrentPhase {
     duration: Option<Duration>,
     /// The state of stepped rounds, in place of the nodes and the faults.
     status: Option<String>,
+    /// How long the phase may take, if it can exceed its duration.
+    longest: Option<String>,
 }
 
 impl Progress {
@@ -96,6 +98,7 @@ impl Progress {
             started: Instant::now(),
             duration: None,
             status: None,
+            longest: None,
         };
         // Draws nothing until it has a line.
         let lines = MultiProgress::with_draw_target(ProgressDrawTarget::stderr_with_hz(10));
@@ -116,12 +119,24 @@ impl Progress {
             started: Instant::now(),
             duration,
             status: None,
+            longest: None,
         };
         if self.console.style == Style::Lines {
             match duration {
                 Some(duration) => eprintln!("{name}, {} s", (duration.as_secs_f64() * 10.0).round() / 10.0),
                 None => eprintln!("{name}"),
             }
+        }
+    }
+
+    /// Shows how long the phase may take at most, and how far a finding may extend that.
+    pub fn longest(&self, usual: Duration, with_finding: Option<Duration>) {
+        let rounded_up = |time: Duration| screen::minutes(time + Duration::from_millis(999));
+        let mut text = format!("at most {}", rounded_up(usual));
+        text.extend(with_finding.map(|time| format!(", with a finding {}", rounded_up(time))));
+        let before = lock(&self.phase).longest.replace(text.clone());
+        if self.console.style == Style::Lines && before.as_ref() != Some(&text) {
+            eprintln!("  {text}");
         }
     }
 

@@ -1,10 +1,14 @@
-//! All limits on the real time of stepped rounds. Pure arithmetic: each time counts from the start of its phase.
+//! All limits on the real time of stepped rounds. Pure arithmetic: a [`Budget`] counts from the start of the search, and a
+//! [`ShrinkTimes`] and a [`Deadline`] are on the run's clock.
+//!
+//! No deadline is later than [`Budget::longest`]. The confirmation of a finding comes first, and shrinking gets the rest.
 
 use crate::plan::config::RunConfig;
 use crate::plan::stepping::Stepping;
+use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The time by which the last round of a decree may exceed the limit. An unfinished round of a store has tested something.
+/// The time by which a progress check or the last round of a decree may exceed the limit, because half of either proves nothing.
 const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
 /// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
 const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
@@ -25,23 +29,56 @@ const EXPERIMENT_SHARE: f64 = 0.25;
 pub const TRIAL_TIME: Duration = Duration::from_secs(3);
 const TRIAL_TIME_MAX: Duration = Duration::from_secs(23);
 
-/// A progress check that has begun may exceed any deadline by this time, because half a check proves nothing.
-pub const CHECK_OVERTIME: Duration = Duration::from_secs(30);
-/// The same once the check suspects a stall.
-pub const STALL_OVERTIME: Duration = Duration::from_secs(120);
+/// The time that all findings together may add to a run, besides `--shrink-budget`. A suspected stall counts as a finding.
+const FINDING_TIME: Duration = Duration::from_secs(120);
 /// The time for repeating a round until its finding recurs.
 pub const REPETITION_TIME: Duration = Duration::from_secs(30);
 /// The time for measuring how often a step file fails.
 const MEASUREMENT_TIME: Duration = Duration::from_secs(10);
 /// Without a result of the final reads after this time, a violation gets no cause.
-pub const FINAL_READS_TIME: Duration = Duration::from_secs(10);
-/// A worker that has not responded this long after a deadline or a cancellation is given up.
-pub const WORKER_OVERTIME: Duration = Duration::from_secs(180);
+const FINAL_READS_TIME: Duration = Duration::from_secs(10);
+/// A worker whose last step has not ended after this time is given up.
+const LAST_STEP_TIME: Duration = Duration::from_secs(60);
+
+/// The times after which no step of a round begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deadline {
+    pub steps: Duration,
+    /// For the steps of a progress check.
+    pub check: Duration,
+    /// For a progress check that suspects a stall.
+    pub stall: Duration,
+}
+
+impl Deadline {
+    pub fn at(time: Duration) -> Deadline {
+        Deadline::with_checks_until(time, time)
+    }
+
+    /// For the repetitions of a finding whose round took `round`. Nothing goes on after `end`.
+    pub fn of_repetitions(now: Duration, round: Duration, end: Duration) -> Deadline {
+        Deadline::with_checks_until(now + REPETITION_TIME + 2 * round, end)
+    }
+
+    fn with_checks_until(steps: Duration, end: Duration) -> Deadline {
+        Deadline {
+            steps: steps.min(end),
+            check: end,
+            stall: end,
+        }
+    }
+
+    /// The time by which a worker has to reply to an order that it gets now.
+    pub fn of_reply(self, now: Duration) -> Duration {
+        self.stall.max(now) + LAST_STEP_TIME
+    }
+}
 
 #[derive(Debug, Clone, Copy)]
 pub struct Budget {
     pub search: Duration,
-    pub shrink: Duration,
+    /// The value of `--shrink-budget`.
+    shrink: Option<Duration>,
     last_round: Duration,
     first_plans: Duration,
     first_plans_with_builds: Duration,
@@ -66,7 +103,7 @@ impl Budget {
     pub fn new(stepping: &Stepping, config: &RunConfig) -> Budget {
         Budget {
             search: stepping.time(),
-            shrink: config.shrink_time().unwrap_or(SHRINK_TIME),
+            shrink: config.shrink_time(),
             last_round: if stepping.is_store {
                 Duration::ZERO
             } else {
@@ -82,19 +119,10 @@ impl Budget {
         }
     }
 
-    /// The budget for a finding with this many messages.
-    pub fn of_finding(stepping: &Stepping, config: &RunConfig, messages: usize) -> Budget {
-        let usual = (SHRINK_TIME_PER_MESSAGE * messages as u32).clamp(SHRINK_TIME, SHRINK_TIME_MAX);
-        Budget {
-            shrink: config.shrink_time().unwrap_or(usual),
-            ..Budget::new(stepping, config)
-        }
-    }
-
     pub fn of_trial() -> Budget {
         Budget {
             search: TRIAL_TIME_MAX,
-            shrink: Duration::ZERO,
+            shrink: None,
             last_round: Duration::ZERO,
             first_plans: Duration::ZERO,
             first_plans_with_builds: Duration::ZERO,
@@ -112,15 +140,55 @@ impl Budget {
         self.limit(state, self.last_round)
     }
 
-    fn limit(&self, state: SearchState, overtime: Duration) -> Duration {
-        // A short run may take longer for its first plans, so that a busy machine does not change its verdict.
-        let needs_plans = state.lacks_plans && state.found_at.is_none();
-        let first_plans = if state.rebuilds {
-            self.first_plans_with_builds
-        } else {
-            self.first_plans
-        };
-        let end = self.search + state.refund + if needs_plans { first_plans } else { overtime };
+    /// The longest search, unless a finding extends it.
+    pub fn last_check(&self, state: SearchState) -> Duration {
+        self.limit(state, LAST_ROUND_TIME)
+    }
+
+    /// The end of the confirmation of a finding. One that cannot change the verdict leaves time for shrinking.
+    pub fn last_confirmation(&self, state: SearchState, is_decisive: bool) -> Duration {
+        self.search
+            + self.plans_overtime(state)
+            + if is_decisive {
+                FINDING_TIME
+            } else {
+                FINDING_TIME / 4
+            }
+    }
+
+    /// The longest duration of the search and of all work on its findings.
+    pub fn longest(&self, state: SearchState) -> Duration {
+        self.last_confirmation(state, true) + self.shrink.unwrap_or_default()
+    }
+
+    /// For the next round of a search that began at `start`. Only the first stall may extend the run.
+    pub fn deadline(&self, start: Duration, state: SearchState) -> Deadline {
+        let check = start + self.last_check(state);
+        Deadline {
+            steps: start + self.last_step(state),
+            check,
+            stall: if state.found_at.is_some() {
+                check
+            } else {
+                start + self.last_confirmation(state, true)
+            },
+        }
+    }
+
+    /// A short run may take longer for its first plans, so that a busy machine does not change its verdict.
+    fn plans_overtime(&self, state: SearchState) -> Duration {
+        match (state.lacks_plans, state.rebuilds) {
+            (false, _) => Duration::ZERO,
+            (true, false) => self.first_plans,
+            (true, true) => self.first_plans_with_builds,
+        }
+    }
+
+    fn limit(&self, state: SearchState, mut overtime: Duration) -> Duration {
+        if state.found_at.is_none() {
+            overtime = overtime.max(self.plans_overtime(state));
+        }
+        let end = self.search + state.refund.min(FINDING_TIME / 2) + overtime;
         state
             .found_at
             .zip(self.after_finding)
@@ -132,23 +200,76 @@ impl Budget {
         (self.search / 3).max(PATIENCE_MIN)
     }
 
-    /// The time after which a measurement begins only the replays that it cannot do without.
-    pub fn measurement(&self) -> Duration {
-        self.shrink.min(MEASUREMENT_TIME)
+    /// Divides the time from `now` on for a finding with this many messages, whose round took `round`. A search has an `end`.
+    pub fn shrink_times(
+        &self,
+        now: Duration,
+        end: Option<Duration>,
+        messages: usize,
+        round: Duration,
+    ) -> ShrinkTimes {
+        let most = FINDING_TIME + self.shrink.unwrap_or_default();
+        let left = end.map_or(most, |end| end.saturating_sub(now).min(most));
+        let usual = (SHRINK_TIME_PER_MESSAGE * messages as u32).clamp(SHRINK_TIME, SHRINK_TIME_MAX);
+        // A shrunk stall counts only after a whole check, so that replay keeps its time.
+        let work = left - round.mul_f64(1.5).min(left / 2);
+        ShrinkTimes {
+            shrink: self.shrink.unwrap_or(usual).min(work),
+            conditions_end: now + (FINAL_READS_TIME + REPETITION_TIME).min(work / 2),
+            removal_end: now + work - MEASUREMENT_TIME.min(work / 4),
+            measurement_end: now + work,
+            end: now + left,
+        }
+    }
+}
+
+/// The deadlines of the work on a finding, in their order. Each function gets the time at which its stage begins.
+#[derive(Debug, Clone, Copy)]
+pub struct ShrinkTimes {
+    /// The planned duration of the removals and the experiments.
+    pub shrink: Duration,
+    conditions_end: Duration,
+    removal_end: Duration,
+    measurement_end: Duration,
+    pub end: Duration,
+}
+
+impl ShrinkTimes {
+    pub fn final_reads(&self, now: Duration) -> Deadline {
+        Deadline::at((now + FINAL_READS_TIME).min(self.end))
     }
 
-    /// The end of the removal of moves.
-    pub fn simplification(&self) -> Duration {
-        self.shrink.mul_f64(SIMPLIFICATION_SHARE)
+    /// For the choice of the conditions of replays.
+    pub fn conditions(&self) -> Deadline {
+        Deadline::at(self.conditions_end)
     }
 
-    /// The end of the removal of steps.
-    pub fn removal(&self) -> Duration {
-        self.shrink - self.experiments()
+    /// For the removal of moves, and for the removal of steps after it.
+    pub fn removals(&self, now: Duration) -> [Deadline; 2] {
+        let time = self.shrink.min(self.removal_end.saturating_sub(now));
+        let steps = (now + self.shrink - self.experiment_time()).min(self.removal_end);
+        [(now + time.mul_f64(SIMPLIFICATION_SHARE)).min(steps), steps].map(Deadline::at)
     }
 
-    /// The least time for the tests of late messages.
-    pub fn experiments(&self) -> Duration {
+    /// The time after which a measurement begins only the replays that it cannot do without, and their deadline.
+    pub fn measurement(&self, now: Duration) -> (Duration, Deadline) {
+        (
+            now + self.shrink.min(MEASUREMENT_TIME),
+            Deadline::at(self.measurement_end),
+        )
+    }
+
+    /// For the replays of the shrunk round whose logs are stored.
+    pub fn confirmation(&self, now: Duration) -> Deadline {
+        Deadline::with_checks_until(now + REPETITION_TIME, self.end)
+    }
+
+    /// For the tests of late messages.
+    pub fn experiments(&self, now: Duration) -> Deadline {
+        Deadline::at((now + self.experiment_time()).min(self.end))
+    }
+
+    fn experiment_time(&self) -> Duration {
         self.shrink.min(SHRINK_TIME).mul_f64(EXPERIMENT_SHARE)
     }
 }
@@ -160,7 +281,7 @@ mod tests {
     const HOUR: Duration = Duration::from_secs(3600);
     const BUDGET: Budget = Budget {
         search: HOUR,
-        shrink: SHRINK_TIME,
+        shrink: None,
         last_round: LAST_ROUND_TIME,
         first_plans: FIRST_PLANS_OVERTIME,
         first_plans_with_builds: REBUILD_OVERTIME,
@@ -202,5 +323,55 @@ mod tests {
             }),
             HOUR
         );
+    }
+
+    #[test]
+    fn no_deadline_is_later_than_the_longest_duration() {
+        assert_eq!(BUDGET.last_check(SearchState::default()), HOUR + LAST_ROUND_TIME);
+        assert_eq!(BUDGET.longest(SearchState::default()), HOUR + FINDING_TIME);
+        for case in 0..64 {
+            let [lacks_plans, rebuilds, has_finding, has_refund, has_flag, is_slow] =
+                [0, 1, 2, 3, 4, 5].map(|bit| case >> bit & 1 == 1);
+            let budget = Budget {
+                shrink: has_flag.then_some(HOUR),
+                ..BUDGET
+            };
+            let state = SearchState {
+                lacks_plans,
+                rebuilds,
+                found_at: has_finding.then_some(HOUR),
+                refund: HOUR * u32::from(has_refund),
+            };
+            let (end, round) = (budget.longest(state), HOUR * u32::from(is_slow));
+            for now in [Duration::ZERO, HOUR, end - Duration::from_secs(1), end] {
+                let times = budget.shrink_times(now, Some(end), 1000, round);
+                let [moves, steps] = times.removals(end);
+                for it in [
+                    budget.deadline(Duration::ZERO, state),
+                    Deadline::of_repetitions(now, round, budget.last_confirmation(state, true)),
+                    times.final_reads(now),
+                    times.conditions(),
+                    moves,
+                    steps,
+                    times.measurement(end).1,
+                    times.confirmation(end),
+                    times.experiments(end),
+                ] {
+                    assert!(
+                        it.steps <= it.check && it.check <= it.stall && it.stall <= end,
+                        "{case}: {it:?}"
+                    );
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn shrinking_leaves_time_to_confirm_a_stall() {
+        let round = Duration::from_secs(30);
+        let times = BUDGET.shrink_times(HOUR, Some(HOUR + FINDING_TIME), 1000, round);
+        let (removal, measurement) = (times.removals(HOUR)[1].stall, times.measurement(HOUR).1.stall);
+        assert!(HOUR + SHRINK_TIME < removal && removal < measurement);
+        assert!(measurement + round < times.confirmation(measurement).stall);
     }
 }

@@ -3,7 +3,7 @@
 //! The steps and the history of such a round are saved, and the first cluster plays the round again, alone. The finding
 //! counts if it recurs undisturbed. The run can still be valid only if the harness is shown to be the cause.
 
-use super::budget::REPETITION_TIME;
+use super::budget::Deadline;
 use super::interruption::Interruption::{self, DoubtfulView, EarlyExit, FailedStart, Stuck};
 use super::round::{Found, PlayedRound, Purpose, RoundSetup};
 use super::stepper::ClusterStepper;
@@ -70,6 +70,8 @@ pub struct Suspicion {
     pub origin: Origin,
     /// On the run's clock.
     pub start: Duration,
+    /// The time on the run's clock after which the finding stays unconfirmed.
+    pub end: Duration,
     /// False if the run has an equal or greater finding already. The caller then reports this one.
     pub is_decisive: bool,
 }
@@ -95,6 +97,7 @@ pub fn settle<'a, T>(
         mut setup,
         origin,
         start,
+        end,
         is_decisive,
     } = suspicion;
     let (mut doubt, suspected) = (round.doubt().map(str::to_owned), round.finding());
@@ -108,12 +111,12 @@ pub fn settle<'a, T>(
 
     // A correct program may stall or exit if it has only one processor, as on a further cluster.
     let may_need_processors = origin != Origin::FirstCluster && !found.trace().is_violation;
-    let (time, wall_time_s) = (
-        REPETITION_TIME + 2 * (stepper.now() - start),
-        setup.rules.conditions.wall_time_s,
-    );
+    let (time, wall_time_s) = (stepper.now() - start, setup.rules.conditions.wall_time_s);
     setup.rules.conditions.one_processor &= !may_need_processors;
-    (setup.purpose, setup.deadline) = (Purpose::Replay, Some(stepper.now() + time));
+    (setup.purpose, setup.deadline) = (
+        Purpose::Replay,
+        Some(Deadline::of_repetitions(stepper.now(), time, end)),
+    );
     let mut passes = 0;
     for attempt in 0..REPLAYS_MAX {
         setup.rules.conditions.wall_time_s = (attempt % 4 == 2).then_some(found.wall_time_s).or(wall_time_s);
@@ -136,7 +139,8 @@ pub fn settle<'a, T>(
         _ => None,
     };
     if may_need_processors && cause.is_none() {
-        (setup.rules.conditions.one_processor, setup.deadline) = (true, Some(stepper.now() + time));
+        (setup.rules.conditions.one_processor, setup.deadline) =
+            (true, Some(Deadline::of_repetitions(stepper.now(), time, end)));
         let mut replays = (0..ONE_PROCESSOR_REPLAYS_MAX)
             .map(|attempt| stepper.play(setup.clone(), |it| replay(it, attempt)).1.finding());
         cause = (replays.find(|again| *again >= suspected) == Some(suspected))
@@ -156,6 +160,9 @@ pub fn settle<'a, T>(
         return Settled::Explained(format!("a further cluster had a {noun} only while {cause}"));
     }
     let doubt = doubt.unwrap_or_else(|| {
+        if passes == 0 && stepper.now() > end {
+            return "no time was left to repeat it".to_owned();
+        }
         format!(
             "it did not recur on a cluster that ran alone, in {}",
             counted(passes, "replay")

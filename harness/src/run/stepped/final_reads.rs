@@ -1,7 +1,7 @@
 //! Reads the key of a violation once more, with all nodes connected. The checker can then tell a lost write from a
 //! stale read.
 
-use super::budget::FINAL_READS_TIME;
+use super::budget::ShrinkTimes;
 use super::round::{Found, Purpose, RoundSetup};
 use super::stepper::ClusterStepper;
 use checker::Family;
@@ -9,7 +9,7 @@ use history::timeline::FINAL_READS_NOTE;
 use steps::{Recovery, Stepper};
 
 /// Continues the stepper's last round if it is a violation. Only the reads become part of the history.
-pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found) {
+pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found, times: ShrinkTimes) {
     let names_causes = stepper
         .plan
         .kind
@@ -25,7 +25,7 @@ pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found) {
     };
     let setup = RoundSetup {
         purpose: Purpose::Replay,
-        ..found.setup_until(stepper.now() + FINAL_READS_TIME)
+        ..found.setup_until(times.final_reads(stepper.now()))
     };
     let (servers, mut round) = stepper.play(setup.clone(), |it| recovery.find_servers(it));
     if let Ok(servers) = servers {

@@ -1,6 +1,6 @@
 //! Makes the steps of a finding repeatable: chooses the conditions of their replays, and measures how often these fail.
 
-use super::budget::{Budget, REPETITION_TIME};
+use super::budget::{Deadline, ShrinkTimes};
 use super::round::Found;
 use super::stepper::ClusterStepper;
 use steps::{Conditions, Reliability, Trace};
@@ -17,7 +17,7 @@ const COMPARISONS: usize = 3;
 ///
 /// One processor is preferred, because a runtime then has the same threads on every machine. The present time is preferred,
 /// because a later certificate is not valid at the recorded time.
-pub fn choose_conditions(stepper: &mut ClusterStepper<'_>, found: &Found) -> Found {
+pub fn choose_conditions(stepper: &mut ClusterStepper<'_>, found: &Found, deadline: Deadline) -> Found {
     let with = |(one_processor, wall_time_s)| {
         let mut variant = found.clone();
         variant.rules.conditions = Conditions {
@@ -28,7 +28,6 @@ pub fn choose_conditions(stepper: &mut ClusterStepper<'_>, found: &Found) -> Fou
         variant.round.0.conditions = variant.rules.conditions;
         variant
     };
-    let deadline = stepper.now() + REPETITION_TIME;
     for one_processor in [true, false] {
         let [present, recorded] = [None, Some(found.wall_time_s)].map(|time| with((one_processor, time)));
         let choice = choose_time(found.trace().lead_up(), |time| {
@@ -83,18 +82,18 @@ pub fn measure(
     stepper: &mut ClusterStepper<'_>,
     found: &Found,
     trace: &Trace,
-    budget: Budget,
+    times: ShrinkTimes,
 ) -> Option<Reliability> {
-    let (start, mut rate) = (stepper.now(), Reliability::default());
+    let ((enough, deadline), mut rate) = (times.measurement(stepper.now()), Reliability::default());
     while rate.replays
         < if rate.failed == rate.replays {
             REPLAYS_MIN
         } else {
             REPLAYS_MAX
         }
-        && (rate.replays < SLOW_REPLAYS_MIN || stepper.now() < start + budget.measurement())
+        && (rate.replays < SLOW_REPLAYS_MIN || stepper.now() < enough)
     {
-        let setup = found.setup_until(stepper.now() + REPETITION_TIME);
+        let setup = found.setup_until(deadline);
         let (again, round) = stepper.play(setup, |it| steps::repeat_quickly(trace, it));
         if round.interruption.is_some() {
             break;

@@ -1,7 +1,7 @@
 //! Plays a step file. The order of a program's threads can hide a bug that is still there, so the file passes only after as
 //! many executions as its recorded reliability needs.
 
-use super::budget::REPETITION_TIME;
+use super::budget::{Budget, REPETITION_TIME, SearchState};
 use super::doubts::{self, Origin, Settled, Suspicion};
 use super::interruption::Stepped;
 use super::round::{Found, Purpose, RoundSetup, Rules};
@@ -55,11 +55,13 @@ impl SteppedRounds<'_> {
             let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, script, concludes);
             let (mut execution, mut round) = stepper.play(setup.clone(), |stepper| play(stepper, 0));
             if round.doubt().is_some() {
+                let budget = Budget::new(self.stepping, &self.plan.config);
                 let suspicion = Suspicion {
                     round,
                     setup,
                     origin: Origin::FirstCluster,
                     start,
+                    end: stepper.now() + budget.last_confirmation(SearchState::default(), true),
                     is_decisive: true,
                 };
                 match doubts::settle(suspicion, stepper, Some(self.directory), play) {

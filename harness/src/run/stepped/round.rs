@@ -1,5 +1,6 @@
 //! What a stepper gets for a round, and what it returns. Both are plain data, because a worker may play the round.
 
+use super::budget::Deadline;
 use super::interruption::Interruption;
 use crate::recorder::Line;
 use serde::{Deserialize, Serialize};
@@ -14,8 +15,7 @@ pub struct RoundSetup {
     pub key: u64,
     /// The seed of the nodes' random bytes. It is small enough for any reader of JSON.
     pub seed: u64,
-    /// The time on the run's clock after which no step begins.
-    pub deadline: Option<Duration>,
+    pub deadline: Option<Deadline>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -77,6 +77,8 @@ pub struct Found {
     pub violation: Option<Violation>,
     /// The Unix time at which the round began.
     pub wall_time_s: u32,
+    /// The real time that the round took.
+    pub duration: Duration,
 }
 
 impl PlayedRound {
@@ -99,7 +101,7 @@ impl Found {
     }
 
     /// The setup of the variants of this round.
-    pub fn setup_until(&self, deadline: Duration) -> RoundSetup {
+    pub fn setup_until(&self, deadline: Deadline) -> RoundSetup {
         RoundSetup {
             purpose: Purpose::Shrink(self.violation.clone()),
             rules: Rules {

@@ -25,7 +25,7 @@ const FIRST_ROUNDS: u64 = 2;
 const UNCONFIRMED_MAX: usize = 3;
 
 /// Whether further rounds are pointless, although time is left.
-pub type IsDone<'a> = &'a dyn Fn(&Search, &SearchReport) -> bool;
+pub type IsDone<'a> = &'a dyn Fn(&Search, &SearchReport, SearchState) -> bool;
 
 /// A search, and what it has found.
 pub struct Hunt<'a, 'b> {
@@ -95,6 +95,11 @@ impl<'a, 'b> Hunt<'a, 'b> {
         self.findings.greatest()
     }
 
+    /// The time on the run's clock by which the work on the findings has to end.
+    pub fn end(&self) -> Duration {
+        self.start + self.budget.longest(self.state)
+    }
+
     /// Whether a round adds to the findings.
     fn is_new(&self, trace: &Trace) -> bool {
         trace.finding() > self.finding() || self.search.new_symptom(trace).is_some()
@@ -114,7 +119,10 @@ impl<'a, 'b> Hunt<'a, 'b> {
         let report = self.search.report();
         self.state.lacks_plans = report.few_plans().is_some() && !report.plans_not_played.is_empty();
         self.state.rebuilds = self.stepper.rebuilds;
-        let (elapsed, is_done) = (self.stepper.now() - self.start, is_done(&self.search, &report));
+        let (elapsed, is_done) = (
+            self.stepper.now() - self.start,
+            is_done(&self.search, &report, self.state),
+        );
         let is_late = if self.rounds == 0 || self.stepper.needs_second_round() {
             elapsed >= self.budget.last_step(self.state)
         } else {
@@ -145,7 +153,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             rules: self.setbacks.rules,
             key: self.stepper.stepping.key(self.rounds + 1),
             seed: random.next_u64() >> 16,
-            deadline: Some(self.start + self.budget.last_step(self.state)),
+            deadline: Some(self.budget.deadline(self.start, self.state)),
         }
     }
 
@@ -180,6 +188,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             setup,
             origin,
             start,
+            end: self.start + self.budget.last_confirmation(self.state, is_decisive),
             is_decisive,
         };
         let settled = self.is_new(found.trace()).then(|| {
@@ -222,7 +231,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
         }
     }
 
-    /// One cluster gets the time that it would have had without the workers.
+    /// One cluster gets back the time of the workers, as far as the budget allows.
     fn start_again_alone(&mut self, reason: &str) {
         self.state.refund = self.stepper.now() - self.start;
         self.workers.give_up(reason);

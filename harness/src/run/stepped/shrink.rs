@@ -2,14 +2,15 @@
 //! the history.
 
 use super::SteppedRounds;
-use super::budget::{Budget, REPETITION_TIME};
+use super::budget::{Budget, ShrinkTimes};
 use super::interruption::Interruption;
 use super::round::{Found, PlayedRound, RoundSetup};
 use super::stepper::ClusterStepper;
 use super::workers::{Job, Workers};
-use super::{repetition, stored};
+use super::{final_reads, repetition, stored};
 use checker::ShrinkBudget;
 use std::cell::RefCell;
+use std::time::Duration;
 use steps::{Clusters, Reliability, Search, Stopped, Trace, Trial, TrialResult};
 
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
@@ -22,22 +23,27 @@ const EXTRA_STEPS_MAX: usize = 2;
 const FALLBACK_DISTANCES: [usize; 3] = [2, 3, usize::MAX];
 
 impl SteppedRounds<'_> {
-    /// Returns the round that the report shows. A replay is shrunk only with `--shrink-budget`.
+    /// Returns the round that the report shows. A replay is shrunk only with `--shrink-budget`. `end` is on the run's clock.
     pub(super) fn explain(
         &self,
         stepper: &mut ClusterStepper<'_>,
         workers: &mut Workers,
         found: &Found,
         search: Option<&Search>,
+        end: Option<Duration>,
     ) -> Trace {
         let (config, trace) = (&self.plan.config, found.trace().clone());
         let messages = trace
             .messages
             .partition_point(|message| message.sent < trace.lead_up());
-        let budget = Budget::of_finding(self.stepping, config, messages);
-        let test_anomalies = |stepper: &mut ClusterStepper<'_>, found: &Found, trace, end| {
+        let times =
+            Budget::new(self.stepping, config).shrink_times(stepper.now(), end, messages, found.duration);
+        final_reads::perform(stepper, found, times);
+        let test_anomalies = |stepper: &mut ClusterStepper<'_>, found: &Found, trace| {
             stepper
-                .play(found.setup_until(end), |it| steps::test_anomalies(trace, it))
+                .play(found.setup_until(times.experiments(stepper.now())), |it| {
+                    steps::test_anomalies(trace, it)
+                })
                 .0
         };
         if matches!(config.shrink, ShrinkBudget::Nothing) {
@@ -45,24 +51,26 @@ impl SteppedRounds<'_> {
         } else if search.is_none() && config.shrink_time().is_none() {
             let is_quick = (1..=REPLAY_EXPERIMENTS_MAX).contains(&steps::anomalies(&trace).len());
             return if is_quick {
-                test_anomalies(stepper, found, trace, stepper.now() + budget.experiments())
+                test_anomalies(stepper, found, trace)
             } else {
                 trace
             };
         }
-        self.progress.phase("shrink", Some(budget.shrink));
+        self.progress.phase("shrink", Some(times.shrink));
+        self.progress
+            .longest(times.end.saturating_sub(stepper.now()), None);
         self.progress.shrunk(trace.lead_up(), trace.lead_up());
-        let found = &repetition::choose_conditions(stepper, found);
-        let mut results = self.shrink(stepper, workers, found, search, budget);
+        let found = &repetition::choose_conditions(stepper, found, times.conditions());
+        let mut results = self.shrink(stepper, workers, found, search, times);
         let mut shrunk = results.pop().expect("the first result is the round itself");
-        let mut reliability = repetition::measure(stepper, found, &shrunk, budget);
+        let mut reliability = repetition::measure(stepper, found, &shrunk, times);
         // A cut can have succeeded by luck.
         for distance in FALLBACK_DISTANCES {
             results.truncate(results.len().saturating_sub(distance).max(1));
             if !is_rare(reliability) {
                 break;
             } else if let Some(larger) = results.pop()
-                && let rate @ Some(_) = repetition::measure(stepper, found, &larger, budget)
+                && let rate @ Some(_) = repetition::measure(stepper, found, &larger, times)
                 && !is_rare(rate)
             {
                 (shrunk, reliability) = (larger, rate);
@@ -76,8 +84,9 @@ impl SteppedRounds<'_> {
                 reliability,
                 ..shrunk
             },
+            times,
         );
-        test_anomalies(stepper, found, trace, stepper.now() + budget.experiments())
+        test_anomalies(stepper, found, trace)
     }
 
     /// Returns the round of the finding, and each smaller round. The last is the result.
@@ -87,9 +96,9 @@ impl SteppedRounds<'_> {
         workers: &mut Workers,
         found: &Found,
         search: Option<&Search>,
-        budget: Budget,
+        times: ShrinkTimes,
     ) -> Vec<Trace> {
-        let (start, mut trace) = (stepper.now(), found.trace().clone());
+        let ([for_moves, for_steps], mut trace) = (times.removals(stepper.now()), found.trace().clone());
         let results = RefCell::new(vec![trace.clone()]);
         let report = |smaller: &Trace| {
             self.progress.shrunk(found.trace().lead_up(), smaller.lead_up());
@@ -100,23 +109,29 @@ impl SteppedRounds<'_> {
             let mut clusters = AllClusters {
                 stepper,
                 workers,
-                setup: found.setup_until(start + budget.simplification()),
+                setup: found.setup_until(for_moves),
             };
             if let Some(search) = search {
                 trace = search.simplify(trace, &mut clusters, report);
             }
-            clusters.setup = found.setup_until(start + budget.removal());
+            clusters.setup = found.setup_until(for_steps);
             report(&steps::shrink_and_report(&trace, &mut clusters, report));
         }
         results.into_inner()
     }
 
     /// Plays a shrunk round on the first cluster alone, so that the stored logs and files belong to the trace.
-    fn confirm_shrunk(&self, stepper: &mut ClusterStepper<'_>, found: &Found, mut shrunk: Trace) -> Trace {
+    fn confirm_shrunk(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        found: &Found,
+        mut shrunk: Trace,
+        times: ShrinkTimes,
+    ) -> Trace {
         if shrunk.steps == found.trace().steps {
             return shrunk;
         }
-        let setup = found.setup_until(stepper.now() + REPETITION_TIME);
+        let setup = found.setup_until(times.confirmation(stepper.now()));
         for _ in 0..REPETITIONS_MAX {
             if let (Some(again), PlayedRound { found: Some(_), .. }) =
                 stepper.play(setup.clone(), |it| steps::repeat(&shrunk, it))
@@ -135,7 +150,7 @@ impl SteppedRounds<'_> {
         if shrunk.progress_check.is_some() {
             Trace {
                 is_partly_shrunk: true,
-                replays_differed: true,
+                replays_differed: stepper.now() < times.end,
                 ..found.trace().clone()
             }
         } else {

@@ -6,7 +6,6 @@ mod overdue;
 mod record;
 mod start;
 
-use super::budget::{CHECK_OVERTIME, STALL_OVERTIME};
 use super::calls::Calls;
 use super::doubts;
 use super::nodes::Nodes;
@@ -108,14 +107,16 @@ impl<'a> ClusterStepper<'a> {
         } else {
             None
         };
-        self.nodes.start_deadline = start_deadline.map(|deadline| self.recorder().epoch() + deadline);
+        self.nodes.start_deadline = start_deadline.map(|deadline| self.recorder().epoch() + deadline.steps);
         self.setup = setup;
+        let start = Instant::now();
         let (result, lines) = self.recorder().hold_during(|| {
             let result = steps(self);
             self.round.found = (self.round.has_begun && self.trace.has_finding()).then(|| Found {
                 round: WholeTrace(self.trace.clone()),
                 rules: self.setup.rules,
                 wall_time_s: self.nodes.wall_time_s,
+                duration: start.elapsed(),
                 violation: self.oracle.violation.clone(),
             });
             self.end_round();
@@ -198,17 +199,12 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Stepped) -> Result<(), Stopped> {
-        let overtime = match &self.trace.progress_check {
-            Some(check) if check.confirms_from.is_some() => STALL_OVERTIME,
-            Some(_) => CHECK_OVERTIME,
-            None => Duration::ZERO,
-        };
-        if self.is_stopped()
-            || self
-                .setup
-                .deadline
-                .is_some_and(|deadline| self.now() > deadline + overtime)
-        {
+        let deadline = self.setup.deadline.map(|it| match &self.trace.progress_check {
+            Some(check) if check.confirms_from.is_some() => it.stall,
+            Some(_) => it.check,
+            None => it.steps,
+        });
+        if self.is_stopped() || deadline.is_some_and(|deadline| self.now() > deadline) {
             self.round.interruption.get_or_insert(Interruption::Stopped);
         } else if self.round.interruption.is_none() {
             self.round.interruption = work(self).err();

@@ -10,7 +10,6 @@ mod worker;
 
 pub use protocol::Job;
 
-use super::budget::WORKER_OVERTIME;
 use super::round::{PlayedRound, RoundSetup};
 use super::stepper::ClusterStepper;
 use crate::plan::Plan;
@@ -133,7 +132,9 @@ impl Workers {
     pub fn send(&mut self, worker: usize, first: &ClusterStepper<'_>, setup: RoundSetup, job: Job) {
         self.busy.insert(
             worker,
-            setup.deadline.unwrap_or_default().max(first.now()) + WORKER_OVERTIME,
+            setup
+                .deadline
+                .map_or(Duration::MAX, |it| it.of_reply(first.now())),
         );
         let order = Order {
             setup,

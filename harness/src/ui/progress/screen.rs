@@ -22,6 +22,8 @@ pub struct Snapshot {
     pub duration: Option<Duration>,
     /// The state of stepped rounds. Their nodes restart all the time, so the display omits nodes and faults.
     pub status: Option<String>,
+    /// How long the phase may take, if it can exceed its duration.
+    pub longest: Option<String>,
     /// In a series, the number of this run and the results so far.
     pub series: Option<String>,
     pub is_paused: bool,
@@ -54,7 +56,8 @@ pub fn live_lines(snapshot: &Snapshot, width: usize) -> Vec<String> {
     }
     lines.push(labelled(snapshot.phase, &phase_columns(snapshot, width), width));
     if let Some(status) = &snapshot.status {
-        lines.push(labelled("", std::slice::from_ref(status), width));
+        let columns = Vec::from_iter([status].into_iter().chain(&snapshot.longest).cloned());
+        lines.push(labelled("", &columns, width));
     } else if let Some(operations) = &snapshot.operations {
         lines.push(labelled("ops", &operation_columns(operations), width));
         lines.push(labelled("nodes", &node_columns(snapshot), width));
@@ -99,6 +102,9 @@ pub fn check_line(elapsed: Duration, check: &Progress) -> Option<String> {
 fn phase_columns(snapshot: &Snapshot, width: usize) -> Vec<String> {
     let elapsed = snapshot.elapsed;
     let time = match snapshot.duration {
+        Some(duration) if snapshot.longest.is_some() => {
+            format!("{} / {}", minutes(elapsed), minutes(duration))
+        }
         Some(duration) => format!("{} / {}", minutes(elapsed.min(duration)), minutes(duration)),
         None => minutes(elapsed),
     };
@@ -229,7 +235,7 @@ fn join_columns(columns: &[String], width: usize) -> String {
 }
 
 /// Formats minutes and seconds: `1:05`.
-fn minutes(time: Duration) -> String {
+pub fn minutes(time: Duration) -> String {
     format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
 }
 
@@ -398,5 +404,22 @@ mod tests {
         };
         assert!(plain_line(&one_node(NodeState::Starting)).ends_with("0/1 nodes up, no quorum"));
         assert!(plain_line(&one_node(NodeState::Up)).ends_with("1/1 nodes up"));
+    }
+
+    #[test]
+    fn a_search_in_overtime_shows_its_true_time_and_its_bound() {
+        let snapshot = Snapshot {
+            phase: "steps",
+            elapsed: Duration::from_secs(50),
+            duration: Some(Duration::from_secs(35)),
+            status: Some("round 120, no violation so far".to_owned()),
+            longest: Some("at most 0:45, with a finding 2:35".to_owned()),
+            ..Snapshot::default()
+        };
+        let lines = live_lines(&snapshot, 80);
+        assert!(
+            lines[0].ends_with("0:50 / 0:35") && lines[1].ends_with("with a finding 2:35"),
+            "{lines:?}"
+        );
     }
 }

@@ -38,6 +38,7 @@ impl View {
             elapsed: phase.started.elapsed(),
             duration: phase.duration,
             status: phase.status,
+            longest: phase.longest,
             series: self.series.clone(),
             is_paused: *self.paused.borrow(),
             check: (phase.name == "check").then(|| self.check.progress()),
