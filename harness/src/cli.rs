@@ -76,7 +76,7 @@ pub struct Cli {
 }
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 valid, 1 violation found, 2 unknown, 254 invalid arguments,
+Exit codes: 0 valid, 1 violation found, 2 stall, crash or unknown, 254 invalid arguments,
 255 error without a verdict, 130 and 143 stopped.
 
 Every flag can also be set in the environment (--time-limit: HARNESS_TIME_LIMIT) or in harness.toml
@@ -92,7 +92,7 @@ pub enum Command {
     Check(Box<CheckOptions>),
     /// Repeat a stored run and count how often its violation recurs
     Replay(ReplayOptions),
-    /// Reduce the faults and load of a failing run to a minimal case
+    /// Shorten the trace of a failing run, or reduce its faults and load
     Shrink(ShrinkRunOptions),
     /// Write the HTML report of a stored run or a history file
     Report(Box<ReportOptions>),

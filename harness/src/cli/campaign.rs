@@ -54,7 +54,7 @@ pub struct CampaignOptions {
     pub shard: Option<Shard>,
 
     /// Number of parallel runs; auto adds runs while CPU and memory are available
-    #[arg(long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Extent")]
+    #[arg(short, long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Extent")]
     pub jobs: Jobs,
 
     /// Continue a campaign: its directory, or latest. --time and --runs replace its limits

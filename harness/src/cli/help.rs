@@ -59,7 +59,10 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
         "steps",
         "Search orders of messages for violations, stalls and crashes",
     ),
-    ("schedule", "Take the faults from a file or scenario"),
+    (
+        "schedule",
+        "Replay a step file, regression suite, fault schedule or scenario",
+    ),
     ("fail_fast", "Stop at the first violation"),
     ("seed", "Seed of the operations and faults"),
     ("test_count", "Number of runs"),
@@ -179,7 +182,7 @@ mod tests {
         let command = Cli::command();
         for (name, common) in SHORT_HELPS {
             let short = help(&["harness", name, "-h"]);
-            assert!(short.lines().count() <= 44, "{short}");
+            assert!(short.lines().count() <= 45, "{short}");
             for (_, text) in common {
                 assert!(short.contains(text), "{text} is missing in\n{short}");
             }

@@ -157,7 +157,8 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", value_parser = parse_readers, conflicts_with = "maelstrom", help_heading = "Load")]
     pub readers: Option<Concurrency>,
 
-    /// Duration of the stepped rounds and the main phase together, without the start and the final reads: 60, 90s, 5m
+    /// Duration of the stepped rounds and the main phase together, without the start and the final reads: 60, 90s, 5m.
+    /// The last round may add 10 s, and findings 2 minutes; `harness docs steps` has the longest duration
     #[arg(long, value_name = "DUR", default_value = "60", value_parser = parse_duration, help_heading = "Load")]
     pub time_limit: Duration,
 
@@ -250,8 +251,8 @@ pub struct RunArgs {
     )]
     pub steps: crate::plan::config::StepsChoice,
 
-    /// Take the faults from the steps.json or schedule.json of a run, from each such file in a directory, or from a
-    /// built-in scenario (see `harness list scenarios`)
+    /// Replay a step file (steps.json), a fault schedule (schedule.json), a directory of such files as a regression
+    /// suite, or a built-in scenario (see `harness list scenarios`)
     #[arg(long, value_name = "PATH|SCENARIO", conflicts_with_all = ["nemesis", "nemesis_interval"], help_heading = "Faults")]
     pub schedule: Option<PathBuf>,
 

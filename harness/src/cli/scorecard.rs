@@ -73,7 +73,7 @@ pub struct ScorecardOptions {
     pub client_timeout: Option<Duration>,
 
     /// Number of parallel runs, or auto; they slow each other down
-    #[arg(long, value_name = "N", default_value = "1", value_parser = parse_jobs, help_heading = "Output")]
+    #[arg(short, long, value_name = "N", default_value = "1", value_parser = parse_jobs, help_heading = "Output")]
     pub jobs: Jobs,
 
     /// Directory of the stored runs; scorecards go to DIR/scorecards

@@ -19,7 +19,7 @@ pub struct ShrinkRunOptions {
     pub budget: Duration,
 
     /// Number of parallel runs; they slow each other down
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
+    #[arg(short, long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: u16,
 
     /// New directory for schedule.json and shrink.json [default: beside the run, with -shrunk]
@@ -40,8 +40,9 @@ pub struct ShrinkRunOptions {
 }
 
 const AFTER_HELP: &str = "\
-Repeats the run with fewer and shorter faults, fewer nodes and less load. Ctrl-C keeps the smallest
-case so far. A violation in a round becomes a stepped round, if the nodes can be stepped.
+A trace of a stepped round is replayed with fewer and fewer steps. Any other run is repeated with
+fewer and shorter faults, fewer nodes and less load. Ctrl-C keeps the smallest case so far. A
+violation in a timed round becomes a stepped round, if the nodes can be stepped.
 
 Exit codes: 0 the violation recurred and was reduced, 2 the violation did not recur, 254 invalid
 arguments or a run without a violation, 255 error, 130 and 143 stopped.";

@@ -37,7 +37,7 @@ pub struct TestOptions {
     pub yes: bool,
 
     /// Number of clusters that play stepped rounds at once; auto follows the processors and the memory
-    #[arg(long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Faults")]
+    #[arg(short, long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Faults")]
     pub jobs: Jobs,
 
     /// Number of runs, each with a new seed unless --seed is set. The series stops at the first violation or
@@ -141,7 +141,8 @@ Examples:
   harness test --nemesis partition          the built-in Paxos
   harness test --bug accept-below-promise   the same with a planted bug (see harness list bugs)
   harness test etcd                         an installed system (see harness list systems)
-  harness test ./mydb.toml                  your own system; harness init writes the file";
+  harness test ./mydb.toml                  your own system; harness init writes the file
+  harness test ./mydb.toml --schedule DIR   replay all step files in a directory";
 
 impl TestOptions {
     /// The options that a single run needs.

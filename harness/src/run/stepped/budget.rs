@@ -1,5 +1,5 @@
-//! All limits on the real time of stepped rounds. Pure arithmetic: a [`Budget`] counts from the start of the search, and a
-//! [`ShrinkTimes`] and a [`Deadline`] are on the run's clock.
+//! All limits on the real time of stepped rounds. Pure arithmetic: a [`Budget`] counts from the start of the search, while
+//! [`ShrinkTimes`] and [`Deadline`] are on the run's clock.
 //!
 //! No deadline is later than [`Budget::longest`]. The confirmation of a finding comes first, and shrinking gets the rest.
 
@@ -55,9 +55,13 @@ impl Deadline {
         Deadline::with_checks_until(time, time)
     }
 
-    /// For the repetitions of a finding whose round took `round`. Nothing goes on after `end`.
+    /// For the repetitions of a finding whose round took `round`. Only a progress check may use more than half of the
+    /// time until `end`, because other repetitions may follow.
     pub fn of_repetitions(now: Duration, round: Duration, end: Duration) -> Deadline {
-        Deadline::with_checks_until(now + REPETITION_TIME + 2 * round, end)
+        Deadline::with_checks_until(
+            now + (REPETITION_TIME + 2 * round).min(end.saturating_sub(now) / 2),
+            end,
+        )
     }
 
     fn with_checks_until(steps: Duration, end: Duration) -> Deadline {

@@ -169,7 +169,7 @@ fn a_replay_that_differs_only_once_still_finds_the_bug() {
     );
     let text = place.expect(
         1,
-        &format!("{test} --schedule {ROOT}/docs/examples/longest-log.json"),
+        &format!("{test} --schedule {ROOT}/harness/tests/program/stepped/replays/without-reliability.json"),
     );
     assert!(text.contains("step by step"), "{text}");
     assert!(

@@ -73,7 +73,7 @@ fn a_suite_has_a_line_for_each_file_and_no_file_passes_by_luck() {
     let place = Place::new();
     place.write("raft.py", &example("raft.py"));
     let test = format!("test {}", place.write("raft.toml", &example("raft.toml")));
-    let old = place.write("old.json", &example("longest-log.json"));
+    let old = place.write("old.json", include_str!("replays/without-reliability.json"));
     let text = place.expect_words(
         1,
         &format!("{test} --schedule {old} --shrink-budget 0.1s --jobs 1"),

@@ -172,3 +172,21 @@ fn the_advice_follows_the_recorded_cause_and_not_the_wording_of_an_error() {
     assert!(remedy("busy", Cause::TimedOut).contains("--client-timeout"));
     assert!(remedy("busy", Cause::NotSent).contains("a lower --rate"));
 }
+
+#[test]
+fn the_count_beside_an_error_has_only_that_error() {
+    let errors = [
+        "key 1 is too long",
+        "key 2 is too long",
+        "key 3 is too long",
+        "disk full",
+        "disk full",
+        "no",
+    ];
+    let calls = errors.map(|error| ("write", 1, error)).repeat(20);
+    let text = advice_with_cause(&calls, &[], &json!({}), Some(Cause::Reported));
+    assert!(
+        text.contains("60 of 121 operations had an error like this: key 1 is too long."),
+        "{text}"
+    );
+}

@@ -21,8 +21,9 @@ const MOVED: [(&str, usize); 10] = [
     ("-vv", 0),
 ];
 /// The options that a campaign replaces by its own seeds, repetition and reports.
-const OMITTED: [(&str, usize); 13] = [
+const OMITTED: [(&str, usize); 14] = [
     ("--jobs", 1),
+    ("-j", 1),
     ("--seed", 1),
     ("--test-count", 1),
     ("--confirm", 1),
@@ -61,7 +62,7 @@ pub fn of_run(run: &str) -> Result<String> {
             campaign.extend(words.by_ref().take(values));
         } else if let Some(values) = values_in(&OMITTED) {
             words.by_ref().take(values).for_each(drop);
-        } else {
+        } else if !word.starts_with("-j") {
             test.push(word);
             if word == "--" {
                 test.extend(words.by_ref());
