@@ -73,6 +73,8 @@ pub struct CurrentPhase {
     status: Option<String>,
     /// How long the phase may take, if it can exceed its duration.
     longest: Option<String>,
+    /// After this time, only a finding keeps the search going.
+    finding_after: Option<Duration>,
 }
 
 impl Progress {
@@ -99,6 +101,7 @@ impl Progress {
             duration: None,
             status: None,
             longest: None,
+            finding_after: None,
         };
         // Draws nothing until it has a line.
         let lines = MultiProgress::with_draw_target(ProgressDrawTarget::stderr_with_hz(10));
@@ -120,6 +123,7 @@ impl Progress {
             duration,
             status: None,
             longest: None,
+            finding_after: None,
         };
         if self.console.style == Style::Lines {
             match duration {
@@ -134,6 +138,7 @@ impl Progress {
         let rounded_up = |time: Duration| screen::minutes(time + Duration::from_millis(999));
         let mut text = format!("at most {}", rounded_up(usual));
         text.extend(with_finding.map(|time| format!(", with a finding {}", rounded_up(time))));
+        lock(&self.phase).finding_after = with_finding.and(Some(usual));
         let before = lock(&self.phase).longest.replace(text.clone());
         if self.console.style == Style::Lines && before.as_ref() != Some(&text) {
             eprintln!("  {text}");

@@ -86,10 +86,14 @@ fn victory(trace: &Trace, leader: usize, before: usize) -> Option<usize> {
     let request = |step: usize| sent_by(trace, leader, step).last().map(Content::of);
     let latest = (last + 1..=before).rev().find_map(request);
     // If a pre-vote is followed by a silent victory, the last broadcast is the request for votes.
-    if let (Some(own), Some(latest), Some(earlier)) =
-        (request(last), &latest, answered(trace, last).map(Content::of))
-        && earlier.has_words_common_to(&own, latest)
-        && !latest.has_words_common_to(&own, &earlier)
+    let calls = trace.calls.iter().map(|call| call.started);
+    let of_call = calls
+        .filter(|step| (last..=before).contains(step))
+        .find_map(request);
+    if let (Some(own), Some(of_call), Some(earlier)) =
+        (request(last), of_call, answered(trace, last).map(Content::of))
+        && earlier.has_words_common_to(&own, &of_call)
+        && !of_call.has_words_common_to(&own, &earlier)
     {
         return None;
     }

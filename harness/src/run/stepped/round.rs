@@ -63,6 +63,8 @@ pub struct PlayedRound {
     pub has_broken_connection: bool,
     /// Whether overdue timers have fired before an input.
     pub has_fired_timers_first: bool,
+    /// Whether the deadline has ended a progress check that was confirming a stall.
+    pub has_suspected_stall: bool,
     pub interruption: Option<Interruption>,
     pub found: Option<Found>,
     /// The round's part of the history, which is not in the file yet.

@@ -16,7 +16,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{Conditions, Finding, Fork, Script, Search, SearchReport, Stepper, Trace};
+use steps::{Conditions, Coverage, Finding, Fork, Script, Search, SearchReport, Stepper, Trace};
 
 /// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
@@ -239,6 +239,14 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {
         self.has_served |= round.has_served;
+        if round.has_suspected_stall && self.finding().is_none() {
+            let gap = Coverage::untested(
+                "a suspected stall",
+                "no time was left to confirm it",
+                "repeat the run with a higher --time-limit",
+            );
+            self.stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
+        }
         self.setbacks.after(round)?;
         if self.setbacks.rules.avoids_resets {
             self.search.avoid_broken_connections();

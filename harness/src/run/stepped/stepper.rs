@@ -199,12 +199,19 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Stepped) -> Result<(), Stopped> {
-        let deadline = self.setup.deadline.map(|it| match &self.trace.progress_check {
-            Some(check) if check.confirms_from.is_some() => it.stall,
-            Some(_) => it.check,
+        let is_confirming = self
+            .trace
+            .progress_check
+            .as_ref()
+            .map(|check| check.confirms_from.is_some());
+        let deadline = self.setup.deadline.map(|it| match is_confirming {
+            Some(true) => it.stall,
+            Some(false) => it.check,
             None => it.steps,
         });
-        if self.is_stopped() || deadline.is_some_and(|deadline| self.now() > deadline) {
+        let is_late = deadline.is_some_and(|deadline| self.now() > deadline);
+        if self.is_stopped() || is_late {
+            self.round.has_suspected_stall |= is_late && is_confirming == Some(true);
             self.round.interruption.get_or_insert(Interruption::Stopped);
         } else if self.round.interruption.is_none() {
             self.round.interruption = work(self).err();

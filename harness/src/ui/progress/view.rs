@@ -33,11 +33,16 @@ pub struct View {
 impl View {
     pub fn snapshot(&mut self) -> Snapshot {
         let phase = lock(&self.phase).clone();
+        let is_extended = phase
+            .finding_after
+            .is_some_and(|time| phase.started.elapsed() > time);
         let mut snapshot = Snapshot {
             phase: phase.name,
             elapsed: phase.started.elapsed(),
             duration: phase.duration,
-            status: phase.status,
+            status: is_extended
+                .then(|| "confirming a suspected finding".to_owned())
+                .or(phase.status),
             longest: phase.longest,
             series: self.series.clone(),
             is_paused: *self.paused.borrow(),

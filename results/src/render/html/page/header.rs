@@ -170,10 +170,12 @@ fn no_quorum(data: &Run<'_>) -> Tile {
     }
     let on_and_off_ns = data.coverage.quorum_on_and_off_ns();
     if on_and_off_ns > 0 {
-        note += &format!(
-            "; repeatedly lost and regained for {:.1} s",
-            seconds(on_and_off_ns)
-        );
+        note = if data.coverage.no_quorum.is_empty() {
+            "but ".to_owned()
+        } else {
+            note + "; "
+        };
+        note += &format!("repeatedly lost and regained for {:.1} s", seconds(on_and_off_ns));
     }
     Tile::new("No quorum for", format!("{duration_s:.1} s"), note)
 }

@@ -38,10 +38,13 @@ impl Scope {
         let timed = if results.is_only_stepped() || results.reason.detail.is_empty() {
             "None.".to_owned()
         } else {
+            let mut faults = results.reason.detail.join(" ");
+            if let Some(initial) = faults.get_mut(..1) {
+                initial.make_ascii_lowercase();
+            }
             format!(
-                "The nodes then ran in real time for {:.1} s. {}",
-                results.duration_s,
-                results.reason.detail.join(" ")
+                "The nodes then ran in real time for {:.1} s, {faults}",
+                results.duration_s
             )
         };
         let rows = [("Checked", checked), ("Search", stepped), ("Timed faults", timed)];

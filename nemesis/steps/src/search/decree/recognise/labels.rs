@@ -16,8 +16,18 @@ impl Recognition {
             traffic.observe(trace, step, false, &mut profile);
         }
         for (index, role) in traffic.roles.iter().enumerate() {
+            let cause = trace.delivered(trace.first_sent(index));
             let phase = match role {
                 _ if trace.messages[index].hex.is_none() => continue,
+                // A reaction to anything but a response may be a reply that only resembles a request.
+                Role::Request(_)
+                    if cause.is_some_and(|it| {
+                        !matches!(traffic.roles[it], Role::Response(_) | Role::Auxiliary(_))
+                    }) =>
+                {
+                    continue;
+                }
+                Role::Response(_) if cause.is_none_or(|it| !trace.phases.contains_key(&it)) => continue,
                 Role::Request(Broadcast { phase: PREPARE, .. }) => MessagePhase::Prepare,
                 Role::Response(Broadcast { phase: PREPARE, .. }) => MessagePhase::PrepareReply,
                 Role::Request(Broadcast { phase: ACCEPT, .. }) => MessagePhase::Accept,
