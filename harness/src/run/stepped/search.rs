@@ -44,6 +44,8 @@ pub struct Hunt<'a, 'b> {
     workers: &'b mut Workers,
     /// Gets the steps and the files of a finding.
     directory: Option<&'b RunDir>,
+    /// See [`PlayedRound::has_suspected_stall`].
+    has_suspected_stall: bool,
     setbacks: Setbacks,
     budget: Budget,
     state: SearchState,
@@ -80,6 +82,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             has_served: false,
             clusters: 1,
             unconfirmed: 0,
+            has_suspected_stall: false,
             setbacks: Setbacks::new(rules, true),
             state: SearchState::default(),
             start: stepper.now(),
@@ -112,6 +115,14 @@ impl<'a, 'b> Hunt<'a, 'b> {
             if !(may_share && self.play_in_parallel(is_done)) {
                 self.play_alone();
             }
+        }
+        if self.has_suspected_stall && self.finding().is_none() {
+            let gap = Coverage::untested(
+                "a suspected stall",
+                "no time was left to confirm it",
+                "repeat the run with a higher --time-limit",
+            );
+            self.stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
         }
     }
 
@@ -239,14 +250,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {
         self.has_served |= round.has_served;
-        if round.has_suspected_stall && self.finding().is_none() {
-            let gap = Coverage::untested(
-                "a suspected stall",
-                "no time was left to confirm it",
-                "repeat the run with a higher --time-limit",
-            );
-            self.stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
-        }
+        self.has_suspected_stall |= round.has_suspected_stall;
         self.setbacks.after(round)?;
         if self.setbacks.rules.avoids_resets {
             self.search.avoid_broken_connections();

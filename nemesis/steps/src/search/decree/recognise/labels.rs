@@ -34,7 +34,16 @@ impl Recognition {
                 Role::Response(Broadcast { phase: ACCEPT, .. }) => MessagePhase::AcceptReply,
                 _ => continue,
             };
-            trace.phases.insert(index, phase);
+            // A vote may also go to the learners.
+            let message = &trace.messages[index];
+            let first = trace.messages.partition_point(|it| it.sent < message.sent);
+            let siblings = (first..).zip(trace.sent_in(message.sent));
+            let copies = Vec::from_iter(
+                siblings
+                    .filter(|(_, it)| it.hex == message.hex)
+                    .map(|(copy, _)| (copy, phase)),
+            );
+            trace.phases.extend(copies);
         }
     }
 }
