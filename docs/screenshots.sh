@@ -32,7 +32,7 @@ pngquant --force --nofs --strip --output "$docs/report-steps.png" 128 "$docs/rep
 
 find_bug "$docs/examples/raft.toml" --schedule "$docs/examples/longest-log.json"
 hide '.bar, #steps ~ *, footer, .stepped-head p, .stepped .claim, .stepped details' > log.html
-screenshot log.html 1280,1105 report-log.png
+screenshot log.html 1280,1230 report-log.png
 pngquant --force --nofs --strip --output "$docs/report-log.png" 128 "$docs/report-log.png"
 
 find_bug --nemesis partition,kill --time-limit 15 --bug accept-below-promise

@@ -114,3 +114,20 @@ fn crashes_neither_interrupt_nor_repeat_an_error() {
     assert!(position("no licence") < position("n3 crashed"), "{summary}");
     assert!(!summary.contains("n1 crashed"), "{summary}");
 }
+
+#[test]
+fn the_share_without_a_quorum_counts_only_the_main_phase() {
+    let mut script = Script::new(&["kill"]);
+    script.phase(0, "run");
+    script.op(0, "propose", &json!(17), &json!(17), 10, 20);
+    let fault = json!({"kind": "kill", "nodes": ["n1", "n2", "n3"]});
+    for step in ["requested", "installed"] {
+        let value = json!({"id": 1, "step": step, "fault": fault, "felt": true});
+        script.line(
+            5_000,
+            json!({"process": "nemesis", "type": "info", "f": "kill", "value": value}),
+        );
+    }
+    let page = render(&script.phase(10_000, "heal").phase(30_000, "tear-down").history()).2;
+    assert!(page.contains("50 % of the main phase, and 20.0 s outside it"));
+}

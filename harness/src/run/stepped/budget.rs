@@ -192,7 +192,7 @@ impl Budget {
         if state.found_at.is_none() {
             overtime = overtime.max(self.plans_overtime(state));
         }
-        let end = self.search + state.refund.min(FINDING_TIME / 2) + overtime;
+        let end = self.search + state.refund.min(FINDING_TIME - LAST_ROUND_TIME) + overtime;
         state
             .found_at
             .zip(self.after_finding)

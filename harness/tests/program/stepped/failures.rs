@@ -24,8 +24,6 @@ fn a_node_that_cannot_restart_is_a_crash_in_a_test_and_in_a_campaign() {
         !report.contains("<p class=\"detail\">Kill n1") && !text.contains("its last lines"),
         "{text}"
     );
-    let (before, _) = report.split_once(" % of the main phase").unwrap();
-    assert!(before.rsplit(' ').next().unwrap().parse::<u32>().unwrap() <= 100);
     let (_, exit) = evidence::exit_records(&place.history()).next().unwrap();
     assert!(
         exit.during_start && exit.fatal_lines[0].starts_with("mkdir"),
