@@ -18,8 +18,8 @@ pub(crate) use definition::{Definition, Inference};
 
 use crate::proof::counterexample::{self, Context};
 use crate::{
-    AnyAnalysis, AnyModel, CheckError, Consistency, KeyCounts, MalformedResponse, Settings, Stats, Violation,
-    Watch,
+    AnyAnalysis, AnyModel, CheckError, Consistency, Diagnoses, KeyCounts, MalformedResponse, Settings, Stats,
+    Violation, Watch,
 };
 use history::{Event, History};
 use std::ops::Range;
@@ -61,8 +61,13 @@ pub(crate) type Orders = Vec<(u32, Vec<u32>)>;
 
 /// Checks the histories of a model.
 pub(crate) trait Checker: Sync {
-    /// Decides the verdict, and explains the violations.
-    fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError>;
+    /// Decides the verdict, and explains the violations. Adds the `diagnoses` that say more than their codes.
+    fn check(
+        &self,
+        task: Task<'_>,
+        watch: &Watch,
+        diagnoses: &mut Diagnoses,
+    ) -> Result<AnyAnalysis, CheckError>;
 
     /// The responses that no operation of the model can return.
     fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError>;

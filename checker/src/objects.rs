@@ -29,8 +29,8 @@ pub mod job;
 
 // The verdict on all keys, and the explanation of its violations.
 mod algorithms;
-mod cause;
-mod findings;
+pub mod cause;
+pub mod findings;
 mod initial;
 mod keys;
 mod violations;

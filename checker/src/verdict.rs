@@ -4,6 +4,7 @@
 
 pub mod analysis;
 pub mod consistency;
+pub mod diagnosis;
 pub mod elements;
 pub mod error;
 pub mod guarantees;

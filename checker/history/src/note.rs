@@ -208,6 +208,8 @@ pub struct NemesisAction {
     pub end_ns: u64,
     /// The [positions](crate::SourceLines::position) of both events, if they were recorded.
     pub positions: Option<[usize; 2]>,
-    /// Numbers of the faults that the action starts or ends. Empty if its meaning is unknown.
+    /// Numbers of the faults that the action starts or ends.
     pub faults: Vec<u32>,
+    /// If the meaning of the action is unknown: the time until which it is assumed to disturb the system.
+    pub unknown_until_ns: Option<u64>,
 }

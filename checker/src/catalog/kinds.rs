@@ -4,7 +4,7 @@
 //! that looks like a stale read, a value that reappears, diverged nodes, or a lost write. A run and its
 //! replay are therefore compared by probable bug rather than by exact kind.
 
-use crate::{AnyModel, Kind, Severity};
+use crate::{AnyModel, Diagnoses, Diagnosis, Family, Kind, Severity, Violation};
 
 impl Kind {
     /// The kind with a code, such as `register.lost-write`. `None` if no built-in model reports the code.
@@ -12,6 +12,32 @@ impl Kind {
         AnyModel::all()
             .flat_map(AnyModel::kinds)
             .find(|kind| kind.code == code)
+    }
+}
+
+impl Diagnoses {
+    /// The diagnosis of a violation of the same check.
+    pub fn of(&self, violation: &Violation) -> Diagnosis {
+        self.objects
+            .get(&violation.key)
+            .cloned()
+            .unwrap_or_else(|| Diagnosis {
+                family: Kind::of(violation.code).map_or(&Family::UNEXPLAINED, |kind| kind.family),
+                evidence: None,
+            })
+    }
+}
+
+impl Diagnosis {
+    /// The problem, for the title of a bug report about the violation. `None` if [`kind_name`](crate::kind_name) says
+    /// enough.
+    pub fn title(&self, violation: &Violation) -> Option<&'static str> {
+        match Kind::of(violation.code) {
+            Some(kind) if kind.family == self.family => kind.title,
+            _ if *self.family == Family::STALE_READ => Some("stale read"),
+            _ if *self.family == Family::LOST_UPDATE => Some("lost update"),
+            _ => self.family.title,
+        }
     }
 }
 

@@ -8,7 +8,8 @@ use crate::proof::{format, parts};
 use crate::verdict::elements::ElementSummary;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, CheckError, KeyCounts, Kind, MalformedResponse, Stream, Violation, Watch,
+    Analysis, AnyAnalysis, CheckError, Diagnoses, KeyCounts, Kind, MalformedResponse, Stream, Violation,
+    Watch,
 };
 use history::text::count;
 use history::{History, Operation, Value};
@@ -66,7 +67,7 @@ pub(crate) struct Anomalies {
 }
 
 impl Checker for Anomalies {
-    fn check(&self, task: Task<'_>, _: &Watch) -> Result<AnyAnalysis, CheckError> {
+    fn check(&self, task: Task<'_>, _: &Watch, _: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
         Ok(analysis(task, (self.find)(task)?))
     }
 

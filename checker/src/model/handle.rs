@@ -3,8 +3,8 @@
 use super::{Checker, Definition, Orders, Task, results};
 use crate::verdict::{kind, severity};
 use crate::{
-    Analysis, AnyCheckError, Capability, CheckError, Consistency, Family, Finding, Kind, Scope, Settings,
-    Violation, Watch,
+    Analysis, AnyCheckError, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Scope,
+    Settings, Violation, Watch,
 };
 use history::{Event, History};
 use std::sync::OnceLock;
@@ -108,10 +108,12 @@ impl AnyModel {
 
     /// The family of the violations that a finding of this model counts.
     pub fn family(self, finding: &Finding) -> Option<&'static Family> {
-        let mut families = self
-            .kinds()
-            .map(|kind| kind.family)
-            .chain([self.0.loss, &Family::DIVERGED]);
+        let mut families = self.kinds().map(|kind| kind.family).chain([
+            self.0.loss,
+            &Family::DIVERGED,
+            &Family::STALE_READ,
+            &Family::MISSED_UPDATE,
+        ]);
         families.find(|family| family.description == finding.description)
     }
 
@@ -139,13 +141,23 @@ impl AnyModel {
         settings: &Settings,
         watch: &Watch,
     ) -> Result<AnyAnalysis, AnyCheckError> {
-        let began = Instant::now();
+        Ok(self.diagnose(history, settings, watch)?.0)
+    }
+
+    /// Like [`AnyModel::check_watched`], and also returns the causes of the violations with their evidence.
+    pub fn diagnose(
+        self,
+        history: &History,
+        settings: &Settings,
+        watch: &Watch,
+    ) -> Result<(AnyAnalysis, Diagnoses), AnyCheckError> {
+        let (began, mut diagnoses) = (Instant::now(), Diagnoses::default());
         let mut analysis = self.run(history, settings, |checker, task| {
             results::validate(task)?;
-            checker.check(task, watch)
+            checker.check(task, watch, &mut diagnoses)
         })?;
         analysis.stats.took = began.elapsed();
-        Ok(analysis)
+        Ok((analysis, diagnoses))
     }
 
     /// Returns a legal order of one key's operations as operation numbers, omitting operations that had no

@@ -25,7 +25,7 @@ use crate::objects::visibility::{Effect, Visibility, guaranteed_sizes};
 use crate::proof::explain::Explanation;
 use crate::search::slots::{Line, Role};
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
+use crate::{Budget, CallOf, CheckError, Diagnoses, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
 use linearizable_core::call::by_completion;
 use lists::{EMPTY, Lists, UNSEEN};
@@ -257,7 +257,7 @@ impl<'h> Object<'h> for Append<'h> {
         })
     }
 
-    fn element_summary(&self) -> Option<ElementSummary> {
+    fn element_summary(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary> {
         let mut tally = Tally::new(self.history);
         for (operation, number) in self.history.operations.iter().zip(0u32..) {
             if operation.f == self.append {
@@ -267,7 +267,7 @@ impl<'h> Object<'h> for Append<'h> {
             }
         }
         let name = |element| self.elements.show(element);
-        Some(tally.finish(name, |list| self.lists.elements(list)))
+        Some(tally.finish(name, |list| self.lists.elements(list), diagnoses))
     }
 }
 

@@ -37,7 +37,7 @@ use crate::proof::explain::Explanation;
 use crate::proof::format;
 use crate::search::{self, SearchResult};
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CheckError, Kind, SequentialSpec, Settings};
+use crate::{Budget, CheckError, Diagnoses, Kind, SequentialSpec, Settings};
 use elements::Elements;
 use history::{History, Operation, Outcome, Redelivery, Value};
 use rustc_hash::FxHashSet;
@@ -279,7 +279,7 @@ impl<'h, D: Discipline> Object<'h> for Collection<'h, D> {
         }
     }
 
-    fn element_summary(&self) -> Option<ElementSummary> {
+    fn element_summary(&self, _: &mut Diagnoses) -> Option<ElementSummary> {
         let is_fifo = D::IS_LAST_FIRST == Some(false);
         Some(summarize(self.history, &self.adds, is_fifo, Redelivery::Never))
     }

@@ -9,22 +9,25 @@
 //! `inc` and `dec` return the new value or null. So does `add`, unless every `add` in the history returns
 //! null or its own argument: such responses are echoes and say nothing about the value.
 //!
-//! Read next: `evidence` for the calls that prove a value impossible, `explain` for the explanations,
-//! `summary` for the count of missing additions.
+//! Read next: `evidence` and `shortfall` for the calls that prove a value impossible, `explain` for the
+//! explanations, `summary` for the count of missing additions.
 
 pub(crate) mod definition;
 mod evidence;
 mod explain;
+mod shortfall;
 mod summary;
 
 use crate::objects::indices::scan_line;
 use crate::objects::object::{KeyHistory, Object, ParsedCall};
 use crate::objects::visibility::Visibility;
 use crate::proof::explain::Explanation;
-use crate::proof::shrink::{Core, distinct};
+use crate::proof::shrink::{Core, distinct, shrink_within};
 use crate::search::slots::{Line, Role};
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings, Violation, proof, search};
+use crate::{
+    Budget, CallOf, CheckError, Diagnoses, SearchResult, SequentialSpec, Settings, Violation, proof, search,
+};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
 use std::time::Instant;
@@ -32,6 +35,11 @@ use std::time::Instant;
 /// The largest core that is always minimised by search. A larger core that follows from sums alone is already
 /// minimal.
 const SHRINK_MAX: usize = 24;
+
+/// With more additions of different amounts than this, the choices among relaxed additions are too many to try.
+const CHOICES_MAX: usize = 12;
+/// The step limit for shrinking such a history, unless shrinking has a time limit.
+const SHRINK_STEPS: u64 = 3_000;
 
 const NO_AMOUNT: &str = "the argument of an addition must be an integer";
 const NO_VALUE: &str = "the response of a counter must be an integer, or null for 0; record a response without a value as `info`";
@@ -106,6 +114,11 @@ impl SequentialSpec for Counter<'_> {
         if adds().any(|amount| amount < 0) && adds().any(|amount| amount > 0) {
             return free;
         }
+        if has_many_choices(free.iter().filter_map(amount))
+            && let Some(merged) = shortfall::merge(core, &free)
+        {
+            return merged;
+        }
         // If all updates have the same sign, the core needs only enough of them to exceed its largest
         // absolute response.
         let mut times: FxHashMap<i128, u128> = FxHashMap::default();
@@ -142,7 +155,7 @@ impl SequentialSpec for Counter<'_> {
     }
 
     fn why(&self, core: &[&CallOf<Self>], first: usize, second: usize) -> Option<String> {
-        explain::explain_order(core, first, second)
+        explain::explain_shortfall(core, first).or_else(|| explain::explain_order(core, first, second))
     }
 }
 
@@ -170,6 +183,7 @@ impl<'h> Counter<'h> {
 
 impl<'h> Object<'h> for Counter<'h> {
     const ALGORITHM: &'static str = "counter, one scan";
+    const HAS_ANONYMOUS_UPDATES: bool = true;
 
     fn visibility(&self, calls: &[CallOf<Self>]) -> Option<Visibility<'_, Self>> {
         evidence::visibility(calls)
@@ -197,14 +211,24 @@ impl<'h> Object<'h> for Counter<'h> {
         if let Some(amount) = common_amount(calls) {
             return (Self::ALGORITHM, scan_same_amount(calls, amount));
         }
-        match evidence::bounds(calls) {
+        match evidence::bounds(calls).or_else(|| shortfall::find(calls, shortfall::sign(calls)?)) {
             Some(suspects) => ("counter, bounds", SearchResult::Illegal { suspects }),
             None => search::decide(self, calls, budget),
         }
     }
 
-    fn element_summary(&self) -> Option<ElementSummary> {
-        self.count()
+    fn has_hard_variants(&self, operations: &[u32]) -> bool {
+        let calls = operations
+            .iter()
+            .filter_map(|it| self.parse(&self.history.operations[*it as usize]).ok()?);
+        has_many_choices(calls.filter_map(|(input, _)| match input {
+            Op::Read => None,
+            Op::Add(amount) => Some(amount),
+        }))
+    }
+
+    fn element_summary(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary> {
+        self.count(diagnoses)
     }
 
     fn explain(
@@ -215,6 +239,15 @@ impl<'h> Object<'h> for Counter<'h> {
     ) -> Result<Violation, String> {
         let (subject, spec, calls) = (self.subject(part), part.erased.spec(), part.erased.calls());
         let began = Instant::now();
+        let is_hard = has_many_choices(part.calls.iter().filter_map(amount));
+        let shorter = suspects
+            .last()
+            .filter(|_| is_hard)
+            .and_then(|last| shortfall::shortest(&part.calls, *last));
+        let suspects = shorter
+            .as_deref()
+            .filter(|it| it.len() < suspects.len())
+            .unwrap_or(suspects);
         if suspects.len() > SHRINK_MAX && evidence::is_proof(&part.calls, suspects) {
             let core = Core {
                 members: suspects.to_vec(),
@@ -224,6 +257,10 @@ impl<'h> Object<'h> for Counter<'h> {
                 minimal: true,
                 ended_early: None,
             };
+            return proof::explain::explain_core(spec, &subject, calls, core, began, budget);
+        }
+        if is_hard && !budget.has_shrink_deadline() {
+            let core = shrink_within(spec, calls, suspects, budget, SHRINK_STEPS);
             return proof::explain::explain_core(spec, &subject, calls, core, began, budget);
         }
         proof::explain::explain(spec, &subject, calls, suspects, budget)
@@ -261,6 +298,11 @@ fn common_amount(calls: &[CounterCall]) -> Option<i128> {
     let mut amounts = calls.iter().filter_map(amount);
     let first = amounts.next().unwrap_or(1);
     (first != 0 && amounts.all(|other| other == first)).then_some(first)
+}
+
+fn has_many_choices(amounts: impl Iterator<Item = i128>) -> bool {
+    let amounts = Vec::from_iter(amounts);
+    amounts.len() > CHOICES_MAX && amounts.iter().any(|it| *it != amounts[0])
 }
 
 /// Decides calls that all add the same amount.

@@ -25,9 +25,9 @@ pub use latency::stable_latencies;
 use super::counter::{Counter, argument, definition::COUNTER, result};
 use super::set::{Set, definition::SET};
 use crate::model::{Checker, Orders, Task, core_events};
-use crate::objects::{analysis::analyse, check::boxed, job::Job};
+use crate::objects::{analysis::analyse, cause::Causes, check::boxed, job::Job};
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, CheckError, MalformedResponse, Scope, Violation, Watch};
+use crate::{AnyAnalysis, CheckError, Diagnoses, MalformedResponse, Scope, Violation, Watch};
 use history::timeline::phases;
 use history::{Event, History, Operation, Outcome, Phase, Value, functions};
 use rangemap::RangeInclusiveSet;
@@ -52,16 +52,19 @@ impl Eventual {
 }
 
 impl Checker for Eventual {
-    fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+    fn check(
+        &self,
+        task: Task<'_>,
+        watch: &Watch,
+        diagnoses: &mut Diagnoses,
+    ) -> Result<AnyAnalysis, CheckError> {
         let (history, settings) = (task.history, task.settings);
-        let mut analysis = match self {
-            Eventual::Set => check_set(task, watch)?,
-            Eventual::Counter => {
-                boxed(history, Counter::new(history, settings)?).validate()?;
-                counter::check(task)
-            }
-        };
-        divergence::add(self, history, &mut analysis);
+        if let Eventual::Set = self {
+            return check_set(task, watch, diagnoses);
+        }
+        boxed(history, Counter::new(history, settings)?).validate()?;
+        let mut analysis = counter::check(task, diagnoses);
+        divergence::add(self, history, &mut analysis, diagnoses);
         Ok(analysis)
     }
 
@@ -85,9 +88,9 @@ impl Checker for Eventual {
     }
 }
 
-fn check_set(task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+fn check_set(task: Task<'_>, watch: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
     let (history, settings) = (task.history, task.settings);
-    // The summary needs all reads, including those that the reduced history drops.
+    // The diagnosis and the summary need all reads, including those that the reduced history drops.
     let complete = with_set_functions(history);
     let whole = boxed(&complete, Set::new(&complete, settings)?);
     if !whole.accepts_all() {
@@ -99,11 +102,26 @@ fn check_set(task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
         history: &reduced,
         ..task
     };
-    let mut analysis = analyse(&Job::new(task, &*check, watch))?;
-    analysis.census = whole.element_summary();
+    let mut analysis = analyse(&Job::new(task, &*check, watch), &mut Diagnoses::default())?;
     for violation in &mut analysis.violations {
         explain::explain(history, violation);
     }
+    if !analysis.invalid_keys.is_empty() {
+        let job = Job::new(
+            Task {
+                history: &complete,
+                ..task
+            },
+            &*whole,
+            watch,
+        );
+        Causes::diagnose_final_reads(&job, final_reads(history), &mut analysis, diagnoses);
+    }
+    for violation in &mut analysis.violations {
+        explain::name_divergence(history, violation, diagnoses);
+    }
+    divergence::add(&Eventual::Set, history, &mut analysis, diagnoses);
+    analysis.census = whole.element_summary(diagnoses);
     Ok(analysis)
 }
 

@@ -23,7 +23,7 @@ use crate::objects::tally::{Observation, Tally};
 use crate::objects::visibility::Visibility;
 use crate::proof::explain::Explanation;
 use crate::verdict::elements::{ElementSummary, Latencies};
-use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings};
+use crate::{Budget, CallOf, CheckError, Diagnoses, SearchResult, SequentialSpec, Settings};
 use history::{History, Operation, Outcome, Value};
 use members::{Members, mix};
 use rustc_hash::FxHashMap;
@@ -205,6 +205,10 @@ impl<'h> Object<'h> for Set<'h> {
         Some(self.element_visibility(calls))
     }
 
+    fn hides(&self, failed: &Op, update: &CallOf<Self>, _: &CallOf<Self>) -> bool {
+        matches!((failed, &update.input), (Op::Add(a), Op::Remove(b)) | (Op::Remove(a), Op::Add(b)) if a == b)
+    }
+
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
         let element = || self.arguments[&operation.input];
@@ -238,9 +242,12 @@ impl<'h> Object<'h> for Set<'h> {
         responses::contradiction(history, operation).filter(|_| history.function_name(operation) == "add")
     }
 
-    fn element_summary(&self) -> Option<ElementSummary> {
+    fn element_summary(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary> {
         let name = |element| self.elements.show(element);
-        Some(self.tally().finish(name, |number| self.returned(number)))
+        Some(
+            self.tally()
+                .finish(name, |number| self.returned(number), diagnoses),
+        )
     }
 }
 

@@ -14,7 +14,7 @@ use crate::proof::format::{gap, list, plain, plain_beside};
 use crate::proof::parts;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, Budget, Capability, CheckError, IsolationLevels, KeyCounts, Label,
+    Analysis, AnyAnalysis, Budget, Capability, CheckError, Diagnoses, IsolationLevels, KeyCounts, Label,
     MalformedResponse, Reason, ReasonKind, Violation, Watch,
 };
 use definition::kinds;
@@ -46,7 +46,7 @@ impl Transactions {
 }
 
 impl Checker for Transactions {
-    fn check(&self, task: Task<'_>, _: &Watch) -> Result<AnyAnalysis, CheckError> {
+    fn check(&self, task: Task<'_>, _: &Watch, _: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
         let began = Instant::now();
         let mut analysis = check(self, task)?;
         if task.model.has(Capability::InitialValue) {

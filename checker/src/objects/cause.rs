@@ -7,78 +7,160 @@
 //! | lost update | The last reads miss the update, although the system had time to catch up. |
 //! | diverged nodes | The same, but only on some nodes. |
 //!
-//! Without such evidence, a violation keeps the family [`Family::MISSED_UPDATE`].
+//! Without such evidence, or if a failed update would explain the response, the family is [`Family::MISSED_UPDATE`].
 //!
-//! Read next: `stale` for stale reads, `settled` for the time to catch up.
+//! Read next: `loss` for losses and divergences, `stale` for stale reads, `settled` for the time to catch up.
 
+mod loss;
 mod settled;
 mod stale;
 
+use super::findings::findings;
 use super::job::Job;
-use super::recorded::operation;
-use super::visibility::{Effect, Observations};
+use super::visibility::Observations;
 use crate::verdict::sentence;
-use crate::{Family, Violation};
-use history::Operation;
-use rustc_hash::FxHashSet;
+use crate::{AnyAnalysis, Diagnoses, Diagnosis, Evidence, Family, Fate, Severity, Violation};
+use rustc_hash::FxHashMap;
 use settled::Settled;
-use stale::is_stale;
+use stale::{NEARBY_MAX, is_stale};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Maximum number of updates or reads that are tried as evidence. Each takes a pass over the calls of the object.
 const CANDIDATES_MAX: usize = 16;
 
-/// Evidence that an update is missing permanently. The numbers are indices of the object's calls.
-pub(super) struct Loss {
-    pub update: usize,
-    /// The last reads that miss the update, the latest first.
-    pub misses: Vec<usize>,
-    /// The last read of another node, which does not miss the update.
-    pub dissent: Option<usize>,
-}
-
-/// The view of an object that a call has: its node's if the history names the node, otherwise its client's.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum View {
-    Node(u16),
-    Client(u64),
-}
-
-pub(super) struct Causes<'j, 'a> {
+/// Collects the evidence about the invalid objects of a check.
+pub(crate) struct Causes<'j, 'a> {
     job: &'j Job<'a>,
     settled: Settled<'j, 'a>,
+    found: Mutex<Found>,
+}
+
+/// Evidence by key.
+#[derive(Default)]
+struct Found {
+    of_last_reads: FxHashMap<u32, Evidence>,
+    of_counterexample: FxHashMap<u32, Option<Evidence>>,
 }
 
 impl<'j, 'a> Causes<'j, 'a> {
     pub fn new(job: &'j Job<'a>, invalid_keys: Vec<u32>) -> Self {
-        let settled = Settled::new(job, invalid_keys);
-        Causes { job, settled }
+        Causes {
+            job,
+            settled: Settled::new(job, invalid_keys),
+            found: Mutex::default(),
+        }
     }
 
-    /// Looks for any update that an object has lost.
-    pub fn any_loss(&self, key: u32) -> Option<Loss> {
-        let object = self.job.check.observations(self.job.by_key.get(key))?;
-        let mut views = FxHashSet::default();
-        let last_reads = object
-            .reads_after(0)
-            .filter(|read| views.insert(self.view(&object, *read)));
-        let losses = last_reads
-            .take(CANDIDATES_MAX)
-            .filter_map(|read| self.loss(&object, (0..read).find(|update| object.misses(read, *update))?));
-        losses.min_by_key(|loss| loss.dissent.is_some())
+    /// Diagnoses the invalid objects of a model that checks only the reads with the ascending numbers `final_reads`.
+    pub fn diagnose_final_reads(
+        job: &'j Job<'a>,
+        final_reads: Vec<u32>,
+        analysis: &mut AnyAnalysis,
+        diagnoses: &mut Diagnoses,
+    ) {
+        let mut causes = Causes::new(job, analysis.invalid_keys.clone());
+        causes.settled.final_reads = Some(final_reads);
+        for key in &analysis.invalid_keys {
+            let violation = analysis.violations.iter().find(|it| it.key == *key);
+            let shown = violation
+                .and_then(|it| causes.evidence(it, false))
+                .filter(Evidence::is_permanent);
+            if let Some(evidence) = shown.or_else(|| Some(causes.any_loss(*key)?.evidence)) {
+                causes.confirm(*key, evidence);
+            }
+        }
+        causes.finish(analysis, diagnoses);
     }
 
-    /// Gives a violation that shows a missed update the kind of its cause, if the history has evidence for one.
+    /// Records evidence that holds whatever the counterexample of the object shows.
+    pub(super) fn confirm(&self, key: u32, evidence: Evidence) {
+        self.found().of_last_reads.insert(key, evidence);
+    }
+
+    /// Looks for the cause of a violation. If its code says that an update was missed, gives it the code of that cause.
     pub fn name(&self, violation: &mut Violation) {
         let Job { model, check, .. } = self.job;
         let symptom = *model.kind(violation).family;
         // The elements of a queue seem to overtake a lost element.
         let is_overtaken = symptom == Family::WRONG_ORDER && model.removal_nouns().is_some();
-        if symptom != Family::MISSED_UPDATE && !is_overtaken {
-            return;
+        let shows_miss = symptom == Family::MISSED_UPDATE || is_overtaken;
+        let may_miss = shows_miss || symptom == Family::UNEXPLAINED;
+        let evidence = may_miss.then(|| self.evidence(violation, !shows_miss)).flatten();
+        if let Some(evidence) = evidence
+            .as_ref()
+            .filter(|it| shows_miss && it.fate != Fate::Undecided)
+        {
+            let numbers = Vec::from_iter(
+                evidence
+                    .update
+                    .into_iter()
+                    .chain([evidence.read])
+                    .chain(evidence.witness),
+            );
+            if evidence.is_permanent()
+                && let Some(text) = check.describe_loss(violation.key, &numbers)
+            {
+                (violation.sentence, violation.spans) = sentence::split(&text);
+            }
+            if let Some(kind) = model
+                .kinds()
+                .find(|kind| kind.family == self.family(evidence.fate))
+            {
+                violation.code = kind.code;
+            }
         }
-        let Some(object) = check.observations(self.job.by_key.get(violation.key)) else {
-            return;
-        };
+        self.found().of_counterexample.insert(violation.key, evidence);
+    }
+
+    /// The severity of the diagnosis of a [named](Causes::name) violation.
+    pub fn severity(&self, violation: &Violation) -> Severity {
+        self.diagnosis(violation.key, Some(violation))
+            .map_or(Severity::Unclassified, |it| it.family.severity)
+    }
+
+    /// Stores the diagnoses of all invalid objects, and counts them in the findings.
+    pub fn finish(&self, analysis: &mut AnyAnalysis, diagnoses: &mut Diagnoses) {
+        let violations = FxHashMap::from_iter(analysis.violations.iter().map(|it| (it.key, it)));
+        let diagnose = |key: &u32| Some((*key, self.diagnosis(*key, violations.get(key).copied())?));
+        diagnoses.objects = analysis.invalid_keys.iter().filter_map(diagnose).collect();
+        analysis.findings = findings(&analysis.invalid_keys, diagnoses);
+    }
+
+    /// Permanent damage takes precedence over the counterexample, which may show only one of its symptoms. The exception
+    /// is a counterexample with surplus data, which no loss explains.
+    fn diagnosis(&self, key: u32, violation: Option<&Violation>) -> Option<Diagnosis> {
+        const SURPLUS: [Family; 3] = [Family::FAILED_UPDATE, Family::FROM_NOWHERE, Family::ELEMENT_TWICE];
+        let found = self.found();
+        let shown = violation.and_then(|_| found.of_counterexample.get(&key)?.as_ref());
+        let evidence = shown
+            .filter(|it| it.is_permanent())
+            .or(found.of_last_reads.get(&key))
+            .or(shown);
+        let symptom = violation.map(|it| self.job.model.kind(it).family);
+        let cause = evidence.filter(|it| match symptom {
+            Some(symptom) if it.is_permanent() => !SURPLUS.contains(symptom) && !symptom.is_final,
+            Some(symptom) => *symptom == Family::UNEXPLAINED,
+            None => true,
+        });
+        Some(Diagnosis {
+            family: cause.map(|it| self.family(it.fate)).or(symptom)?,
+            evidence: evidence.cloned(),
+        })
+    }
+
+    fn family(&self, fate: Fate) -> &'static Family {
+        match fate {
+            Fate::Lost => self.job.model.0.loss,
+            Fate::Diverged => &Family::DIVERGED,
+            Fate::Stale => &Family::STALE_READ,
+            Fate::Undecided => &Family::MISSED_UPDATE,
+        }
+    }
+
+    /// The fate of the update that the last read of a counterexample misses. If values repeat, the counterexample
+    /// `is_unclassified`, and may not contain that update.
+    fn evidence(&self, violation: &Violation, is_unclassified: bool) -> Option<Evidence> {
+        let object = self.job.check.observations(self.job.by_key.get(violation.key))?;
         let index = |number: u32| {
             object
                 .calls
@@ -87,82 +169,58 @@ impl<'j, 'a> Causes<'j, 'a> {
         };
         let core = Vec::from_iter(violation.core.iter().filter_map(|it| index(it.operation)));
         let read = core.iter().copied().rfind(|member| object.is_read(*member));
+        let last_missed =
+            |read: usize| (read.saturating_sub(NEARBY_MAX)..read).rfind(|it| object.misses(read, *it));
         let is_missed = |update: &usize| read.is_none_or(|read| object.misses(read, *update));
-        let missed = Vec::from_iter(core.into_iter().filter(is_missed).take(CANDIDATES_MAX));
-        let family = if let Some(loss) = missed.iter().find_map(|update| self.loss(&object, *update)) {
-            let calls = [loss.update, loss.misses[0]].into_iter().chain(loss.dissent);
-            let numbers = Vec::from_iter(calls.map(|index| object.calls[index].number));
-            if let Some(text) = check.describe_loss(violation.key, &numbers) {
-                (violation.sentence, violation.spans) = sentence::split(&text);
-            }
-            loss.dissent.map_or(model.0.loss, |_| &Family::DIVERGED)
-        } else if read.is_some_and(|read| is_stale(self.job.history, &object, read, &missed)) {
-            &Family::STALE_READ
+        let missed = if is_unclassified {
+            vec![last_missed(read?)?]
         } else {
-            return;
+            Vec::from_iter(core.into_iter().filter(is_missed).take(CANDIDATES_MAX))
         };
-        if let Some(kind) = model.kinds().find(|kind| kind.family == family) {
-            violation.code = kind.code;
-        }
-    }
-
-    fn loss(&self, object: &Observations<'_>, update: usize) -> Option<Loss> {
-        let operation = |index: usize| self.operation(object, index);
-        let final_ns = self.settled.final_reads_ns(operation(update).key);
-        let (mut views, mut misses, mut others) = (FxHashSet::default(), Vec::new(), Vec::new());
-        let is_final = |read: &usize| final_ns.is_none_or(|from_ns| operation(*read).start_ns >= from_ns);
-        for read in object.reads_after(update).take_while(is_final) {
-            if let Some(effect) = object.effect(update, read)
-                && views.insert(self.view(object, read))
-            {
-                if effect == Effect::Missing {
-                    &mut misses
-                } else {
-                    &mut others
-                }
-                .push(read);
+        if let Some(mut loss) = missed.iter().find_map(|update| self.loss(&object, *update)) {
+            // The reader already knows the read of the counterexample.
+            if let Some(read) = read.filter(|it| loss.misses.contains(it) && !object.has_anonymous_updates) {
+                loss.evidence.read = object.calls[read].number;
             }
+            return Some(loss.evidence);
         }
-        if final_ns.is_none() {
-            misses.retain(|read| {
-                let is_same_view = self.view(object, update) == self.view(object, *read);
-                self.settled
-                    .is_overdue(operation(update), operation(*read), is_same_view)
-            });
-        }
-        let first_miss = *misses.last()?;
-        if object.witnesses(update, first_miss).any(|it| !object.is_read(it)) {
-            return None;
-        }
-        let has_node = |read: &usize| matches!(self.view(object, *read), View::Node(_));
-        if !misses.iter().chain(&others).all(has_node) {
-            // A client may have ended before the loss. Clients that disagree at the end may share a node that has
-            // caught up between their reads.
-            let is_outdated = |read: &usize| {
-                self.settled
-                    .is_long_before(operation(*read), operation(first_miss))
-            };
-            if !others.iter().all(is_outdated) {
-                return None;
-            }
-            others.clear();
-        }
-        Some(Loss {
-            update,
-            misses,
-            dissent: others.first().copied(),
+        let read = read?;
+        let update = missed.last().copied().or_else(|| last_missed(read));
+        let number = |index: usize| object.calls[index].number;
+        let later = update
+            .and_then(|it| object.witnesses(it, read).next())
+            .map(number);
+        // A failed update that took effect would also have hidden the update from later responses.
+        let failure = update
+            .filter(|_| later.is_none())
+            .and_then(|it| self.hiding_failure(&object, it, read));
+        let (fate, witness) = if failure.is_none() && is_stale(self.job.history, &object, read, &missed) {
+            (Fate::Stale, later)
+        } else {
+            (Fate::Undecided, failure)
+        };
+        Some(Evidence {
+            fate,
+            update: update.map(number),
+            read: number(read),
+            witness,
+            last_reads: Vec::new(),
+            lag_ns: 0,
         })
+        .filter(|it| it.update.is_some() || fate == Fate::Stale)
     }
 
-    fn operation(&self, object: &Observations<'_>, index: usize) -> &'a Operation {
-        operation(self.job.history, &object.calls[index])
+    /// The number of a failed update that would explain why a read misses an update and all later ones.
+    fn hiding_failure(&self, object: &Observations<'_>, update: usize, read: usize) -> Option<u32> {
+        let update = (update..read).rfind(|it| object.misses(read, *it))?;
+        let [update, read] = [update, read].map(|index| object.calls[index].number);
+        let key = self.job.history.operations[read as usize].key;
+        self.job
+            .check
+            .hiding_failure(self.job.by_key.get(key), update, read)
     }
 
-    fn view(&self, object: &Observations<'_>, index: usize) -> View {
-        let (history, operation) = (self.job.history, self.operation(object, index));
-        match history.node_name(operation) {
-            Some(_) => View::Node(operation.node),
-            None => View::Client(history.client(operation)),
-        }
+    fn found(&self) -> MutexGuard<'_, Found> {
+        self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,13 +3,16 @@
 use super::damage::{Damage, is_read};
 use super::earliest;
 use super::object::{Access, KeyHistory, Object};
+use super::recorded::input_of;
 use super::visibility::Observations;
 use crate::proof::counterexample::{Context, events};
 use crate::proof::{shrink, verify};
 use crate::search::erased::{ErasedCalls, retyped};
 use crate::spec::is_pure;
 use crate::verdict::elements::ElementSummary;
-use crate::{Algorithm, Budget, Call, CallOf, CheckError, SearchResult, Undecided, Violation, search};
+use crate::{
+    Algorithm, Budget, Call, CallOf, CheckError, Diagnoses, SearchResult, Undecided, Violation, search,
+};
 use history::{Event, History, NEVER, Operation, Outcome, Value};
 use rustc_hash::FxHashSet;
 use std::time::Duration;
@@ -126,6 +129,9 @@ pub(crate) trait ObjectCheck: Sync {
     /// See [`Object::run_optional`].
     fn run_optional(&self, work: &mut dyn FnMut()) -> bool;
 
+    /// See [`Object::has_hard_variants`].
+    fn has_hard_variants(&self, operations: &[u32]) -> bool;
+
     /// See [`Object::skipped_steps`].
     fn skipped_steps(&self) -> usize;
 
@@ -141,6 +147,9 @@ pub(crate) trait ObjectCheck: Sync {
     /// See [`Object::visibility`].
     fn observations(&self, operations: &[u32]) -> Option<Observations<'_>>;
 
+    /// The last failed operation that [hides](Object::hides) an update from a read. All are operation numbers.
+    fn hiding_failure(&self, operations: &[u32], update: u32, read: u32) -> Option<u32>;
+
     /// See [`Object::describe_loss`]. `evidence` has the numbers of the operations.
     fn describe_loss(&self, key: u32, evidence: &[u32]) -> Option<String>;
 
@@ -148,7 +157,7 @@ pub(crate) trait ObjectCheck: Sync {
     fn access(&self, operation: &Operation) -> Access;
 
     /// See [`Object::element_summary`].
-    fn element_summary(&self) -> Option<ElementSummary>;
+    fn element_summary(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary>;
 
     /// See [`Object::with_found_initial`].
     fn with_found_initial(&self, violation: &Violation) -> Option<(BoxedCheck<'_>, String)>;
@@ -275,6 +284,10 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
         self.model.run_optional(work)
     }
 
+    fn has_hard_variants(&self, operations: &[u32]) -> bool {
+        self.model.has_hard_variants(operations)
+    }
+
     fn skipped_steps(&self) -> usize {
         self.model.skipped_steps()
     }
@@ -297,8 +310,22 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
         let erased =
             |call: &CallOf<M>| retyped(call, is_read(&self.model, call), call.output.as_ref().map(|_| ()));
         Some(Observations {
+            has_anonymous_updates: M::HAS_ANONYMOUS_UPDATES,
             calls: calls.iter().map(erased).collect(),
             visibility: Box::new(move |update, observer| visibility(&calls[update], &calls[observer])),
+        })
+    }
+
+    fn hiding_failure(&self, operations: &[u32], update: u32, read: u32) -> Option<u32> {
+        let calls = self.parse_calls(&[update, read]).ok()?;
+        let (update, read) = (calls.first()?, calls.get(1)?);
+        let before =
+            operations.partition_point(|it| self.history.operations[*it as usize].invoke < read.complete);
+        operations[..before].iter().copied().rfind(|number| {
+            let failed = &self.history.operations[*number as usize];
+            failed.outcome == Outcome::Fail
+                && failed.complete > update.invoke
+                && input_of(&self.model, failed).is_some_and(|input| self.model.hides(&input, update, read))
         })
     }
 
@@ -311,8 +338,8 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
         self.model.access(operation)
     }
 
-    fn element_summary(&self) -> Option<ElementSummary> {
-        self.model.element_summary()
+    fn element_summary(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary> {
+        self.model.element_summary(diagnoses)
     }
 
     fn with_found_initial(&self, violation: &Violation) -> Option<(BoxedCheck<'_>, String)> {

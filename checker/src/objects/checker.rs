@@ -6,7 +6,9 @@ use super::job::Job;
 use super::weaker;
 use crate::model::{Checker, Orders, Task, responses};
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, Budget, CheckError, Limits, MalformedResponse, Scope, Settings, Violation, Watch};
+use crate::{
+    AnyAnalysis, Budget, CheckError, Diagnoses, Limits, MalformedResponse, Scope, Settings, Violation, Watch,
+};
 use history::{Event, History};
 use std::ops::Range;
 
@@ -46,10 +48,15 @@ macro_rules! object {
 pub(crate) use object;
 
 impl<T: ObjectType> Checker for T {
-    fn check(&self, task: Task<'_>, watch: &Watch) -> Result<AnyAnalysis, CheckError> {
+    fn check(
+        &self,
+        task: Task<'_>,
+        watch: &Watch,
+        diagnoses: &mut Diagnoses,
+    ) -> Result<AnyAnalysis, CheckError> {
         let check = self.new_check(task.history, task.settings)?;
         let job = Job::new(task, &*check, watch);
-        let mut analysis = analyse(&job)?;
+        let mut analysis = analyse(&job, diagnoses)?;
         weaker::equal_times::revise(&job, &mut analysis)?;
         Ok(analysis)
     }

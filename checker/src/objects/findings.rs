@@ -1,31 +1,13 @@
-//! Counts the invalid objects of a history by the family of their violation.
+//! Counts the invalid objects of a history by the family of their diagnosis.
 
-use super::damage::Damage;
 use crate::verdict::severity;
-use crate::{AnyAnalysis, Family, Finding, Severity};
-use rustc_hash::FxHashMap;
+use crate::{Diagnoses, Finding};
 
-/// Counts the invalid objects of a model by kind: the worst kind first, then the most frequent.
-///
-/// Permanent damage takes precedence over the counterexample, which may show only one of its symptoms. The exception is
-/// a counterexample with surplus data, which no loss explains. Objects with neither a counterexample nor permanent
-/// damage are omitted. `damages` holds the damage of each invalid key.
-pub(super) fn findings(analysis: &AnyAnalysis, damages: &FxHashMap<u32, Damage>) -> Vec<Finding> {
-    let (model, violations) = (analysis.model, analysis.violations.iter());
-    let families: FxHashMap<u32, &Family> = violations.map(|it| (it.key, model.kind(it).family)).collect();
+/// The worst family comes first, then the most frequent. Objects without a diagnosis are omitted.
+pub(crate) fn findings(invalid_keys: &[u32], diagnoses: &Diagnoses) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
-    for key in &analysis.invalid_keys {
-        let lasting = match damages[key] {
-            Damage::Lost => Some(model.0.loss),
-            Damage::Diverged => Some(&Family::DIVERGED),
-            Damage::Updates | Damage::Reads => None,
-        };
-        let family = families.get(key).copied();
-        let surplus = [Family::FAILED_UPDATE, Family::FROM_NOWHERE, Family::ELEMENT_TWICE];
-        let outranks = |it: &&Family| it.severity == Severity::DataLost || surplus.contains(it);
-        if let Some(family) = family.filter(outranks).or(lasting).or(family) {
-            severity::add(&mut findings, *family);
-        }
+    for diagnosis in invalid_keys.iter().filter_map(|key| diagnoses.objects.get(key)) {
+        severity::add(&mut findings, *diagnosis.family);
     }
     severity::sort(&mut findings);
     findings
@@ -34,7 +16,7 @@ pub(super) fn findings(analysis: &AnyAnalysis, damages: &FxHashMap<u32, Damage>)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Analysis, Model};
+    use crate::{Analysis, Model, Severity};
 
     #[test]
     fn a_visible_failed_write_is_not_reported_as_a_lost_write() {

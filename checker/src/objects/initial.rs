@@ -5,7 +5,7 @@ use super::job::Job;
 use super::weaker;
 use crate::model::Task;
 use crate::model::initial::{add_hint, as_argument, valid_hint};
-use crate::{Algorithm, Consistency, ShrinkBudget, Verdict, Violation};
+use crate::{Algorithm, Consistency, Diagnoses, ShrinkBudget, Verdict, Violation};
 
 /// Step limit for the second check, which is the step count of a typical check.
 const STEPS: u64 = 10_000_000;
@@ -44,5 +44,5 @@ fn is_valid(job: &Job<'_>, changed: &dyn ObjectCheck, violations: &[Violation]) 
     };
     let mut job = Job::new(task, changed, job.watch);
     job.budget = budget;
-    weaker::decide(&job).is_ok_and(|analysis| analysis.verdict == Verdict::Valid)
+    weaker::decide(&job, &mut Diagnoses::default()).is_ok_and(|analysis| analysis.verdict == Verdict::Valid)
 }

@@ -8,7 +8,7 @@ use crate::proof::explain;
 use crate::proof::format::{Subject, plain};
 use crate::search::erased::ErasedCalls;
 use crate::verdict::elements::ElementSummary;
-use crate::{Budget, CallOf, Inconclusive, Limit, SearchResult, SequentialSpec, Violation};
+use crate::{Budget, CallOf, Diagnoses, Inconclusive, Limit, SearchResult, SequentialSpec, Violation};
 use history::{History, Operation, Outcome};
 use std::hash::Hash;
 use std::time::Duration;
@@ -22,6 +22,8 @@ pub(crate) type ParsedCall<S> = Option<(
 /// A specification that histories from files can be checked against.
 pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> + Sized {
     const ALGORITHM: &'static str = "search";
+    /// Whether a response shows only how much the updates have changed, and not which updates those were.
+    const HAS_ANONYMOUS_UPDATES: bool = false;
 
     /// Parses an operation; `None` if it failed and had no effect.
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str>;
@@ -35,6 +37,12 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
     /// Searches the calls of one key with the best algorithm for them, and names that algorithm.
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
         (Self::ALGORITHM, self.search(calls, budget))
+    }
+
+    /// Whether prefixes and relaxations of a key's history are much harder to decide than the history itself. The
+    /// explanation then keeps the contradiction of [`Object::decide`].
+    fn has_hard_variants(&self, _operations: &[u32]) -> bool {
+        false
     }
 
     /// The number of steps so far that counted as illegal because the object could not compute them within its limits.
@@ -94,14 +102,20 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
         None
     }
 
+    /// Whether an update that was reported as failed would hide `update` from `read`, if it took effect between them.
+    fn hides(&self, _failed: &Self::Input, _update: &CallOf<Self>, _read: &CallOf<Self>) -> bool {
+        false
+    }
+
     /// The marked sentence for an update that is missing permanently. `evidence` has the update, a last read that
     /// misses it, and the last read of another node if that read does not. `None` keeps the sentence of the core.
     fn describe_loss(&self, _name: &str, _evidence: &[CallOf<Self>]) -> Option<String> {
         None
     }
 
-    /// Summary of the elements in the history; `None` for objects that hold no elements.
-    fn element_summary(&self) -> Option<ElementSummary> {
+    /// Summary of the elements in the history; `None` for objects that hold no elements. Follows the diagnoses of the
+    /// objects, and adds [`Diagnoses::missing`].
+    fn element_summary(&self, _: &mut Diagnoses) -> Option<ElementSummary> {
         None
     }
 

@@ -3,7 +3,7 @@
 use super::object::Object;
 use crate::proof::format::gap;
 use crate::{Call, CallOf};
-use history::{History, Operation};
+use history::{History, Operation, Outcome};
 
 pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
     &history.operations[call.number as usize]
@@ -49,4 +49,13 @@ pub(crate) fn calls<'h, M: Object<'h>>(model: &M, history: &History, call: &Call
 pub(crate) fn wait<I, O>(history: &History, first: &Call<I, O>, second: &Call<I, O>) -> String {
     let [first, second] = [first, second].map(|call| operation(history, call));
     gap(first, second)
+}
+
+/// The input of an operation, even if the operation failed.
+pub(crate) fn input_of<'h, M: Object<'h>>(model: &M, operation: &Operation) -> Option<M::Input> {
+    let unknown = Operation {
+        outcome: Outcome::Info,
+        ..*operation
+    };
+    Some(model.parse(&unknown).ok()??.0)
 }

@@ -1,6 +1,7 @@
 //! Computes the summary in one pass over the operations and one backwards pass over the reads.
 
 use crate::verdict::elements::{Element, ElementSummary, Latencies};
+use crate::{Diagnoses, Fate, MissingElements};
 use history::{History, Outcome};
 use rustc_hash::FxHashMap;
 
@@ -29,6 +30,7 @@ struct ElementState {
     additions: u32,
     acknowledged: u32,
     unknown: u32,
+    failed: u32,
     first: Option<u32>,
     removed: bool,
     /// Whether a removal is known to have taken effect.
@@ -51,7 +53,18 @@ pub(crate) struct Tally<'h> {
     /// By key and response: the first completion and the last invocation of a read that returned
     /// it.
     reads: FxHashMap<(u32, u32), [EventTime; 2]>,
+    /// The number and the response of each read, in ascending order.
+    responses: Vec<(u32, u32)>,
     summary: ElementSummary,
+}
+
+/// One of the [`Evidence::last_reads`](crate::Evidence::last_reads).
+struct LastRead {
+    number: u32,
+    /// The read has to return the elements that were known by this event and by this time.
+    due: EventTime,
+    /// Sorted.
+    elements: Vec<u32>,
 }
 
 fn state_of(states: &mut FxHashMap<(u32, u32), ElementState>, key: u32, element: u32) -> &mut ElementState {
@@ -72,6 +85,7 @@ impl<'h> Tally<'h> {
             history,
             states: FxHashMap::default(),
             reads: FxHashMap::default(),
+            responses: Vec::new(),
             summary: ElementSummary::default(),
         }
     }
@@ -98,7 +112,10 @@ impl<'h> Tally<'h> {
                         self.summary.unknown += 1;
                         state.unknown += 1;
                     }
-                    Outcome::Fail => self.summary.failed += 1,
+                    Outcome::Fail => {
+                        self.summary.failed += 1;
+                        state.failed += 1;
+                    }
                 }
             }
             Observation::Remove(element) if operation.outcome != Outcome::Fail => {
@@ -126,6 +143,7 @@ impl<'h> Tally<'h> {
                 later(&mut state.present, start);
             }
             Observation::Read(response) if is_ok => {
+                self.responses.push((number, response));
                 let times = self
                     .reads
                     .entry((operation.key, response))
@@ -159,8 +177,13 @@ impl<'h> Tally<'h> {
         mut self,
         name: impl Fn(u32) -> String,
         elements: impl Fn(u32) -> Vec<u32>,
+        diagnoses: &mut Diagnoses,
     ) -> ElementSummary {
-        self.apply_reads(elements);
+        self.apply_reads(&elements);
+        let (last_reads, mut missing) = (self.last_reads(diagnoses, elements), MissingElements::default());
+        missing
+            .by_read
+            .extend(last_reads.values().flatten().map(|read| (read.number, 0)));
         let mut states: Vec<((u32, u32), ElementState)> = self.states.into_iter().collect();
         states.sort_unstable_by_key(|((key, element), _)| (*key, *element));
         let mut summary = self.summary;
@@ -181,8 +204,10 @@ impl<'h> Tally<'h> {
             if is_returned && state.acknowledged == 0 && state.unknown > 0 {
                 summary.recovered.add(named);
             }
-            if state.taken.max(state.copies) > state.additions {
+            if state.taken.max(state.copies) > state.additions + state.failed {
                 summary.duplicated.add(named);
+            } else if state.taken.max(state.copies) > state.additions {
+                summary.unexpected.add(named);
             }
             // When the element became known, and the invocation of the last later read that missed it.
             let missed = state
@@ -191,12 +216,29 @@ impl<'h> Tally<'h> {
                 .filter(|(known, absent)| absent.0 > known.0);
             // The latest reads miss the element, although it was known before.
             let was_missed = missed.is_some() && state.absent > state.present;
+            let reads = last_reads.get(&key).map_or(&[][..], Vec::as_slice);
+            let returns = |read: &LastRead| read.elements.binary_search(&element).is_ok();
+            let is_due = |read: &LastRead| {
+                state
+                    .known
+                    .is_some_and(|it| it.0 < read.due.0 && it.1 <= read.due.1)
+            };
+            let mut is_overdue = false;
+            for read in reads
+                .iter()
+                .filter(|read| !state.removed && is_due(read) && !returns(read))
+            {
+                *missing.by_read.entry(read.number).or_default() += 1;
+                is_overdue = true;
+            }
             if state.removed || state.perhaps_taken && (state.gone || was_missed) {
                 summary.removed += 1;
                 if state.acknowledged > 0 && !state.certainly_removed && (state.gone || was_missed) {
                     summary.unaccounted.add(named);
                 }
-            } else if state.present > state.absent || state.taken > 0 {
+            } else if is_overdue && reads.iter().any(returns) {
+                missing.diverged.add(named);
+            } else if !is_overdue && state.present > state.absent || state.taken > 0 {
                 summary.stable += 1;
                 if let Some(((_, known), (_, at))) = missed
                     // A dequeued element is expected to be missing.
@@ -207,6 +249,14 @@ impl<'h> Tally<'h> {
                 }
             } else if let Some(((_, known), _)) = missed {
                 summary.lost.add(named);
+                // The last reads of a set may ask for single elements.
+                let is_lost = is_overdue
+                    || reads.is_empty() && diagnoses.evidence(key).is_some_and(|it| it.fate == Fate::Lost);
+                if is_lost {
+                    missing.lost.add(named);
+                } else {
+                    missing.undecided.add(named);
+                }
                 lost_after.push(state.present.map_or(0, |(_, at)| at.saturating_sub(known)));
             } else if state.acknowledged > 0 {
                 summary.never_read.add(named);
@@ -214,7 +264,35 @@ impl<'h> Tally<'h> {
         }
         summary.stale_for = Latencies::new(stale_for);
         summary.lost_after = Latencies::new(lost_after);
+        diagnoses.missing = Some(missing);
         summary
+    }
+
+    /// The last reads of the objects with a loss or a divergence, by key.
+    fn last_reads(
+        &self,
+        diagnoses: &Diagnoses,
+        elements: impl Fn(u32) -> Vec<u32>,
+    ) -> FxHashMap<u32, Vec<LastRead>> {
+        let of_key = |key: &u32| {
+            let evidence = diagnoses.permanent(*key)?;
+            let reads = evidence.last_reads.iter().filter_map(|&number| {
+                let index = self.responses.binary_search_by_key(&number, |it| it.0).ok()?;
+                let (read, mut elements) = (
+                    &self.history.operations[number as usize],
+                    elements(self.responses[index].1),
+                );
+                elements.sort_unstable();
+                let due = (read.invoke, read.start_ns.saturating_sub(evidence.lag_ns));
+                Some(LastRead {
+                    number,
+                    due,
+                    elements,
+                })
+            });
+            Some((*key, reads.collect()))
+        };
+        diagnoses.objects.keys().filter_map(of_key).collect()
     }
 
     /// Finds the last read that returned each element, and the last read that did not.

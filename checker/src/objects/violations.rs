@@ -13,14 +13,14 @@ use super::cause::Causes;
 use super::check::Contradiction;
 use super::damage::{self, Damage};
 use super::earliest;
-use super::findings::findings;
 use super::job::Job;
 use crate::consistency::{WHOLE_MAX, remaining_guarantees};
 use crate::search::calls::{metered_search, select};
 use crate::search::erased::{ErasedCall, ErasedCalls};
 use crate::search::parallel;
 use crate::{
-    Analysis, AnyAnalysis, Budget, CheckError, Limits, ReasonKind, Severity, ShrinkBudget, Violation,
+    Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, Limits, ReasonKind, Severity, ShrinkBudget,
+    Violation,
 };
 use history::{History, NEVER};
 use std::cell::OnceCell;
@@ -38,6 +38,7 @@ pub(super) fn explain(
     job: &Job<'_>,
     contradictions: &[Contradiction],
     analysis: &mut AnyAnalysis,
+    diagnoses: &mut Diagnoses,
 ) -> Result<(), CheckError> {
     if let ShrinkBudget::Time(time) = job.settings.shrink
         && !contradictions.is_empty()
@@ -46,7 +47,6 @@ pub(super) fn explain(
     }
     let causes = Causes::new(job, contradictions.iter().map(|it| it.key).collect());
     let mut cases = assess(job, &causes, contradictions);
-    let damages = cases.iter().map(|(it, _)| (it.key, it.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
     cases.sort_by_key(|(it, _)| (it.damage, it.suspects.len(), it.last_invoke));
     let grace_period = job
@@ -72,7 +72,7 @@ pub(super) fn explain(
         .map(|(it, _)| it.key)
         .filter(|key| !explained.contains(key));
     analysis.invalid_keys = explained.iter().copied().chain(others).collect();
-    analysis.findings = findings(analysis, &damages);
+    explainer.causes.finish(analysis, diagnoses);
     Ok(())
 }
 
@@ -118,12 +118,16 @@ impl<'a> Explainer<'_, 'a> {
 
     /// The contradiction of a case, or an earlier one.
     fn earliest(&self, case: &Case<'a>, budget: &Budget) -> Contradiction {
-        let found = case.0.clone();
+        let (found, operations) = (case.0.clone(), self.job.by_key.get(case.0.key));
         // Only the last reads show permanent damage, so an earlier contradiction would hide it.
-        if found.suspects.is_empty() || found.damage.is_permanent() || self.is_late() {
+        if found.suspects.is_empty()
+            || found.damage.is_permanent()
+            || self.is_late()
+            || self.job.check.has_hard_variants(operations)
+        {
             return found;
         }
-        let steps = refinement_steps(self.job.by_key.get(found.key).len(), self.objects);
+        let steps = refinement_steps(operations.len(), self.objects);
         earliest(self.erased(case), found, &budget.at_most_steps(steps))
     }
 
@@ -162,8 +166,9 @@ impl<'a> Explainer<'_, 'a> {
     }
 
     /// The sort key of [`Analysis::violations`].
-    fn rank(&self, violation: &Violation) -> (Severity, usize, bool, u32) {
+    fn rank(&self, violation: &Violation) -> (Severity, Severity, usize, bool, u32) {
         (
+            self.causes.severity(violation),
             self.job.model.kind(violation).family.severity,
             violation.core.len(),
             !contradicts_real_time(violation),
@@ -204,11 +209,15 @@ fn assess<'a>(job: &Job<'a>, causes: &Causes<'_, 'a>, contradictions: &[Contradi
         }
         let erased = check.erased(operations(index));
         let (spec, calls) = (erased.spec(), erased.calls());
-        let loss = causes.any_loss(found.key).map(|loss| {
-            let damage = loss.dissent.map_or(Damage::Lost, |_| Damage::Diverged);
+        let loss = causes.any_loss(found.key);
+        let reads = loss.as_ref().map(|loss| {
+            let damage = loss.evidence.witness.map_or(Damage::Lost, |_| Damage::Diverged);
             (damage, loss.misses.iter().map(|read| *read as u32).collect())
         });
-        let (damage, suspects) = damage::assess(spec, calls, &found.suspects, loss, budget);
+        let (damage, suspects) = damage::assess(spec, calls, &found.suspects, reads, budget);
+        if let Some(loss) = loss.filter(|_| damage.is_permanent()) {
+            causes.confirm(found.key, loss.evidence);
+        }
         found.damage = damage;
         // Some algorithms return no suspects, and find the contradiction only when explaining it.
         if !found.suspects.is_empty() {

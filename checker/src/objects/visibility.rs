@@ -36,6 +36,7 @@ pub(crate) type Visibility<'a, S> = Box<dyn Fn(&CallOf<S>, &CallOf<S>) -> Option
 pub(crate) struct Observations<'a> {
     /// The input is whether the call is a read.
     pub calls: Vec<Call<bool, ()>>,
+    pub has_anonymous_updates: bool,
     pub visibility: Box<dyn Fn(usize, usize) -> Option<Effect> + 'a>,
 }
 

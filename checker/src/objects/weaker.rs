@@ -17,12 +17,12 @@ mod whole_history;
 pub(super) use problem::Objects;
 
 use super::job::Job;
-use crate::{AnyAnalysis, CheckError, Consistency};
+use crate::{AnyAnalysis, CheckError, Consistency, Diagnoses};
 
 /// Decides a consistency model that is weaker than linearizability. The model must accept all operations.
-pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
     match job.settings.consistency {
-        Consistency::Regular => regularity::decide(job),
+        Consistency::Regular => regularity::decide(job, diagnoses),
         _ => whole_history::decide(job),
     }
 }

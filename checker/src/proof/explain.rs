@@ -4,6 +4,7 @@
 //! values ([`SequentialSpec::why`]). Read next: `reasons` for the cycle, `longest_prefix` for cores with too
 //! many orders, `local` for histories with repeated values.
 
+mod dead_end;
 mod longest_prefix;
 mod reasons;
 
@@ -155,10 +156,11 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
             member.answer_counts = *response_matters;
         }
         let orders = self.orders();
+        let frontier = orders.is_empty().then(|| self.longest_prefix()).flatten();
         Violation {
             detail: self.detail(&originals, &rule),
-            reasons: self.reasons(),
-            frontier: orders.is_empty().then(|| self.longest_prefix()).flatten(),
+            reasons: self.reasons(frontier.as_ref().map_or(&orders, |it| &it.next)),
+            frontier,
             orders,
             weakened: relaxation(self.spec, self.calls, &self.core.members),
             shrink: Shrink {

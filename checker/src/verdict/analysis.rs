@@ -2,7 +2,7 @@
 //!
 //! Read next: [`crate::proof::explain`] for how a [`Violation`] is built.
 
-use super::elements::ElementSummary;
+use super::elements::{ElementSummary, LOST, UNDECIDED};
 use super::guarantees::RemainingGuarantees;
 use crate::{Consistency, Finding, Label, Limit, Limits, Model, Sample, Span};
 use isolation::Level;
@@ -100,8 +100,8 @@ impl<M> Analysis<M> {
             .findings
             .iter()
             .any(|it| it.severity == crate::Severity::DataLost);
-        let lost = if has_loss { "lost" } else { "missing at the end" };
-        Some(self.census.as_ref()?.sentence_with(lost))
+        let summary = self.census.as_ref()?;
+        Some(summary.sentence_with(&[(&summary.lost, if has_loss { LOST } else { UNDECIDED })]))
     }
 
     /// Whether the check reached its time limit. The analysis can depend on the speed of the machine only in

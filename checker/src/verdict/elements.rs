@@ -10,13 +10,20 @@
 //! * **lost** if it is known and the latest reads do not return it;
 //! * **never read** if no read gives any information about it.
 //!
+//! If an object is diagnosed with a loss or a divergence, the last reads of all nodes count instead. An element that
+//! only some of them return is neither stable nor lost, but [`MissingElements::diverged`].
+//!
 //! An element that some operation tried to remove is neither lost nor stale. A dequeued element is stable. A
 //! known element that was not dequeued is lost if the queue was later found empty, and never read otherwise.
 //! Each removal with an unknown outcome may have taken one element. Such an element counts as removed and
 //! unaccounted for if it is certainly gone.
 
+use super::diagnosis::MissingElements;
 use history::text::counted;
 use serde::{Deserialize, Serialize};
+
+pub(super) const LOST: &str = "lost";
+pub(super) const UNDECIDED: &str = "missing at the end";
 
 /// Counts of elements by their fate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,21 +146,30 @@ impl Latencies {
 impl ElementSummary {
     /// Summarises the problems in one sentence, which also covers the case without problems.
     pub fn sentence(&self) -> String {
-        self.sentence_with("lost")
+        self.sentence_with(&[(&self.lost, LOST)])
     }
 
-    /// `lost` describes the elements of [`ElementSummary::lost`].
-    pub(super) fn sentence_with(&self, lost: &str) -> String {
+    /// Like [`ElementSummary::sentence`], with the diagnosed fates of the missing elements.
+    pub fn diagnosed_sentence(&self, missing: &MissingElements) -> String {
+        self.sentence_with(&[
+            (&missing.lost, LOST),
+            (&missing.diverged, "in only some final reads"),
+            (&missing.undecided, UNDECIDED),
+        ])
+    }
+
+    /// `missing` has the elements that the last reads lack, with their descriptions.
+    pub(super) fn sentence_with(&self, missing: &[(&Named, &str)]) -> String {
         let problems = [
-            (&self.lost, lost),
             (&self.unaccounted, "gone, perhaps by a removal of unknown outcome"),
             (&self.duplicated, "duplicated"),
             (&self.unexpected, "unexpected"),
             (&self.stale, "stale for a while"),
             (&self.never_read, "never read"),
         ];
-        let problems: Vec<String> = problems
+        let problems: Vec<String> = missing
             .iter()
+            .chain(&problems)
             .filter(|(named, _)| named.count > 0)
             .map(|(named, problem)| format!("{} {problem} ({})", named.count, named.first()))
             .collect();

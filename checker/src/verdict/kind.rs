@@ -47,7 +47,7 @@ pub struct Family {
     /// Whether the data stays lost whatever later reads return, so that replication lag is no explanation.
     pub is_final: bool,
     /// The default of [`Kind::title`].
-    title: Option<&'static str>,
+    pub(crate) title: Option<&'static str>,
 }
 
 impl Kind {
@@ -75,7 +75,6 @@ impl Kind {
 }
 
 const WRITES_LOST: &str = "acknowledged writes are lost";
-const NODES_DIVERGE: &str = "nodes diverge permanently";
 
 /// The families of several models. A model declares further families next to its kinds.
 impl Family {
@@ -97,7 +96,7 @@ impl Family {
         .titled(WRITES_LOST);
     pub(crate) const DIVERGED: Family = Family::new(DataLost, "had final reads that disagree")
         .missing()
-        .titled(NODES_DIVERGE);
+        .titled("the final reads disagree");
     pub(crate) const GOING_BACK: Family = Family::new(UpdateUndone, "went back to an older state")
         .missing()
         .titled("an older value comes back");
@@ -162,7 +161,7 @@ pub(crate) use declare_kinds;
 
 // The violations of any object: it has no legal order, and no specific kind says why.
 declare_kinds! {
-    GENERAL: "general", Family::UNEXPLAINED;
+    GENERAL: "general", Family::UNEXPLAINED, titled("responses contradict each other");
     IMPOSSIBLE_RESPONSE: "impossible-response", Family::UNEXPLAINED;
     NOT_SEQUENTIAL: "consistency.not-sequential", Family::UNEXPLAINED, about(Scope::History);
     NOT_ORDERED_SEQUENTIAL: "consistency.not-ordered-sequential", Family::UNEXPLAINED, about(Scope::History);

@@ -33,7 +33,7 @@ fn a_read_contradicts_the_values_that_a_register_can_have_held() {
     assert_eq!(found.core.len(), 1);
     assert_eq!(
         found.reasons[0].sentence,
-        "A cannot return its response: at 1.650 s the object was certainly 1 or 4."
+        "A cannot return 2: at 1.650 s the object was certainly 1 or 4."
     );
     let possible = found.possible.as_ref().unwrap();
     assert_eq!(possible.states, ["1", "4"]);

@@ -35,14 +35,14 @@ pub fn check(
     // The evidence rules read the promises from the history.
     history.promises.at_most_once = settings.promises.at_most_once;
 
-    let mut analysis = model.check_watched(&history, &settings, watch);
+    let mut analysis = model.diagnose(&history, &settings, watch);
     if analysis.is_err()
         && let Some(remark) = odd_responses::mark_unknown(&mut history, &lines, model, &settings)
     {
         remarks.push(remark);
-        analysis = model.check_watched(&history, &settings, watch);
+        analysis = model.diagnose(&history, &settings, watch);
     }
-    let analysis = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
+    let (analysis, diagnoses) = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(review(&history, model, &analysis, &settings)?);
 
     if requested.model.is_none() && requested.consistency.is_none() {
@@ -51,8 +51,15 @@ pub fn check(
 
     let coverage = Coverage::new(&history);
     let strictness = strictness(requested, info.as_ref(), &history);
-    let mut results =
-        Results::with_evidence(info.as_ref(), &history, &analysis, &coverage, strictness, writer);
+    let mut results = Results::with_evidence(
+        info.as_ref(),
+        &history,
+        &analysis,
+        &diagnoses,
+        &coverage,
+        strictness,
+        writer,
+    );
     let redaction = results.redaction().clone();
     let remarks = remarks.iter().map(|remark| redaction.apply(remark).into_owned());
     let reading_remarks: Vec<String> = remarks.collect();

@@ -76,12 +76,11 @@ impl Source {
             Source::File(path, import) => {
                 // The check has no limits, because an export is useless without a verdict.
                 let settings = model.applied_to(CheckSettings {
-                    shrink: checker::ShrinkBudget::Time(UNLIMITED),
                     timeout: UNLIMITED,
                     memory_bytes: usize::MAX,
                     ..CheckSettings::default()
                 });
-                analysis::check_file(path, import, &settings, &Watch::default())
+                analysis::check_file(path, import, &settings.for_summary(), &Watch::default())
             }
         }
     }

@@ -10,13 +10,14 @@ use super::verdict::{decide, failed_rules, reason};
 use super::violation::violation_row;
 use super::*;
 use crate::text::{self, count};
-use checker::{AnyAnalysis, Capability, Consistency, Verdict};
+use checker::{AnyAnalysis, Capability, Consistency, Diagnoses, Verdict};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
 
 impl Results {
-    /// Builds the results of a finished run that must pass all evidence rules.
+    /// Builds the results of a finished run that must pass all evidence rules. Violations have no diagnosis beyond
+    /// their codes.
     pub fn new(
         info: Option<&RunInfo>,
         history: &History,
@@ -27,6 +28,7 @@ impl Results {
             info,
             history,
             analysis,
+            &Diagnoses::default(),
             coverage,
             Strictness::Strict,
             Writer::Gone,
@@ -40,6 +42,7 @@ impl Results {
         info: Option<&RunInfo>,
         history: &History,
         analysis: &AnyAnalysis,
+        diagnoses: &Diagnoses,
         coverage: &Coverage,
         strictness: Strictness,
         writer: Writer,
@@ -48,14 +51,20 @@ impl Results {
         let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), writer);
         rules.extend(availability::rule(info, history));
         let crashes = evidence::crashes(history, &coverage.faults);
-        let (verdict, reason) = decide(history, analysis, coverage, &rules, &crashes, strictness);
+        let (verdict, reason) = decide(
+            history, analysis, diagnoses, coverage, &rules, &crashes, strictness,
+        );
         // The verdict is derived from the original values; everything below uses redacted values.
         let redaction = RunInfo::redaction_of(info);
         let (history, analysis) = (&*redaction.history(history), &*redaction.analysis(analysis));
         let main_s = text::seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));
         let base = Results::unchecked(info, history, coverage, main_s, &crashes, (verdict, reason));
         let violations = analysis.violations.iter();
-        let elements = analysis.census.as_ref();
+        let elements = analysis
+            .census
+            .as_ref()
+            .map(|it| ElementsRow::new(history, it, diagnoses));
+        let elements_remark = elements.as_ref().and_then(|it| it.remark(analysis, diagnoses));
         let is_weaker = analysis.consistency != Consistency::Linearizable;
         // Only valid histories have legal orders.
         let has_witness = info.is_some()
@@ -82,16 +91,24 @@ impl Results {
             consistency: is_weaker.then(|| analysis.consistency.to_string()),
             checks: checks(analysis, &rules, &crashes),
             violations: violations
-                .map(|violation| violation_row(history, analysis.model, violation, &base.faults))
+                .map(|violation| {
+                    violation_row(
+                        history,
+                        analysis.model,
+                        violation,
+                        &diagnoses.of(violation),
+                        &base.faults,
+                    )
+                })
                 .collect(),
-            losses: LossesRow::new(history, analysis, &base.faults),
-            elements: elements.map(|summary| ElementsRow::new(history, summary)),
+            losses: LossesRow::new(history, analysis, diagnoses, &base.faults),
+            elements,
             unknown: UnknownRow::new(info, history, analysis),
             isolation: IsolationRow::new(analysis),
             remarks: remarks::all(
                 info,
                 history,
-                analysis,
+                (analysis, elements_remark),
                 coverage,
                 &crashes,
                 (&rules, strictness),

@@ -1,10 +1,14 @@
 //! The fate of the elements of queues, sets and lists: counts, and the elements themselves.
 
 use super::build::bounded;
+use super::violation::diagnosis::reader;
+use crate::text::{count, counted, listed};
 use checker::elements::{ElementSummary, Named};
+use checker::{AnyAnalysis, Diagnoses};
 use history::History;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Elements that operations added, grouped by fate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -27,6 +31,12 @@ pub struct ElementsRow {
     pub hidden: usize,
     /// Elements that were known and disappeared.
     pub lost: ElementList,
+    /// Elements that some final reads return, and others do not. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diverged: Option<ElementList>,
+    /// With `diverged`: the number of elements that the final reads of each node or client lack.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub missing_by_reader: BTreeMap<String, usize>,
     /// Acknowledged elements that are gone, but may have been taken by a removal with an unknown outcome.
     pub unaccounted: ElementList,
     /// Acknowledged elements that no later operation showed to be present or missing.
@@ -60,7 +70,38 @@ pub struct ElementRow {
 }
 
 impl ElementsRow {
-    pub(super) fn new(history: &History, summary: &ElementSummary) -> ElementsRow {
+    /// The summary in words.
+    pub(super) fn remark(&self, analysis: &AnyAnalysis, diagnoses: &Diagnoses) -> Option<String> {
+        let Some(missing) = &diagnoses.missing else {
+            return analysis.element_sentence();
+        };
+        let mut sentences = vec![analysis.census.as_ref()?.diagnosed_sentence(missing)];
+        sentences.extend(self.readers_sentence());
+        Some(sentences.join(" "))
+    }
+
+    /// `In the end, n2 lacks 7 elements and n1 lacks none.` `None` unless the final reads disagree.
+    pub(crate) fn readers_sentence(&self) -> Option<String> {
+        const READERS_MAX: usize = 7;
+        let mut readers = Vec::from_iter(&self.missing_by_reader);
+        readers.sort_by_key(|(_, missing)| std::cmp::Reverse(**missing));
+        let mut clauses =
+            Vec::from_iter(
+                readers
+                    .iter()
+                    .take(READERS_MAX)
+                    .map(|(reader, missing)| match missing {
+                        0 => format!("{reader} lacks none"),
+                        _ => format!("{reader} lacks {}", counted(**missing, "element")),
+                    }),
+            );
+        if let Some((_, missing)) = readers.get(READERS_MAX) {
+            clauses.push(format!("the others at most {}", count(**missing)));
+        }
+        (!clauses.is_empty()).then(|| format!("In the end, {}.", listed(&clauses, "and")))
+    }
+
+    pub(super) fn new(history: &History, summary: &ElementSummary, diagnoses: &Diagnoses) -> ElementsRow {
         let list = |named: &Named| ElementList {
             count: named.count,
             elements: named
@@ -75,7 +116,21 @@ impl ElementsRow {
                 })
                 .collect(),
         };
+        let missing = diagnoses.missing.as_ref().filter(|it| it.diverged.count > 0);
+        let mut missing_by_reader = BTreeMap::new();
+        // A reader may have repeated its final read.
+        let last_reads = BTreeMap::from_iter(missing.iter().flat_map(|it| &it.by_read).map(
+            |(number, lacking)| {
+                let read = &history.operations[*number as usize];
+                ((reader(history, read), read.key), lacking)
+            },
+        ));
+        for ((reader, _), lacking) in last_reads {
+            *missing_by_reader.entry(reader).or_default() += lacking;
+        }
         ElementsRow {
+            diverged: missing.map(|it| list(&it.diverged)),
+            missing_by_reader,
             attempts: summary.attempts,
             acknowledged: summary.acknowledged,
             unknown: summary.unknown,

@@ -11,7 +11,7 @@ mod interval;
 use super::build::bounded;
 use super::{FaultRow, Results};
 use crate::text::{count, counted, listed, seconds, visible};
-use checker::AnyAnalysis;
+use checker::{AnyAnalysis, Diagnoses};
 use history::History;
 use interval::{Interval, intervals};
 use schemars::JsonSchema;
@@ -61,8 +61,13 @@ pub struct LossRow {
 
 impl LossesRow {
     /// `None` if no object lost data, or the history has no times.
-    pub(super) fn new(history: &History, analysis: &AnyAnalysis, faults: &[FaultRow]) -> Option<LossesRow> {
-        let mut all = intervals(history, analysis);
+    pub(super) fn new(
+        history: &History,
+        analysis: &AnyAnalysis,
+        diagnoses: &Diagnoses,
+        faults: &[FaultRow],
+    ) -> Option<LossesRow> {
+        let mut all = intervals(history, analysis, diagnoses);
         let (from_ns, to_ns) = most_common(&all)?;
         let is_common =
             |interval: &Interval<'_>| interval.start_ns() <= from_ns && to_ns <= interval.end_ns();

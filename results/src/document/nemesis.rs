@@ -17,6 +17,9 @@ pub struct NemesisRow {
     pub position: Option<PositionRow>,
     /// Numbers of the faults that the action starts or ends, as in `faults`. Empty if the action is not interpreted.
     pub faults: Vec<u32>,
+    /// Whether the action is interpreted, but starts and ends no fault, like a second healing. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changes_no_fault: bool,
 }
 
 impl NemesisRow {
@@ -31,6 +34,7 @@ impl NemesisRow {
                 complete: (complete != invoke).then_some(complete),
             }),
             faults: action.faults.clone(),
+            changes_no_fault: action.faults.is_empty() && action.unknown_until_ns.is_none(),
         };
         history.nemesis_actions().iter().map(row).collect()
     }
@@ -49,9 +53,12 @@ impl NemesisRow {
 }
 
 impl Results {
-    /// The actions of the nemesis that are not among the faults.
+    /// The actions of the nemesis whose meaning is unknown.
     pub fn uninterpreted_actions(&self) -> Vec<&NemesisRow> {
-        self.nemesis.iter().filter(|it| it.faults.is_empty()).collect()
+        self.nemesis
+            .iter()
+            .filter(|it| it.faults.is_empty() && !it.changes_no_fault)
+            .collect()
     }
 
     /// The positions in the file at which a fault starts and ends.

@@ -12,7 +12,7 @@ use history::{History, Note, Phase};
 pub fn all(
     info: Option<&RunInfo>,
     history: &History,
-    analysis: &AnyAnalysis,
+    (analysis, elements_remark): (&AnyAnalysis, Option<String>),
     coverage: &Coverage,
     crashes: &[Crash],
     (rules, strictness): (&[Rule], Strictness),
@@ -21,7 +21,7 @@ pub fn all(
     let remarks = [
         time_limit_remark(analysis),
         ignored_rules_remark(history, strictness, rules).filter(|_| verdict == Outcome::Valid),
-        analysis.element_sentence(),
+        elements_remark,
         short_partitions::remark(info, history, coverage).filter(|_| verdict != Outcome::Invalid),
         efficiency_remark(info, history, analysis, coverage),
         truncation_remark(history),

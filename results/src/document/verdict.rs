@@ -7,7 +7,7 @@ use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
 use super::{FaultRow, Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
-use checker::{AnyAnalysis, Capability, Violation};
+use checker::{AnyAnalysis, Capability, Diagnoses, Diagnosis, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Failure, Rule, Strictness, crashes};
 use history::History;
@@ -86,13 +86,14 @@ pub fn failed_rules(rules: &[Rule], strictness: Strictness) -> Vec<&Rule> {
 pub fn decide(
     history: &History,
     analysis: &AnyAnalysis,
+    diagnoses: &Diagnoses,
     coverage: &Coverage,
     rules: &[Rule],
     crashes: &[Crash],
     strictness: Strictness,
 ) -> (Outcome, ReasonGiven) {
     if let Some(violation) = analysis.violations.first() {
-        let reason = violation_reason(history, analysis, violation);
+        let reason = violation_reason(history, analysis, violation, &diagnoses.of(violation));
         return (Outcome::Invalid, with_crash(reason, history, violation, crashes));
     }
     let operations = counted(coverage.operations.total(), "operation");
@@ -295,7 +296,12 @@ pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<Strin
     }
 }
 
-fn violation_reason(history: &History, analysis: &AnyAnalysis, violation: &Violation) -> ReasonGiven {
+fn violation_reason(
+    history: &History,
+    analysis: &AnyAnalysis,
+    violation: &Violation,
+    diagnosis: &Diagnosis,
+) -> ReasonGiven {
     let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
     let headline = if evidence::counts_jobs(history) {
         Some("Two jobs held the same lock at once, and an addition was lost.".to_owned())
@@ -306,7 +312,7 @@ fn violation_reason(history: &History, analysis: &AnyAnalysis, violation: &Viola
     detail.extend(headline.is_some().then(|| violation.sentence.clone()));
     detail.extend(violation.detail.iter().cloned());
     detail.extend(evidence::missing(analysis).map(|missing| format!("{missing}.")));
-    detail.extend(still(history, violation));
+    detail.extend(still(history, violation, diagnosis));
     detail.extend(match (keys.invalid, keys.valid) {
         _ if !analysis.consistency.is_compositional() => Some(format!("The history is not {property}.")),
         (1, 0) => None,

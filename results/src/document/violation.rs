@@ -3,6 +3,7 @@
 //! Read next: `operation` and `proof` for the parts of a violation, `weaker` for the consistency models that still
 //! hold, `display` for what reports show.
 
+pub mod diagnosis;
 mod display;
 pub mod operation;
 pub mod proof;
@@ -16,7 +17,8 @@ use super::context::answers_by_node;
 use super::spans::{SpanRow, spans};
 use super::{AnswerRow, ChangeRow, FaultRow, changes};
 use crate::text;
-use checker::{Capability, Violation};
+use checker::{Capability, Diagnosis, Violation};
+use diagnosis::DiagnosisRow;
 use history::History;
 use operation::{CoreRow, core_operations, core_row};
 use proof::{EdgeRow, FrontierRow, OrderRow, PossibleStatesRow, ShrinkRow, WeakenedRow};
@@ -41,6 +43,9 @@ pub struct ViolationRow {
     pub key: serde_json::Value,
     /// Stable code of the kind of violation, such as `register.stale-read`.
     pub code: String,
+    /// The cause, with its evidence. Absent in the results of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<DiagnosisRow>,
     /// The problem in one sentence.
     pub sentence: String,
     /// Parts of `sentence`, with values and operations marked. Absent if they are not known.
@@ -106,6 +111,7 @@ pub(super) fn violation_row(
     history: &History,
     model: checker::AnyModel,
     violation: &Violation,
+    diagnosis: &Diagnosis,
     faults: &[FaultRow],
 ) -> ViolationRow {
     let mut core: Vec<CoreRow> = violation
@@ -134,7 +140,8 @@ pub(super) fn violation_row(
     ViolationRow {
         sources,
         nothing: model.null_meaning().to_owned(),
-        still: still(history, violation),
+        still: still(history, violation, diagnosis),
+        diagnosis: Some(DiagnosisRow::new(history, violation, diagnosis)),
         key: bounded(history, key),
         code: violation.code.to_owned(),
         spans: spans(&violation.spans, &sentence),

@@ -34,6 +34,8 @@ pub struct Counterexample<'a> {
     /// Counts the omitted reasons, states what the counterexample proves, and warns if it may not be the
     /// smallest.
     pub conclusion: Vec<String>,
+    /// The diagnosed cause, with its evidence.
+    pub cause: Option<String>,
     /// The violated rule: `Expected: a decree is decided once.`
     pub rule: Option<String>,
     pub faults: Faults<'a>,
@@ -114,6 +116,7 @@ impl<'a> Counterexample<'a> {
             omitted_operations: violation.core.len() - violation.shown().len(),
             reasons,
             conclusion: conclusion.into_iter().flatten().collect(),
+            cause: violation.cause().map(line),
             rule: violation.expectation().map(|rule| line(&rule)),
             faults: Faults::new(results, Some(violation), Faults::SUMMARY_EVENTS_MAX),
             json,

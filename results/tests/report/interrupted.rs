@@ -68,7 +68,15 @@ fn check_script(script: &Script, info: Option<&RunInfo>, strictness: Strictness,
     }
     let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::Decree).unwrap());
     let coverage = Coverage::new(&history);
-    Results::with_evidence(info, &history, &analysis, &coverage, strictness, writer)
+    Results::with_evidence(
+        info,
+        &history,
+        &analysis,
+        &checker::Diagnoses::default(),
+        &coverage,
+        strictness,
+        writer,
+    )
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use crate::script::{SCHEMA, Script};
 use checker::Model;
-use evidence::coverage::Coverage;
 use results::{BlockOptions, Results, final_block, report_html};
 use serde_json::{Value, json};
 
@@ -39,9 +38,8 @@ fn registers(times_ms: &[(u64, u64)]) -> Script {
 fn documents(script: &Script, listings: &[String]) -> (Results, String, String) {
     let history = script.history();
     let model = Model::from_name(&history.header.as_ref().unwrap().model).unwrap();
-    let analysis = checker::AnyAnalysis::from(checker::check(&history, model).unwrap());
-    let coverage = Coverage::new(&history);
-    let mut results = Results::new(None, &history, &analysis, &coverage);
+    let (mut results, analysis, coverage) =
+        crate::script::diagnosed(&history, model, &checker::Settings::default());
     let directory = tempfile::tempdir().unwrap();
     if !listings.is_empty() {
         std::fs::write(directory.path().join("data-files.jsonl"), listings.join("\n")).unwrap();

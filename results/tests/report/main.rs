@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod browser;
+mod causes;
 mod ci;
 mod crashes;
 mod drawing;

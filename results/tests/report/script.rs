@@ -159,11 +159,27 @@ pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Resul
     render_with(history, model, &options)
 }
 
+/// Checks and diagnoses a history, as the program does.
+pub fn diagnosed(
+    history: &History,
+    model: Model,
+    settings: &checker::Settings,
+) -> (Results, checker::AnyAnalysis, Coverage) {
+    let (analysis, diagnoses) = model
+        .any()
+        .diagnose(history, settings, &checker::Watch::default())
+        .unwrap();
+    let coverage = Coverage::new(history);
+    let (strictness, writer) = (evidence::Strictness::Strict, evidence::Writer::Gone);
+    let results = Results::with_evidence(
+        None, history, &analysis, &diagnoses, &coverage, strictness, writer,
+    );
+    (results, analysis, coverage)
+}
+
 /// Checks a history with these options, and returns the results, the terminal summary and the report.
 pub fn render_with(history: &History, model: Model, options: &checker::Options) -> (Results, String, String) {
-    let analysis = checker::AnyAnalysis::from(checker::check_with(history, model, options).unwrap());
-    let coverage = Coverage::new(history);
-    let mut results = Results::new(None, history, &analysis, &coverage);
+    let (mut results, analysis, coverage) = diagnosed(history, model, &(*options).into());
     // Zero the durations, which differ between test runs.
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
     let violations = results.violations.iter_mut();

@@ -1,20 +1,19 @@
 //! Converts the events of another tool's nemesis to actions, and to faults where that is possible without guessing.
 //!
-//! Jepsen writes two lines for each action: a request, and a completion that names the affected nodes. Three
-//! kinds of fault are therefore known exactly:
+//! Jepsen writes two lines for each action: a request, and a completion that names the affected nodes. The file does
+//! not say when a fault took effect between the two lines, so the fault lasts from its request until its healing has
+//! completed.
 //!
-//! - a partition: `[:isolated {"n1" #{"n2"}}]` means that n1 drops packets from n2;
-//! - killed processes: `{"n1" :killed}`;
-//! - paused processes: `{"n1" :paused}`.
-//!
-//! The file does not say when a fault took effect between the two lines, so the fault lasts from its request until
-//! its healing has completed. Other actions are not interpreted: the meaning of `:start` or of a clock bump depends
-//! on the code of each test.
+//! Read next: `message` for the partitions, kills and pauses that are interpreted.
+
+mod message;
 
 use super::Builder;
 use crate::{Fault, FaultNote, FaultStep, History, NemesisAction, Note};
-use serde_json::{Map, Value as Json};
-use std::collections::{BTreeMap, BTreeSet};
+use message::{Message, verb};
+use serde_json::Value as Json;
+use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 pub struct NemesisEvent {
     pub(super) number: u32,
@@ -44,28 +43,43 @@ pub fn apply(history: &mut History, events: &[NemesisEvent]) {
         .map(|it| it.id)
         .max()
         .unwrap_or(0);
-    let mut active: Vec<(u32, Fault)> = Vec::new();
+    let functions = BTreeSet::from_iter(events.iter().map(|it| it.f.as_str()));
+    // A `start` belongs either to a `kill` or to a `stop`.
+    let start_restarts = |f: &str| {
+        let has_opposite = |word: &str| functions.contains(f.replacen(verb(f), word, 1).as_str());
+        has_opposite("kill") && (verb(f) == "restart" || !has_opposite("stop"))
+    };
+    let mut active: Vec<ActiveFault> = Vec::new();
     let mut events = events.iter().peekable();
     while let Some(request) = events.next() {
-        let is_known =
-            |value: &Json| parse_fault(value).is_some() || active.iter().any(|(_, it)| is_healed(it, value));
-        // Some tests write only one line for an action, so two lines are joined only if that loses nothing.
+        let restarts = request.f == "start" && request.value == "all" || start_restarts(&request.f);
+        let parse = |event: &NemesisEvent| Message::parse(&event.f, &event.value, restarts);
+        // Some tests write only one line for an action. Two such lines have values of the same form.
         let completes = |next: &&NemesisEvent| {
             let is_redundant = request.value.is_null() || request.value == next.value;
-            next.f == request.f && (is_redundant || is_known(&next.value) && !is_known(&request.value))
+            let has_other_form =
+                !next.value.is_null() && discriminant(&request.value) != discriminant(&next.value);
+            next.f == request.f
+                && (is_redundant || parse(request).is_none() && (has_other_form || parse(next).is_some()))
         };
         let completion = events.next_if(completes).unwrap_or(request);
-        let mut action = action(history, request, completion);
-        if let Some(fault) = parse_fault(&completion.value) {
+        let (mut action, message) = (action(history, request, completion), parse(completion));
+        if let Some(Message::Installed(fault)) = &message {
             last_id = last_id.wrapping_add(1);
             let steps = [FaultStep::Requested, FaultStep::Installed];
             history
                 .notes
-                .extend(steps.map(|step| note(action.start_ns, last_id, step, &fault)));
+                .extend(steps.map(|step| note(action.start_ns, last_id, step, fault)));
             action.faults.push(last_id);
-            active.push((last_id, fault));
+            active.push(ActiveFault {
+                id: last_id,
+                fault: fault.clone(),
+                stop_function: request.f.strip_prefix("start").map(|rest| format!("stop{rest}")),
+                healed_nodes: BTreeSet::new(),
+            });
         }
-        for (id, fault) in active.extract_if(.., |(_, fault)| is_healed(fault, &completion.value)) {
+        for ActiveFault { id, fault, .. } in active.extract_if(.., |it| it.heal(completion, message.as_ref()))
+        {
             let healing_ns = if fault.lasts_until_healed() {
                 action.start_ns
             } else {
@@ -79,8 +93,12 @@ pub fn apply(history: &mut History, events: &[NemesisEvent]) {
                 .push(note(action.end_ns, id, FaultStep::Healed, &fault));
             action.faults.push(id);
         }
+        if message.is_none() && action.faults.is_empty() {
+            action.unknown_until_ns = Some(action.end_ns);
+        }
         history.setup.nemesis_actions.push(action);
     }
+    extend_unknown_effects(&mut history.setup.nemesis_actions);
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
 }
 
@@ -103,6 +121,7 @@ fn action(history: &History, request: &NemesisEvent, completion: &NemesisEvent) 
             .zip(position(completion))
             .map(<[usize; 2]>::from),
         faults: Vec::new(),
+        unknown_until_ns: None,
     }
 }
 
@@ -117,68 +136,52 @@ fn note(time_ns: u64, id: u32, step: FaultStep, fault: &Fault) -> (u64, Note) {
     (time_ns, Note::Fault(note))
 }
 
-/// The fault that a completed action has installed, from its message.
-fn parse_fault(message: &Json) -> Option<Fault> {
-    if let Some([Json::String(word), Json::Object(grudge)]) = message.as_array().map(Vec::as_slice) {
-        return (word == "isolated").then(|| parse_partition(grudge)).flatten();
-    }
-    if let Some(nodes) = nodes_in_state(message, "killed") {
-        return Some(Fault::Kill {
-            nodes,
-            power: false,
-            flap: None,
-            slow_start: None,
-        });
-    }
-    nodes_in_state(message, "paused").map(|nodes| Fault::Pause { nodes })
+struct ActiveFault {
+    id: u32,
+    fault: Fault,
+    /// For a fault that a `start` has installed: the function that ends it, whatever that returns for each node.
+    stop_function: Option<String>,
+    healed_nodes: BTreeSet<String>,
 }
 
-/// Parses a grudge, Jepsen's map from each node to the nodes whose packets it drops. Nodes that drop packets
-/// from the same nodes are on the same side.
-fn parse_partition(grudge: &Map<String, Json>) -> Option<Fault> {
-    let mut dropped_by: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (node, senders) in grudge {
-        let senders = senders.as_array()?.iter().map(Json::as_str);
-        let senders: BTreeSet<&str> = senders.collect::<Option<_>>()?;
-        // Nodes without an entry in the grudge are on a side, too.
-        for sender in &senders {
-            dropped_by.entry(*sender).or_default();
+impl ActiveFault {
+    /// Applies a completed action, and returns whether the fault is over on all its nodes.
+    fn heal(&mut self, completion: &NemesisEvent, message: Option<&Message>) -> bool {
+        let (Fault::Kill { nodes, .. } | Fault::Pause { nodes }) = &self.fault else {
+            return message == Some(&Message::NetworkHealed);
+        };
+        match (&self.fault, message, &completion.value) {
+            (Fault::Kill { .. }, Some(Message::Started(healed)), _)
+            | (Fault::Pause { .. }, Some(Message::Resumed(healed)), _) => {
+                self.healed_nodes.extend(healed.iter().cloned());
+            }
+            (_, None, Json::Object(results)) if self.stop_function.as_ref() == Some(&completion.f) => {
+                self.healed_nodes.extend(results.keys().cloned());
+            }
+            _ => {}
         }
-        dropped_by.entry(node.as_str()).or_default().extend(senders);
+        nodes.iter().all(|node| self.healed_nodes.contains(node))
     }
-    let mut sides: BTreeMap<&BTreeSet<&str>, Vec<String>> = BTreeMap::new();
-    let mut cut = Vec::new();
-    for (node, senders) in &dropped_by {
-        sides.entry(senders).or_default().push((*node).to_owned());
-        for sender in senders {
-            cut.push(((*sender).to_owned(), (*node).to_owned()));
+}
+
+/// Lets each uninterpreted action last until the next one whose name suggests a healing. Without such a healing, an
+/// action stays active only if the file has healed the same function before.
+fn extend_unknown_effects(actions: &mut [NemesisAction]) {
+    const HEALINGS: [&str; 7] = ["stop", "heal", "reset", "resume", "restart", "recover", "restore"];
+    let function = |action: &NemesisAction| action.text.split(' ').next().unwrap_or("").to_owned();
+    let (mut open, mut healed) = (Vec::<&mut NemesisAction>::new(), BTreeSet::new());
+    for action in actions.iter_mut().filter(|it| it.unknown_until_ns.is_some()) {
+        if !HEALINGS.contains(&verb(&action.text)) {
+            open.push(action);
+            continue;
+        }
+        for earlier in open.drain(..) {
+            earlier.unknown_until_ns = Some(action.end_ns);
+            healed.insert(function(earlier));
         }
     }
-    if cut.is_empty() {
-        return None;
-    }
-    Some(Fault::Partition {
-        shape: "isolated".to_owned(),
-        sides: sides.into_values().collect(),
-        cut,
-        flap: None,
-    })
-}
-
-/// The nodes of a message that maps every node to `state`.
-fn nodes_in_state(message: &Json, state: &str) -> Option<Vec<String>> {
-    let nodes = message.as_object().filter(|nodes| !nodes.is_empty())?;
-    let is_match = nodes.values().all(|value| value.as_str() == Some(state));
-    is_match.then(|| nodes.keys().cloned().collect())
-}
-
-fn is_healed(fault: &Fault, message: &Json) -> bool {
-    let all_are = |nodes: &[String], state: &str| nodes.iter().all(|node| message[node] == state);
-    match fault {
-        Fault::Partition { .. } => message.as_str() == Some("network-healed"),
-        Fault::Kill { nodes, .. } => all_are(nodes, "started"),
-        Fault::Pause { nodes } => all_are(nodes, "resumed"),
-        _ => false,
+    for action in open.into_iter().filter(|it| healed.contains(&function(it))) {
+        action.unknown_until_ns = Some(u64::MAX);
     }
 }
 
@@ -190,7 +193,9 @@ mod tests {
     #[test]
     fn a_grudge_is_a_partition() {
         let grudge = json!(["isolated", {"n1": ["n2", "n3"], "n2": ["n1"], "n3": ["n1"]}]);
-        let Some(Fault::Partition { sides, cut, .. }) = parse_fault(&grudge) else {
+        let Some(Message::Installed(Fault::Partition { sides, cut, .. })) =
+            Message::parse("start", &grudge, false)
+        else {
             panic!("not a partition");
         };
         assert_eq!(sides, [vec!["n2", "n3"], vec!["n1"]]);
@@ -220,24 +225,104 @@ mod tests {
         let faults = crate::timeline::faults(&history);
         let periods = Vec::from_iter(faults.iter().filter_map(|it| it.active_ns(u64::MAX)));
         assert_eq!(periods, [(1, 5), (3, 9)]);
-        let others = history.nemesis_actions().iter().filter(|it| it.faults.is_empty());
+        let others = history
+            .nemesis_actions()
+            .iter()
+            .filter(|it| it.unknown_until_ns.is_some());
         assert_eq!(
             Vec::from_iter(others.map(|it| it.text.as_str())),
-            [r#"start {"n1":"started"}"#, r#"unplug "n1""#, r#"unplug "n2""#]
+            [r#"unplug "n1""#, r#"unplug "n2""#]
         );
+    }
+
+    /// The faults and the uninterpreted actions of events in EDN, with the numbers of their first and last events.
+    fn periods(script: &str) -> String {
+        let mut builder = Builder::default();
+        for (time, event) in (1..).zip(script.split("; ")) {
+            let (f, value) = event.split_once(' ').unwrap();
+            builder.nemesis_event(f, crate::syntax::edn::value::parse(value).unwrap(), Some(time));
+        }
+        let history = builder.finish().unwrap().history;
+        let faults = crate::timeline::faults(&history);
+        let known = faults
+            .iter()
+            .map(|it| (it.fault.kind(), it.active_ns(99).unwrap()));
+        let actions = history.nemesis_actions().iter();
+        let unknown = actions.filter_map(|it| Some(("?", (it.start_ns, it.unknown_until_ns?.min(99)))));
+        Vec::from_iter(
+            known
+                .chain(unknown)
+                .map(|(kind, (from, to))| format!("{kind} {from}-{to}")),
+        )
+        .join(", ")
+    }
+
+    #[test]
+    fn the_usual_forms_of_jepsen_are_faults_with_an_end() {
+        for (script, expected) in [
+            (
+                r#"kill :one; kill {"n1" ""}; start :all; start {"n1" :started}"#,
+                "kill 1-4",
+            ),
+            (
+                r#"kill ["a"]; kill {"a" nil}; start nil; start {"a" "", "b" ""}"#,
+                "kill 1-4",
+            ),
+            (
+                r#"kill-db {"n1" "Stopping", "n2" ""}; start-db {"n1" ""}; start-db {"n2" ""}"#,
+                "kill 1-3",
+            ),
+            (
+                r#"start {"n1" [:killed "db"]}; stop {"n1" [:restarted "db"]}; stop :not-started"#,
+                "kill 1-2",
+            ),
+            (r#"start {"n1" :killed}; stop {"n1" ""}"#, "kill 1-2"),
+            (
+                r#"start nil; start {"n1" [:paused "db"]}; stop nil; stop {"n1" [:resumed "db"]}"#,
+                "pause 1-4",
+            ),
+            (
+                r#"pause {"n1" :signaled}; start :all; start {"n1" ""}; resume {"n1" ""}"#,
+                "pause 1-4",
+            ),
+            (
+                r#"start "Cut off {:n1 #{:n2}}"; stop "fully connected"; stop :network-healed"#,
+                "partition 1-2",
+            ),
+            (
+                r#"kill :primaries; kill {}; start :no-target; resume {"n1" ""}"#,
+                "",
+            ),
+        ] {
+            assert_eq!(periods(script), expected, "{script}");
+        }
+    }
+
+    #[test]
+    fn an_uninterpreted_action_stays_active_only_if_its_usual_healing_is_missing() {
+        for (script, expected) in [
+            (r#"bump :one; bump {"n1" 5}"#, "? 1-2"),
+            (r#"kill {:node "n1"}; kill {"n1" :timeout}"#, "? 1-1, ? 2-2"),
+            (
+                r#"start {"n1" ""}; stop {"n1" ""}; start {"n1" ""}"#,
+                "? 1-2, ? 2-2, ? 3-99",
+            ),
+        ] {
+            assert_eq!(periods(script), expected, "{script}");
+        }
     }
 
     #[test]
     fn ambiguous_messages_are_no_faults() {
         for value in [
             json!(null),
-            json!("fully connected"),
-            json!({"n1": "killed", "n2": "already dead"}),
+            json!({"n1": ""}),
+            json!({"n1": "killed", "n2": "paused"}),
             json!(["isolated", {"n1": "n2"}]),
             json!(["isolated", {}]),
             json!({}),
         ] {
-            assert_eq!(parse_fault(&value), None, "{value}");
+            assert_eq!(Message::parse("start", &value, false), None, "{value}");
         }
     }
 }

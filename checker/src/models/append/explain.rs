@@ -44,12 +44,13 @@ impl Append<'_> {
         );
         let appends = |element: u32| appended.get(&element).copied().unwrap_or(0);
         let element = elements.into_iter().find(|it| returned[it] > appends(*it))?;
-        let has_failed = on_same_object(self.history, read).any(|it| {
+        let failures = on_same_object(self.history, read).filter(|it| {
             it.outcome == Outcome::Fail && it.f == self.append && self.appended[&it.input] == element
         });
+        let failures = failures.filter(|it| it.invoke < read.complete).count();
         let start = format!("A read of {name} returned {}", self.show_value(element));
         Some(match appends(element) {
-            0 if !has_failed => (
+            0 if failures == 0 => (
                 kinds::UNEXPECTED,
                 format!("{start}, which had not been appended."),
             ),
@@ -58,6 +59,13 @@ impl Append<'_> {
                 format!("{start}, whose append failed; later it was gone."),
             ),
             0 => (kinds::ABORTED, format!("{start}, whose append failed.")),
+            appends if appends + failures >= returned[&element] => (
+                kinds::ABORTED,
+                format!(
+                    "{start} {}, which needs an append that failed.",
+                    times(returned[&element])
+                ),
+            ),
             appends => {
                 let [returned, appended] = [returned[&element], appends].map(times);
                 (

@@ -30,6 +30,7 @@ declare_kinds! {
     STALE_READ: "append-string.stale-read", Family::STALE_READ;
     DIVERGED: "append-string.diverged", Family::DIVERGED;
     FROM_NOWHERE: "append-string.from-nowhere", Family::FROM_NOWHERE;
+    ABORTED: "append-string.aborted", Family::FAILED_UPDATE;
     LOST_UPDATE: "append-string.lost-update", Family::LOST_UPDATE;
     TWO_ORDERS: "append-string.two-orders", Family::WRONG_ORDER;
     DIRTY_READ: "append-string.dirty-read", Family::DIRTY_READ;

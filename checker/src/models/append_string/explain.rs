@@ -8,12 +8,15 @@ use std::collections::BTreeSet;
 
 use crate::objects::recorded::{self};
 use crate::objects::rollback;
-use crate::proof::format::{plain, plain_beside};
+use crate::proof::format::{after_comma, gap, plain, plain_beside};
 use crate::verdict::sentence;
 use crate::{Call, Explanation};
-use history::History;
+use history::{History, Outcome};
 
 type StringCall = Call<Op, Response>;
+
+/// Maximum number of places in a text at which one append is tried.
+const OCCURRENCES_MAX: usize = 64;
 
 const ALL_EARLIER: &str = "A get returns everything that was put or appended before it began.";
 
@@ -22,13 +25,7 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
     let client = |call: &StringCall| recorded::client(string.history, call);
     let gets = core.iter().filter_map(|call| Some((*call, text_got(call)?)));
     match *gets.collect::<Vec<_>>().as_slice() {
-        [(get, text)] if core.len() == 1 => {
-            let (client, text) = (client(get), quote(text));
-            let sentence =
-                format!("Client {client} got {text} from {name}, which no puts and appends produce.");
-            let rule = "A get returns what was put last, followed by what was appended since.";
-            kinds::FROM_NOWHERE.explanation(sentence, rule)
-        }
+        [(get, text)] if core.len() == 1 => explain_unwritten(string, name, get, text),
         [(get, text)] if let Some((more, done)) = missed_update(core, get, text) => {
             let lacks = lacks(&client(get), name, more);
             kinds::MISSED_UPDATE.explanation(format!("{lacks}, which was {done} earlier."), ALL_EARLIER)
@@ -42,6 +39,60 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
         }
         _ => Explanation::general(name, core.len()),
     }
+}
+
+/// Explains a text that the updates before a get cannot produce. A later or a failed update may have written a part.
+fn explain_unwritten(string: &AppendString<'_>, name: &str, get: &StringCall, text: &str) -> Explanation {
+    const RULE: &str = "A get returns what was put last, followed by what was appended since.";
+    let (history, reader) = (string.history, recorded::operation(string.history, get));
+    // Each occurrence of an update's argument in the text, as a range of bytes.
+    let mut parts = Vec::new();
+    for update in recorded::on_same_object(history, get).filter(|it| it.invoke != get.invoke) {
+        match recorded::input_of(string, update) {
+            Some(Op::Put(part)) if text.starts_with(&*part) => parts.push((0..part.len(), update)),
+            Some(Op::Append(part)) if !part.is_empty() => {
+                let starts = text.match_indices(&*part).take(OCCURRENCES_MAX);
+                parts.extend(starts.map(|(start, _)| (start..start + part.len(), update)));
+            }
+            _ => {}
+        }
+    }
+    parts.sort_by_key(|(range, _)| range.start);
+    // For each prefix that the parts produce: an inadmissible part that it needs, if any.
+    let mut prefixes = FxHashMap::from_iter([(0, None)]);
+    for part @ (range, update) in &parts {
+        let (has_failed, is_later) = (update.outcome == Outcome::Fail, reader.precedes(update));
+        if let Some(needed) = prefixes
+            .get(&range.start)
+            .copied()
+            .filter(|_| !(has_failed && is_later))
+        {
+            let needed = needed.or((has_failed || is_later).then_some(part));
+            let known = prefixes.entry(range.end).or_insert(needed);
+            *known = needed.and(*known);
+        }
+    }
+    let got = format!(
+        "Client {} got {} from {name}",
+        history.client_name(reader),
+        quote(text)
+    );
+    let Some(Some((range, update))) = prefixes.get(&text.len()) else {
+        return kinds::FROM_NOWHERE.explanation(format!("{got}, which no puts and appends produce."), RULE);
+    };
+    let source = format!(
+        "the {} of {}",
+        history.function_name(update),
+        quote(&text[range.clone()])
+    );
+    if update.outcome == Outcome::Fail {
+        return kinds::ABORTED.explanation(
+            format!("{got}, but {source} failed."),
+            "An operation that failed has no effect.",
+        );
+    }
+    let gap = after_comma(gap(reader, update));
+    kinds::FROM_NOWHERE.explanation(format!("{got}{gap} before {source} began."), RULE)
 }
 
 pub(super) fn visibility<'h>(calls: &[StringCall]) -> Visibility<'static, AppendString<'h>> {

@@ -147,7 +147,12 @@ fn explain_element<D: Discipline>(
     let [added, removed] = D::PAST;
     let (adds, removes) = counts(core, element);
     let attempts = || of_same_key(collection, removal, true).filter(|add| add.input == element);
-    let (kind, how, rule) = if removes > adds && removes > 1 {
+    let is_covered = attempts().filter(|add| add.invoke < removal.complete).count() >= removes;
+    let failures = attempts().filter(|add| add.outcome == Outcome::Fail).count();
+    let (kind, how, rule) = if removes > 1 && is_covered && attempts().count() - failures < removes {
+        let how = format!("{removes} times, which needs a failed {}", D::NAMES[0][0]);
+        (D::KINDS.failed, how, "An operation that failed has no effect.")
+    } else if removes > adds && removes > 1 {
         let how = match removes {
             2 => "twice".to_owned(),
             more => format!("{more} times, more often than it was {added}"),

@@ -4,6 +4,7 @@
 //! does the removal of a later element. Each removal with an unknown outcome explains at most one missing
 //! element.
 
+use crate::Diagnoses;
 use crate::objects::tally::{Observation, Tally};
 use crate::proof::format;
 use crate::verdict::elements::ElementSummary;
@@ -83,7 +84,8 @@ pub(crate) fn summarize(
         }
     }
     let name = |element: u32| format::value(&history.values, elements[element as usize]);
-    let mut summary = tally.finish(name, |_| Vec::new());
+    // Nodes cannot be compared, because only one of them returns each element.
+    let mut summary = tally.finish(name, |_| Vec::new(), &mut Diagnoses::default());
     summary.redelivered = redelivered;
     summary.unknown_removals = suspects;
     summary

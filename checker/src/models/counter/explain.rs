@@ -3,6 +3,8 @@
 use super::definition::kinds;
 use super::{Counter, CounterCall, Op, amount, returned};
 use crate::objects::names::upper_first;
+use crate::verdict::kind::kinds::GENERAL;
+use history::text::listed;
 
 use crate::objects::recorded::{calls, operation, wait};
 use crate::objects::rollback;
@@ -28,6 +30,53 @@ pub(super) fn explain_order(core: &[&CounterCall], first: usize, second: usize) 
         (None, Some(after)) => Some(format!("{b} returned {after}.")),
         _ => None,
     }
+}
+
+/// Explains why the last call of a core cannot follow the others: an optional read, and then additions.
+pub(super) fn explain_shortfall(core: &[&CounterCall], first: usize) -> Option<String> {
+    let (last, others) = core
+        .split_last()
+        .filter(|(_, others)| first == others.len() && first > 1)?;
+    let (value, anchor) = (
+        returned(last).filter(|_| last.input == Op::Read)?,
+        returned(others[0]),
+    );
+    let additions = usize::from(anchor.is_some())..first;
+    let counted = |call: &&CounterCall| {
+        amount(call).filter(|_| call.precedes(last) && (anchor.is_none() || others[0].precedes(call)))
+    };
+    let added: i128 = core[additions.clone()].iter().map(counted).sum::<Option<_>>()?;
+    let start = anchor.map_or_else(String::new, |it| {
+        format!("{} returned {}, and then ", letter(0), show(it))
+    });
+    let adders = listed(&Vec::from_iter(additions.map(letter)), "and");
+    Some(format!(
+        "{} returned {}, but {start}{adders} added {added}.",
+        letter(first),
+        show(value)
+    ))
+}
+
+/// A response outside its bounds, on a counter that grows and shrinks.
+fn explain_bounds(name: &str, calls: &[CounterCall], call: &CounterCall) -> Option<Problem> {
+    let (value, mut least, mut most) = (returned(call)?, 0, 0);
+    for other in calls.iter().take_while(|it| it.invoke < call.complete) {
+        let amount = amount(other).unwrap_or(0);
+        let is_certain = other.precedes(call) || other.number == call.number;
+        least += if is_certain { amount } else { amount.min(0) };
+        most += if is_certain { amount } else { amount.max(0) };
+    }
+    let bound = if value < least {
+        format!("at least {least}")
+    } else {
+        format!("at most {most}")
+    };
+    let sentence = format!(
+        "{} returned {} when its updates added up to {bound}.",
+        upper_first(name),
+        show(value)
+    );
+    (value < least || value > most).then_some((GENERAL, sentence))
 }
 
 impl Counter<'_> {
@@ -82,12 +131,12 @@ impl Counter<'_> {
         Some((kind, format!("{by} {name} returned {}, {problem}.", show(value))))
     }
 
-    /// A value that contradicts the calls before it, on a counter that only grows or only shrinks.
+    /// A value that contradicts the calls before it.
     fn explain_several(&self, name: &str, others: &[&CounterCall], last: &CounterCall) -> Option<Problem> {
         let calls = calls(self, self.history, last);
         let has_sign = |sign: i128| calls.iter().filter_map(amount).any(|it| it.signum() == sign);
         if has_sign(1) && has_sign(-1) {
-            return None;
+            return explain_bounds(name, &calls, last);
         }
         let value = returned(last)?;
         let (subject, shown) = (upper_first(name), show(value));

@@ -1,12 +1,13 @@
 //! The element summary of counters that are always incremented by 1.
 //!
 //! If a read returned too little, the difference is the number of missing additions; if it returned too much,
-//! the difference was counted twice. Additions are anonymous, so the summary lists counters instead of
-//! elements.
+//! the difference is from failed additions or was counted twice. Additions are anonymous, so the summary lists
+//! counters instead of elements.
 
 use super::{Counter, Function, argument, result};
 use crate::proof::format::plain;
 use crate::verdict::elements::{Element, ElementSummary, Named};
+use crate::{Diagnoses, Evidence, Fate, MissingElements};
 use history::{Operation, Outcome};
 
 /// The additions to one counter, and its reads.
@@ -18,12 +19,13 @@ struct Sum<'h> {
     begun: Vec<u32>,
     /// The invocation events of additions with an unknown outcome.
     unknown: Vec<u32>,
+    failed: usize,
     reads: Vec<(&'h Operation, i128)>,
 }
 
 impl Counter<'_> {
     /// Counts the additions; `None` if some update subtracts, or adds anything but 1.
-    pub(super) fn count(&self) -> Option<ElementSummary> {
+    pub(super) fn count(&self, diagnoses: &mut Diagnoses) -> Option<ElementSummary> {
         let mut summary = ElementSummary::default();
         let mut sums: Vec<Sum<'_>> = self.history.keys.iter().map(|_| Sum::default()).collect();
         for operation in &self.history.operations {
@@ -40,20 +42,30 @@ impl Counter<'_> {
                     match outcome {
                         Outcome::Ok => sum.acknowledged.push(operation.complete),
                         Outcome::Info => sum.unknown.push(operation.invoke),
-                        Outcome::Fail => summary.failed += 1,
+                        Outcome::Fail => sum.failed += 1,
                     }
                     sum.begun
                         .extend((outcome != Outcome::Fail).then_some(operation.invoke));
                 }
             }
         }
+        let mut fates = MissingElements::default();
         for (key, sum) in (0u32..).zip(sums) {
-            self.summarise(key, sum, &mut summary);
+            self.summarise(key, sum, diagnoses.permanent(key), &mut summary, &mut fates);
         }
+        diagnoses.missing = Some(fates);
         Some(summary)
     }
 
-    fn summarise(&self, key: u32, mut sum: Sum<'_>, summary: &mut ElementSummary) {
+    fn summarise(
+        &self,
+        key: u32,
+        mut sum: Sum<'_>,
+        evidence: Option<&Evidence>,
+        summary: &mut ElementSummary,
+        fates: &mut MissingElements,
+    ) {
+        summary.failed += sum.failed;
         sum.acknowledged.sort_unstable();
         let acknowledged = sum.acknowledged.len();
         summary.acknowledged += acknowledged;
@@ -85,18 +97,34 @@ impl Counter<'_> {
             add_counter(&mut summary.never_read, acknowledged as i128);
             return;
         };
-        let lost = missing(last).max(0);
+        let mut at_end = missing(last).max(0);
+        for number in evidence.iter().flat_map(|it| &it.last_reads) {
+            let read = &self.history.operations[*number as usize];
+            let lacking = result(self.history, read).map_or(0, |value| missing(&(read, value)));
+            fates
+                .by_read
+                .insert(*number, usize::try_from(lacking).unwrap_or(0));
+            at_end = at_end.max(lacking);
+        }
+        let (named, lost) = match evidence.map(|it| it.fate) {
+            Some(Fate::Diverged) => (&mut fates.diverged, 0),
+            Some(_) => (&mut fates.lost, at_end),
+            None => (&mut fates.undecided, at_end),
+        };
+        add_counter(named, at_end);
         // Each addition with an unknown outcome that the read does not need could hide one lost addition.
         let unknown = sum.unknown.iter().filter(|event| **event < last.0.complete);
         let hidden = (unknown.count() as i128 + missing(last)).clamp(0, acknowledged as i128);
-        if lost == 0 {
+        if at_end == 0 {
             summary.hidden += usize::try_from(hidden).unwrap_or(0);
         }
         let most = sum.reads.iter().map(missing).max().unwrap_or(0);
         add_counter(&mut summary.lost, lost);
-        add_counter(&mut summary.stale, most - lost);
+        add_counter(&mut summary.stale, most - at_end);
         let surplus = sum.reads.iter().map(surplus).max().unwrap_or(0);
-        add_counter(&mut summary.duplicated, surplus);
-        summary.stable += acknowledged.saturating_sub(usize::try_from(lost).unwrap_or(0));
+        let unexpected = surplus.clamp(0, sum.failed as i128);
+        add_counter(&mut summary.unexpected, unexpected);
+        add_counter(&mut summary.duplicated, surplus - unexpected);
+        summary.stable += acknowledged.saturating_sub(usize::try_from(at_end).unwrap_or(0));
     }
 }

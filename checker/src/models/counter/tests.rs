@@ -196,3 +196,32 @@ fn a_non_numeric_response_is_rejected_at_its_completion_event() {
     let error = check(&history(&script), COUNTER).unwrap_err();
     assert!(error.to_string().starts_with("event 0: the argument"), "{error}");
 }
+
+#[test]
+fn a_lagging_counter_with_different_amounts_needs_no_search() {
+    // An addition of unknown outcome hides the lag from the bounds that count from zero.
+    let mut lines = vec![(9, "invoke", "add", 50)];
+    let mut sum = 50;
+    for number in 0..185 {
+        let amount = number % 5 + 1;
+        let read = if number < 100 { sum + amount } else { sum };
+        sum += amount;
+        lines.extend([
+            (0, "invoke", "add", amount),
+            (0, "ok", "add", amount),
+            (1, "invoke", "read", read),
+            (1, "ok", "read", read),
+        ]);
+    }
+    let line = |(process, kind, f, value)| {
+        format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value}}}"#)
+    };
+    let text = Vec::from_iter(lines.into_iter().map(line)).join("\n");
+    let analysis = check(&history::read_bytes(text.as_bytes()).unwrap(), COUNTER).unwrap();
+    let violation = &analysis.violations[0];
+    assert_eq!((analysis.stats.states, violation.shrink.verified), (0, true));
+    assert_eq!(
+        violation.reasons[1].sentence,
+        "C must come before B: C returned 350, but A returned 350, and then B added 1."
+    );
+}

@@ -5,18 +5,19 @@
 
 use super::definition::kinds;
 use super::{SumBounds, final_reads, is_read, result};
+use crate::objects::findings::findings;
 use crate::proof::format::{plain, through};
 use crate::proof::parts;
 use crate::search::groups::Groups;
 use crate::verdict::sentence;
-use crate::{Analysis, KeyCounts, Violation};
+use crate::{Analysis, Diagnoses, Diagnosis, Evidence, Family, Fate, KeyCounts, Violation};
 use crate::{AnyAnalysis, model::Task};
 use history::History;
 use std::ops::RangeInclusive;
 use std::time::Instant;
 
 /// Checks every final read on its own. The history contains only operations of a counter.
-pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
+pub(super) fn check(task: Task<'_>, diagnoses: &mut Diagnoses) -> AnyAnalysis {
     let history = task.history;
     let (finals, by_key) = (final_reads(history), Groups::by_key(history));
     let (mut violations, mut largest_key_ops) = (Vec::new(), 0);
@@ -24,17 +25,41 @@ pub(super) fn check(task: Task<'_>) -> AnyAnalysis {
         let numbers = by_key.get(key);
         largest_key_ops = largest_key_ops.max(numbers.len());
         let bounds = SumBounds::new(history, numbers);
-        let mut reads = numbers.iter().filter(|it| finals.binary_search(it).is_ok());
-        if let Some(read) = reads.find(|read| !bounds.allow(history, **read)) {
+        let reads = Vec::from_iter(
+            numbers
+                .iter()
+                .copied()
+                .filter(|it| finals.binary_search(it).is_ok()),
+        );
+        if let Some(read) = reads.iter().find(|read| !bounds.allow(history, **read)) {
+            diagnoses.objects.insert(key, diagnosis(history, *read, &reads));
             violations.push(violation(history, key, *read, &bounds, numbers));
         }
     }
     violations.sort_by_key(|violation| violation.core[0].operation);
     let keys = KeyCounts::new(history.keys.len(), violations.len(), 0);
     let mut analysis = task.analysis("sums of the acknowledged and the unknown", keys, violations);
+    analysis.findings = findings(&analysis.invalid_keys, diagnoses);
     analysis.violations.truncate(Analysis::VIOLATIONS_MAX);
     analysis.stats.largest_key_ops = largest_key_ops;
     analysis
+}
+
+/// A wrong sum does not show which updates it lacks or repeats, but other final reads may disagree with it.
+fn diagnosis(history: &History, read: u32, finals: &[u32]) -> Diagnosis {
+    let sum = |read: u32| result(history, &history.operations[read as usize]);
+    let witness = finals.iter().copied().find(|other| sum(*other) != sum(read));
+    Diagnosis {
+        family: witness.map_or(kinds::IMPOSSIBLE_SUM.family, |_| &Family::DIVERGED),
+        evidence: witness.map(|_| Evidence {
+            fate: Fate::Diverged,
+            update: None,
+            read,
+            witness,
+            last_reads: finals.to_vec(),
+            lag_ns: 0,
+        }),
+    }
 }
 
 /// The impossible sums around the result of a read, if that is within the bounds.

@@ -37,6 +37,8 @@ pub(crate) static EVENTUAL_COUNTER: Definition = Definition {
 
 const VANISHED_ELEMENT: Family =
     Family::new(Severity::DataLost, "lost elements that had been read").missing();
+const MISSING_ELEMENT: Family =
+    Family::new(Severity::DataLost, "missed acknowledged elements at the end").missing();
 const WRONG_SUM: Family = Family::new(Severity::DataLost, "ended with a wrong sum");
 
 declare_kinds! {
@@ -44,5 +46,5 @@ declare_kinds! {
     COUNTER_DIVERGED: "eventual-counter.diverged", Family::DIVERGED, about(Scope::FinalState);
     SET_DIVERGED: "eventual-set.diverged", Family::DIVERGED, about(Scope::FinalState);
     VANISHED: "eventual-set.vanished", VANISHED_ELEMENT, about(Scope::FinalState);
-    MISSING: "eventual-set.missing", Family::LOST_ELEMENT;
+    MISSING: "eventual-set.missing", MISSING_ELEMENT, titled("a final read misses an acknowledged element");
 }

@@ -11,7 +11,7 @@ use crate::models::counter::result;
 use crate::proof::format::plain;
 use crate::search::groups::Groups;
 use crate::verdict::severity;
-use crate::{Analysis, AnyAnalysis, KeyCounts};
+use crate::{Analysis, AnyAnalysis, Diagnoses, Diagnosis, Evidence, Fate, KeyCounts};
 use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -22,7 +22,12 @@ const RESOLVED_NS: u64 = 5 * CATCH_UP_NS;
 const ALL_AGREE: &str = "Eventually all nodes show the same updates.";
 
 /// Adds a violation to `analysis` for each otherwise valid object on which nodes diverged.
-pub(super) fn add(object: &Eventual, history: &History, analysis: &mut AnyAnalysis) {
+pub(super) fn add(
+    object: &Eventual,
+    history: &History,
+    analysis: &mut AnyAnalysis,
+    diagnoses: &mut Diagnoses,
+) {
     let is_update = |it: &&Operation| !is_read(history, it) && it.outcome != Outcome::Fail;
     let updates = || history.operations.iter().filter(is_update);
     // Reads from this time on are final.
@@ -47,6 +52,26 @@ pub(super) fn add(object: &Eventual, history: &History, analysis: &mut AnyAnalys
             Eventual::Counter => different_sums(&history, &finals, resolved_ns),
             Eventual::Set => missing_element(&mut history, numbers, &reads, &finals, resolved_ns),
         };
+        if let Some(Anomaly { kind, operations, .. }) = &anomaly
+            && let [update @ .., other, read] = operations.as_slice()
+        {
+            let witness = finals.contains(other).then_some(*other);
+            let evidence = Some(Evidence {
+                fate: witness.map_or(Fate::Lost, |_| Fate::Diverged),
+                update: update.first().copied(),
+                read: *read,
+                witness,
+                last_reads: finals,
+                lag_ns: 0,
+            });
+            diagnoses.objects.insert(
+                key,
+                Diagnosis {
+                    family: kind.family,
+                    evidence,
+                },
+            );
+        }
         found.extend(anomaly.map(|anomaly| (key, anomaly)));
     }
     let invalid = analysis.keys.invalid + found.len();
@@ -129,17 +154,29 @@ fn missing_element(
     let (read, element, shown_by) = pairs
         .filter(|(read, _, shown_by)| is_due(*read, *shown_by))
         .min_by_key(|(read, element, _)| (unknown[element], *read))?;
-    let shown = marked(&history.values.json(element));
-    let one = node(history, operation(shown_by), "a read");
-    let other = node(history, operation(read), "another one");
-    let is_still_there = finals.contains(&shown_by);
-    let kind = if is_still_there {
-        kinds::SET_DIVERGED
+    let (kind, sentence) = if finals.contains(&shown_by) {
+        (
+            kinds::SET_DIVERGED,
+            disagreement(history, element, [shown_by, read].map(operation)),
+        )
     } else {
-        kinds::VANISHED
+        let shown = marked(&history.values.json(element));
+        let one = node(history, operation(shown_by), "a read");
+        let other = node(history, operation(read), "another one");
+        (
+            kinds::VANISHED,
+            format!("{shown} was lost: {one} returned it, but in the end, {other} did not."),
+        )
     };
-    let sentence = format!("{shown} was lost: {one} returned it, but in the end, {other} did not.");
     Some(kind.anomaly(sentence, ALL_AGREE, &[unknown[&element], shown_by, read]))
+}
+
+/// The sentence about an element that only the first of two final reads returns.
+pub(super) fn disagreement(history: &History, element: Value, reads: [&Operation; 2]) -> String {
+    let [one, other] =
+        reads.map(|read| node(history, read, &format!("client {}", history.client_name(read))));
+    let shown = marked(&history.values.json(element));
+    format!("The final reads disagree: {one} returned {shown}, but {other} did not.")
 }
 
 pub(super) fn node(history: &History, operation: &Operation, unknown: &str) -> String {

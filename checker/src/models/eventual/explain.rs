@@ -3,12 +3,16 @@
 //! The reduced history contains only that read, so it does not show whether other reads saw the element.
 
 use super::definition::kinds;
-use super::{divergence::node, is_read};
-use crate::Violation;
+use super::{
+    divergence::{disagreement, node},
+    is_read,
+};
 use crate::model::anomalies::marked;
 use crate::objects::elements::{array_elements, array_text};
 use crate::proof::format::through;
+use crate::verdict::kind::kinds::GENERAL;
 use crate::verdict::sentence;
+use crate::{Diagnoses, Fate, Violation};
 use history::{History, Operation};
 
 /// Replaces the code and sentence of a violation if an element is missing.
@@ -33,6 +37,26 @@ pub(super) fn explain(history: &History, violation: &mut Violation) {
         through(history, missing),
         node(history, read, "a read")
     );
+    // A classified counterexample ends with the rule of a linearizable set.
+    if violation.code != GENERAL.code && violation.possible.is_none() {
+        violation.detail.pop();
+    }
+    violation.detail.push(sentence::expectation(
+        "Eventually every node returns all acknowledged elements.",
+    ));
     violation.code = kinds::MISSING.code;
     (violation.sentence, violation.spans) = sentence::split(&sentence);
+}
+
+/// Replaces the sentence about a missing element if another final read returns the element.
+pub(super) fn name_divergence(history: &History, violation: &mut Violation, diagnoses: &Diagnoses) {
+    if let Some(evidence) = diagnoses.evidence(violation.key)
+        && (evidence.fate, violation.code) == (Fate::Diverged, kinds::MISSING.code)
+        && let (Some(update), Some(witness)) = (evidence.update, evidence.witness)
+    {
+        let [update, witness, read] =
+            [update, witness, evidence.read].map(|it| &history.operations[it as usize]);
+        (violation.sentence, violation.spans) =
+            sentence::split(&disagreement(history, update.input, [witness, read]));
+    }
 }

@@ -292,17 +292,17 @@ fn nodes_agree_on_an_update_of_unknown_outcome_in_the_end() {
         let violation = analysis.violations.into_iter().next();
         violation.map(|violation| violation.sentence)
     };
-    let lost = |nodes: [&str; 2]| {
+    let disagree = |nodes: [&str; 2]| {
         let [one, other] = nodes;
         Some(format!(
-            "7 was lost: {one} returned it, but in the end, {other} did not."
+            "The final reads disagree: {one} returned 7, but {other} did not."
         ))
     };
     let set = |reads, last| sentence(Model::EventualSet, "broadcast", reads, last);
     assert_eq!(set(["[7]", "[7]"], 30), None);
     assert_eq!(set(["[]", "[]"], 30), None);
-    assert_eq!(set(["[7]", "[]"], 30), lost(["n2", "n1"]));
-    assert_eq!(set(["[]", "[7]"], 30), lost(["n1", "n2"]));
+    assert_eq!(set(["[7]", "[]"], 30), disagree(["n2", "n1"]));
+    assert_eq!(set(["[]", "[7]"], 30), disagree(["n1", "n2"]));
     assert_eq!(
         set(["[]", "[7]"], 3),
         None,

@@ -470,7 +470,7 @@ mod sentences {
         assert!(
             sentences
                 .iter()
-                .any(|sentence| sentence.ends_with("C read 2, which A had written, not the value of B.")),
+                .any(|sentence| sentence.ends_with("C read 2, which A had written, and B replaced it by 4.")),
             "{sentences:?}"
         );
     }

@@ -9,7 +9,7 @@ use crate::objects::recorded::operation;
 use crate::objects::visibility::{Effect, Observations};
 use history::timeline::{self, CATCH_UP_NS};
 use history::{History, Operation};
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::OnceLock;
 
 /// An update is overdue after this multiple of the longest observed lag, because reads only sample the lag.
@@ -24,22 +24,21 @@ pub(super) struct Settled<'j, 'a> {
     /// The periods in which a fault may have kept a node from catching up.
     faults_ns: Vec<(u64, u64)>,
     catch_up_ns: OnceLock<u64>,
+    /// The numbers of the final reads, ascending, if the model selects them.
+    pub final_reads: Option<Vec<u32>>,
 }
 
 impl<'j, 'a> Settled<'j, 'a> {
     pub fn new(job: &'j Job<'a>, invalid_keys: Vec<u32>) -> Self {
         let faults = timeline::faults(job.history);
         let known = faults.iter().filter_map(|span| span.active_ns(u64::MAX));
-        // Nothing says when the effect of an uninterpreted action ends.
-        let unknown = job
-            .history
-            .nemesis_actions()
-            .iter()
-            .find(|it| it.faults.is_empty());
+        let actions = job.history.nemesis_actions().iter();
+        let unknown = actions.filter_map(|it| Some((it.start_ns, it.unknown_until_ns?)));
         Settled {
             job,
             invalid_keys,
-            faults_ns: known.chain(unknown.map(|it| (it.start_ns, u64::MAX))).collect(),
+            faults_ns: known.chain(unknown).collect(),
+            final_reads: None,
             catch_up_ns: OnceLock::new(),
         }
     }
@@ -70,7 +69,17 @@ impl<'j, 'a> Settled<'j, 'a> {
         gap_ns >= CATCH_UP_NS && gap_ns >= self.catch_up_ns()
     }
 
-    fn catch_up_ns(&self) -> u64 {
+    /// Whether the model takes a read as final only because the file ends there, too soon after an update.
+    pub fn is_premature(&self, update: &Operation, read: &Operation) -> bool {
+        let history = self.job.history;
+        self.final_reads.is_some()
+            && timeline::final_reads_ns(history, read.key).is_none()
+            && history.has_times()
+            && !self.is_long_before(update, read)
+    }
+
+    /// The time after which an update is overdue.
+    pub fn catch_up_ns(&self) -> u64 {
         *self.catch_up_ns.get_or_init(|| {
             let (job, keys) = (self.job, &self.invalid_keys);
             let sample = keys.iter().step_by(keys.len().div_ceil(OBJECTS_MAX));
@@ -90,9 +99,29 @@ impl<'j, 'a> Settled<'j, 'a> {
 fn longest_lag_ns(history: &History, object: &Observations<'_>, pairs_max: usize) -> Option<u64> {
     const UPDATES_MIN: usize = 16;
     let operation = |index: usize| operation(history, &object.calls[index]);
+    let last_update = object
+        .calls
+        .iter()
+        .rposition(|it| !it.input && it.is_required())?;
+    let last_ns = operation(object.calls.len() - 1).start_ns;
+    let quiet_ns = operation(last_update)
+        .end_ns
+        .saturating_add(CATCH_UP_NS)
+        .max(last_ns.saturating_sub(CATCH_UP_NS));
+    let has_quiet_end = quiet_ns <= last_ns;
     let lag_ns = |update: usize| {
         let mut caught_up = FxHashSet::default();
-        let last_miss = (update..object.calls.len()).rfind(|call| match object.effect(update, *call) {
+        // Without nodes, all clients count as one node, except the clients that still miss the update after the workload.
+        let mut is_stuck = FxHashMap::default();
+        let mut effect = |call: usize| {
+            let (effect, read) = (object.effect(update, call)?, operation(call));
+            let misses_at_end = effect == Effect::Missing && read.start_ns >= quiet_ns;
+            let counts = !has_quiet_end
+                || history.node_name(read).is_some()
+                || !*is_stuck.entry(history.client(read)).or_insert(misses_at_end);
+            counts.then_some(effect)
+        };
+        let last_miss = (update..object.calls.len()).rfind(|call| match effect(*call) {
             Some(Effect::Missing) => caught_up.contains(&operation(*call).node),
             effect => {
                 caught_up.extend(effect.map(|_| operation(*call).node));

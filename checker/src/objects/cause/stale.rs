@@ -8,7 +8,7 @@ use history::History;
 /// Number of the latest updates before a read that are looked for in later responses.
 const UPDATES_MAX: usize = 16;
 /// The lag is measured on this many calls before and after the read.
-const NEARBY_MAX: usize = 256;
+pub(super) const NEARBY_MAX: usize = 256;
 
 /// `named` are the updates of the counterexample that `read` missed. All numbers are indices of the object's calls.
 pub(super) fn is_stale(history: &History, object: &Observations<'_>, read: usize, named: &[usize]) -> bool {

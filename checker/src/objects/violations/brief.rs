@@ -4,7 +4,7 @@
 //! short attempt, until one has a small counterexample. Only if none has, one object is explained in full.
 
 use super::{Case, Explainer};
-use crate::{Analysis, CheckError, ShrinkBudget, Violation};
+use crate::{Analysis, CheckError, ShrinkBudget, ShrinkEnd, Violation};
 use std::collections::BTreeSet;
 
 /// Step limit of one attempt: a base, plus an amount per operation of the object.
@@ -15,6 +15,8 @@ const STEPS_WITH_SMALL: u64 = 100_000;
 const STEPS_WITHOUT_SMALL: u64 = 1_000_000;
 /// Step limit for the weaker consistency models of all objects together.
 const GUARANTEE_STEPS: u64 = 60_000;
+/// The same, for objects on which these checks rarely finish.
+const HARD_GUARANTEE_STEPS: u64 = 10_000;
 /// The cost of describing an operation. A counterexample that was not shrunk may have thousands.
 const STEPS_PER_MEMBER: usize = 200;
 /// A counterexample with this many operations ends the attempts early.
@@ -32,7 +34,9 @@ pub(super) fn violations<'a>(
     };
     let mut found = attempts(explainer, cases)?;
     let is_final = |violation: &Violation| {
-        violation.shrink.minimal || is_small(explainer, violation) || explainer.is_late()
+        // An attempt that ran out of steps is not among the violations, so this limit is the object's own.
+        let is_exhausted = violation.shrink.ended_early == Some(ShrinkEnd::Steps);
+        violation.shrink.minimal || is_exhausted || is_small(explainer, violation) || explainer.is_late()
     };
     let misses_loss =
         worst.0.damage.is_permanent() && !found.iter().any(|(case, _)| case.0.damage.is_permanent());
@@ -46,7 +50,15 @@ pub(super) fn violations<'a>(
         found.push((case, explainer.explain(case, &contradiction, &explainer.budget)?));
         found.sort_by_key(|(_, violation)| explainer.rank(violation));
     }
-    let budget = explainer.budget.at_most_steps(GUARANTEE_STEPS);
+    let is_hard = explainer
+        .job
+        .check
+        .has_hard_variants(explainer.job.by_key.get(worst.0.key));
+    let budget = explainer.budget.at_most_steps(if is_hard {
+        HARD_GUARANTEE_STEPS
+    } else {
+        GUARANTEE_STEPS
+    });
     for (case, violation) in found.iter_mut().take(Analysis::WEAKER_MAX) {
         explainer.add_guarantees(case, violation, &budget);
     }

@@ -11,14 +11,14 @@ use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
 use crate::objects::violations::explanation_budget;
 use crate::verdict::sentence;
-use crate::{Analysis, AnyAnalysis, Budget, CheckError, KeyCounts, Limit, SearchResult};
+use crate::{Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, KeyCounts, Limit, SearchResult};
 use std::time::Duration;
 
 const RULE: &str = "Updates are linearizable, and each read returns a current or concurrent state.";
 /// Time for the first explanation if the verdict used up the time limit.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
     let (mut contradictions, mut undecided) = (Vec::new(), Vec::new());
     for key in job.keys() {
         match job.watched(key, |all| check_key(job, key, all))? {
@@ -49,6 +49,7 @@ pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
     violations.sort_by_key(|violation| (job.model.kind(violation).family.severity, violation.core.len()));
     let mut analysis = job.analysis("regularity, by groups of reads", keys, violations);
     analysis.invalid_keys.extend(contradictions.map(|(it, _)| it.key));
+    causes.finish(&mut analysis, diagnoses);
     analysis.undecided = undecided;
     // Regularity knows only real time.
     if has_overlapping_process(job.history) {

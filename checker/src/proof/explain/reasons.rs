@@ -3,14 +3,16 @@
 //! A specification supplies the wording of a reason ([`SequentialSpec::why`]). That wording is used only if
 //! it is self-contained: the operations that it names must force the order, regardless of all other
 //! operations. If values repeat, a reason can name the wrong writer, or omit an operation that it depends on.
-//! A general reason then replaces it.
+//! The reason of `dead_end` then replaces it.
 
-use super::{Counterexample, ORDERED_MAX};
+use super::Counterexample;
+use super::dead_end::letters;
 use crate::proof::argument::Argument;
 use crate::proof::parts::{self, letter};
 use crate::proof::{shrink, verify};
-use crate::verdict::sentence::{SpanKind, split, unmarked};
-use crate::{CallOf, Reason, ReasonKind, SequentialSpec};
+use crate::spec::is_pure;
+use crate::verdict::sentence::{SpanKind, response, split, unmarked};
+use crate::{BrokenOrder, CallOf, Reason, ReasonKind, SequentialSpec};
 use history::text::listed;
 use petgraph::graph::NodeIndex;
 use std::cell::{Cell, LazyCell};
@@ -36,21 +38,21 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
     }
 
     /// The shortest cycle of "must come before" edges, or one general reason if none was found.
-    pub(super) fn reasons(&self) -> Vec<Reason> {
-        let cycle = self.argument().shortest_cycle();
+    pub(super) fn reasons(&self, orders: &[BrokenOrder]) -> Vec<Reason> {
+        let cycle = self.argument(orders).shortest_cycle();
         if cycle.is_empty() {
-            return vec![self.general_reason()];
+            return vec![self.general_reason(orders)];
         }
         let ends = cycle.iter().cycle().skip(1).map(|(index, _)| *index as usize);
         cycle
             .iter()
             .zip(ends)
-            .map(|((from, kind), to)| self.reason(*from as usize, to, *kind))
+            .map(|((from, kind), to)| self.reason(*from as usize, to, *kind, orders))
             .collect()
     }
 
     /// The orders that real time and values force between members.
-    fn argument(&self) -> Argument {
+    fn argument(&self, orders: &[BrokenOrder]) -> Argument {
         let size = self.kept.len();
         let mut argument = Argument::default();
         let nodes: Vec<NodeIndex> = (0..size as u32).map(|index| argument.operation(index)).collect();
@@ -61,6 +63,20 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         let has_any_order = LazyCell::new(|| self.has_order(&|_, _| false) == Some(true));
         let is_forced_by_value = |first: usize, second: usize| {
             *has_any_order && self.has_order(&|a, b| (a, b) == (second, first)) == Some(false)
+        };
+        // Several edges may each be reversed. The best one is from the wrong read to the last update that it missed.
+        let wrong = self
+            .dead_end(orders, None)
+            .map_or(size.saturating_sub(1), |end| end.member);
+        let kept = Vec::from_iter(&self.kept);
+        let weight = |first: usize, second: usize| {
+            let has_wording = self.spec.why(&kept, second, first).is_some();
+            match (second == wrong, has_wording) {
+                (true, _) if is_pure(self.spec, kept[second]) => 20 + (size - first) as u32,
+                (_, true) => 30,
+                (true, false) => 31,
+                (false, false) => 32,
+            }
         };
         for (first, second) in pairs(size) {
             if self.precedes(first, second) {
@@ -73,7 +89,12 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
                 let is_between = |other: usize| self.precedes(first, other) && self.precedes(other, second);
                 let without_edge = |a: usize, b: usize| (a, b) != (first, second) && self.precedes(a, b);
                 if !(0..size).any(is_between) && self.has_order(&without_edge) == Some(true) {
-                    argument.before(nodes[second], nodes[first], ReasonKind::Value, 20);
+                    argument.before(
+                        nodes[second],
+                        nodes[first],
+                        ReasonKind::Value,
+                        weight(first, second),
+                    );
                 }
             } else if !self.precedes(second, first) && is_forced_by_value(first, second) {
                 argument.before(nodes[first], nodes[second], ReasonKind::Value, 10);
@@ -82,15 +103,22 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         argument
     }
 
-    fn general_reason(&self) -> Reason {
-        let size = self.kept.len();
-        let labels: Vec<String> = (0..size).map(letter).collect();
-        let labels = match labels.as_slice() {
-            [first, .., last] if size > ORDERED_MAX => format!("{first} to {last}"),
-            _ => listed(&labels, "and"),
-        };
-        let sentence = match size {
-            1 => format!("{labels} cannot return its response at any time."),
+    fn general_reason(&self, orders: &[BrokenOrder]) -> Reason {
+        // The last call of a core that was not shrunk need not be the wrong one.
+        let is_shrunk = self.core.minimal || self.kept.len() < self.calls.len() || !orders.is_empty();
+        if let Some(end) = self.dead_end(orders, None).filter(|_| is_shrunk) {
+            let (text, short) = self.describe(&end);
+            return parts::reason(
+                end.member,
+                end.member,
+                ReasonKind::Value,
+                &format!("{text}."),
+                &short,
+            );
+        }
+        let labels = letters(&Vec::from_iter(0..self.kept.len()));
+        let sentence = match self.kept.len() {
+            ..=REASONED_MAX => format!("The responses exclude each other: {}.", self.responses()),
             _ => format!("No order explains the responses of {labels}."),
         };
         parts::reason(
@@ -102,18 +130,33 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         )
     }
 
-    fn reason(&self, from: usize, to: usize, kind: ReasonKind) -> Reason {
+    /// `A returned 1 and B returned 2`
+    fn responses(&self) -> String {
+        let responses = self.kept.iter().enumerate().filter_map(|(index, call)| {
+            let output = self.spec.show_output(call.output.as_ref()?);
+            Some(format!("{} returned {}", letter(index), response(&output)))
+        });
+        listed(&Vec::from_iter(responses), "and")
+    }
+
+    fn reason(&self, from: usize, to: usize, kind: ReasonKind, orders: &[BrokenOrder]) -> Reason {
         if let ReasonKind::RealTime { .. } = kind {
             let number = |index: usize| (index, self.kept[index].number);
             return parts::by_real_time(self.subject, number(from), number(to));
         }
         let kept: Vec<&CallOf<S>> = self.kept.iter().collect();
         let why = self.spec.why(&kept, from, to);
-        let why = why.filter(|why| self.holds(from, to, why)).unwrap_or_else(|| {
-            let (a, b) = (letter(from), letter(to));
-            format!("no order with {b} before {a} explains the responses.")
-        });
-        parts::by_value(from, to, &why)
+        if let Some(why) = why.filter(|why| self.holds(from, to, why)) {
+            return parts::by_value(from, to, &why);
+        }
+        let Some(end) = self.dead_end(orders, Some((to, from))) else {
+            return parts::by_value(from, to, &format!("{}.", self.responses()));
+        };
+        let (text, short) = self.describe(&end);
+        Reason {
+            short: unmarked(&short),
+            ..parts::by_value(from, to, &format!("{text}."))
+        }
     }
 
     /// Whether the operations that a reason names suffice to force `from` before `to`.

@@ -184,11 +184,18 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
 
     /// The only reason, an edge from the first operation to itself. `known` describes the possible states.
     fn reason(&self, known: &str) -> Reason {
-        let labels: Vec<String> = (0..self.proof.core.len()).map(parts::letter).collect();
-        let claim = match labels.as_slice() {
-            [label] => format!("{label} cannot return its response"),
-            labels => format!("No order explains the responses of {}", listed(labels, "and")),
-        };
+        let labels = Vec::from_iter((0..self.proof.core.len()).map(parts::letter));
+        let outputs = self
+            .proof
+            .core
+            .iter()
+            .filter_map(|index| self.call(*index).output.as_ref());
+        let outputs = Vec::from_iter(outputs.map(|output| response(&self.spec.show_output(output))));
+        let claim = format!(
+            "{} cannot return {}",
+            listed(&labels, "and"),
+            listed(&outputs, "and")
+        );
         let known = lower_first(known);
         let sentence = format!("{claim}: {known}.");
         parts::reason(0, 0, ReasonKind::Value, &sentence, &claim)

@@ -48,6 +48,11 @@ pub fn agree(
         assert_eq!(order.was.is_some(), fails_by_result, "{order:?} {}", shown());
     }
     for reason in &violation.reasons {
+        assert!(
+            size > 8 || !reason.sentence.contains("explains the responses"),
+            "{}",
+            shown()
+        );
         if let ReasonKind::RealTime { gap_ns } = reason.kind {
             let (first, then) = (core[reason.from], core[reason.to]);
             assert!(violation.core[reason.from].answer_counts, "{}", shown());
@@ -81,7 +86,7 @@ fn check_reason(
         .map(|span| span.text.as_str())
         .collect();
     // The first two labels are the ends of the edge. The general reason covers the whole core.
-    let names_others = labels.len() > 2 && !reason.sentence.contains("no order with");
+    let names_others = labels.len() > 2 && !reason.sentence.contains("other orders fail too");
     let is_reversed = operation(reason.to).complete < operation(reason.from).invoke
         && violation.core[reason.to].answer_counts;
     if reason.kind != ReasonKind::Value || !names_others || !is_reversed {

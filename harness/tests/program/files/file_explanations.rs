@@ -98,3 +98,51 @@ fn advice_for_a_file_has_no_option_of_a_test() {
         "{summary}"
     );
 }
+
+#[test]
+fn the_usual_lines_of_a_nemesis_do_not_hide_a_loss() {
+    for (start, stop, expected) in [
+        (
+            r#"kill {"n1" ""}"#,
+            r#"start {"n1" :started}"#,
+            "faults 1 kill checks",
+        ),
+        (
+            r#"start {"n1" [:paused "db"]}"#,
+            r#"stop {"n1" [:resumed "db"]}"#,
+            "faults 1 pause checks",
+        ),
+        (
+            r#"start [:isolated {"n1" #{"n2"}}]"#,
+            "stop :network-healed",
+            "faults 1 partition checks",
+        ),
+        ("bump 5", "reset 0", "3 actions not interpreted"),
+    ] {
+        let [start, stop] = [start, stop].map(|it| format!(":nemesis info {it}; :nemesis info {it}"));
+        let events = edn(&format!(
+            "{start}; 0 invoke add 2; 0 ok add 2; {stop}; {stop}; 1 invoke read nil; 1 ok read []"
+        ));
+        let timed = (1..)
+            .zip(events.lines())
+            .map(|(time, line)| format!("{{:time {time}0000000000, {}", &line[1..]));
+        let text = check(1, &Vec::from_iter(timed).join("\n"), "--model set");
+        assert!(text.contains("1 lost (2)") && text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_message_is_not_called_lost_if_its_node_has_no_final_read() {
+    for (last, expected) in [
+        ("info read nil", "1 missing at the end (7)"),
+        ("ok read []", "1 lost (7)"),
+    ] {
+        let reads = format!("1 invoke read nil; 0 invoke read nil; 1 ok read []; 0 {last}");
+        let text = check(
+            1,
+            &edn(&format!("0 invoke broadcast 7; 0 ok broadcast 7; {reads}")),
+            "",
+        );
+        assert!(text.contains(expected), "{text}");
+    }
+}

@@ -5,7 +5,7 @@
 
 use super::super::build::bounded;
 use super::super::violation::sources::swapped_in;
-use checker::{AnyAnalysis, Severity};
+use checker::{AnyAnalysis, Diagnoses, Fate};
 use history::timeline::phase_start_ns;
 use history::{History, Operation, Outcome, Phase, functions};
 use rustc_hash::FxHashSet;
@@ -32,24 +32,17 @@ impl Interval<'_> {
 }
 
 /// The intervals of the invalid objects that lost data.
-pub fn intervals<'a>(history: &'a History, analysis: &AnyAnalysis) -> Vec<Interval<'a>> {
-    let losses = analysis
-        .findings
-        .iter()
-        .filter(|it| it.severity == Severity::DataLost);
-    let lost: usize = losses.map(|it| it.objects).sum();
-    if lost == 0 || !history.has_times() {
+pub fn intervals<'a>(
+    history: &'a History,
+    analysis: &AnyAnalysis,
+    diagnoses: &Diagnoses,
+) -> Vec<Interval<'a>> {
+    let is_lost = |key: &&u32| diagnoses.evidence(**key).is_some_and(|it| it.fate == Fate::Lost);
+    let mut keys = analysis.invalid_keys.iter().filter(is_lost).peekable();
+    if keys.peek().is_none() || !history.has_times() {
         return Vec::new();
     }
     let final_ns = phase_start_ns(history, Phase::Final).unwrap_or(0);
-    // Without final reads, only the checker can tell whether a last read was merely late.
-    let is_lost = |key: &&u32| {
-        let violation = analysis.violations.iter().find(|it| it.key == **key);
-        final_ns > 0
-            || lost == analysis.keys.invalid
-            || violation.is_some_and(|it| Severity::new(it.code) == Severity::DataLost)
-    };
-    let keys = analysis.invalid_keys.iter().filter(is_lost);
     // The times of a stepped round mean nothing.
     let keys = keys.filter(|key| !history.setup.is_stepped(history.keys[**key as usize]));
     let mut objects: BTreeMap<u32, Vec<&Operation>> = keys.map(|key| (*key, Vec::new())).collect();

@@ -21,6 +21,14 @@ impl ViolationRow {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
     }
 
+    /// The sentence with the cause and its evidence, if the counterexample alone does not show the cause.
+    pub fn cause(&self) -> Option<&str> {
+        let evidence = self.diagnosis.as_ref()?.evidence.as_ref()?;
+        let is_listed = self.core.iter().any(|it| Some(it.index) == evidence.update);
+        let repeats_reasons = evidence.fate == "undecided" && evidence.witness.is_none() && is_listed;
+        (!repeats_reasons).then_some(&evidence.sentence)
+    }
+
     /// Letters of all operations.
     pub(crate) fn labels(&self) -> Vec<&str> {
         self.core.iter().map(|member| member.label.as_str()).collect()

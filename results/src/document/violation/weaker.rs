@@ -2,7 +2,7 @@
 
 use crate::text;
 use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
-use checker::{Family, Kind, Severity, Violation};
+use checker::{Diagnosis, Family, Fate, Severity, Violation};
 use history::History;
 
 const MAY_BE_LOST: &str = "The history does not show whether the missing update was late or lost.";
@@ -12,27 +12,34 @@ const NOT_ORDERED: &str =
 const UPDATES_OUT_OF_ORDER: &str = "Stale reads alone do not explain it: updates are out of real-time order.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
-pub fn still(history: &History, violation: &Violation) -> Vec<String> {
+pub fn still(history: &History, violation: &Violation, diagnosis: &Diagnosis) -> Vec<String> {
     // The weaker models would describe the counter that the jobs share, not the lock under test.
     if evidence::counts_jobs(history) {
         return Vec::new();
     }
-    remaining(&violation.still, violation.code)
+    // The weaker models assume that failed updates have no effect.
+    if diagnosis
+        .evidence
+        .as_ref()
+        .is_some_and(|it| it.fate == Fate::Undecided && it.witness.is_some())
+    {
+        return Vec::new();
+    }
+    remaining(&violation.still, diagnosis.family)
 }
 
 /// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
 /// stale forever, so reporting that such a model holds would wrongly suggest that nothing was lost.
-fn is_data_lost(code: &str) -> bool {
-    Kind::of(code)
-        .is_some_and(|kind| kind.family.severity == Severity::DataLost || *kind.family == Family::DIRTY_READ)
+fn is_data_lost(family: &Family) -> bool {
+    family.severity == Severity::DataLost || *family == Family::DIRTY_READ
 }
 
 /// Describes the weaker consistency models that are known to hold or to be violated. If all are violated,
 /// returns a single sentence.
-fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
+fn remaining(still: &RemainingGuarantees, family: &Family) -> Vec<String> {
     let mut decided = still.promises.clone();
     decided.retain(|model| answer(*model) != Answer::Unknown);
-    let is = |family: Family| Kind::of(code).is_some_and(|kind| *kind.family == family);
+    let is = |other: Family| *family == other;
     let warning = is(Family::MISSED_UPDATE).then(|| MAY_BE_LOST.to_owned());
     let is_none_kept = decided.iter().all(|model| answer(*model) == Answer::Broken);
     if decided.len() > 1 && is_none_kept && decided.len() == still.promises.len() {
@@ -42,7 +49,7 @@ fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
             .chain(["No weaker consistency model holds either.".to_owned()])
             .collect();
     }
-    if is_data_lost(code) {
+    if is_data_lost(family) {
         return Vec::new();
     }
     let scope = still.of.filter(|_| !is_none_kept).map(|operations| {
@@ -99,6 +106,7 @@ fn answer(model: Guarantee) -> Answer {
 mod tests {
     use super::super::violation_row;
     use super::*;
+    use checker::{Diagnoses, Kind};
     use serde_json::json;
 
     #[test]
@@ -128,7 +136,13 @@ mod tests {
             let history = history::read_bytes(lines.join("\n").as_bytes()).unwrap();
             let analysis =
                 checker::AnyAnalysis::from(checker::check(&history, checker::Model::Counter).unwrap());
-            violation_row(&history, analysis.model, &analysis.violations[0], &[])
+            violation_row(
+                &history,
+                analysis.model,
+                &analysis.violations[0],
+                &Diagnoses::default().of(&analysis.violations[0]),
+                &[],
+            )
         };
         assert!(violation("jobs/lease").still.is_empty());
         assert!(!violation("counter").still.is_empty());
@@ -152,7 +166,11 @@ mod tests {
         });
         let history = history::read_bytes(lines.collect::<String>().as_bytes()).unwrap();
         let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
-        still(&history, &analysis.violations[0])
+        still(
+            &history,
+            &analysis.violations[0],
+            &Diagnoses::default().of(&analysis.violations[0]),
+        )
     }
 
     #[test]
@@ -173,7 +191,7 @@ mod tests {
     fn a_partial_check_of_weaker_models_names_its_scope() {
         let sentences = |of: Option<usize>, ordered: Answer, regular: Answer| {
             let promises = vec![Guarantee::OrderedSequential(ordered), Guarantee::Regular(regular)];
-            remaining(&RemainingGuarantees { promises, of }, "register.stale-read")
+            remaining(&RemainingGuarantees { promises, of }, &Family::STALE_READ)
         };
         let (holds, broken) = (Answer::Holds, Answer::Broken);
         assert_eq!(sentences(None, holds, broken).len(), 2);
@@ -193,7 +211,11 @@ mod tests {
                 Guarantee::OrderedSequential(regular),
                 Guarantee::Regular(Answer::Broken),
             ];
-            remaining(&RemainingGuarantees { promises, of: None }, code).len()
+            remaining(
+                &RemainingGuarantees { promises, of: None },
+                Kind::of(code).unwrap().family,
+            )
+            .len()
         };
         for code in ["register.lost-write", "register.diverged", "set.dirty-read"] {
             assert_eq!(
@@ -211,7 +233,10 @@ mod tests {
                 Guarantee::Sequential(sequential),
                 Guarantee::OrderedSequential(Answer::Broken),
             ];
-            remaining(&RemainingGuarantees { promises, of: None }, "general")
+            remaining(
+                &RemainingGuarantees { promises, of: None },
+                Kind::of("general").unwrap().family,
+            )
         };
         assert_eq!(sentences(Answer::Holds)[1], UPDATES_OUT_OF_ORDER);
         assert_eq!(sentences(Answer::Unknown)[0], NOT_ORDERED);

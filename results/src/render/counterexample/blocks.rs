@@ -30,6 +30,7 @@ impl<'a> Counterexample<'a> {
             Block::Reasons(reasons.collect()),
             self.states(),
             Block::text(&self.conclusion),
+            Block::text(&self.cause),
         ]);
         blocks
     }

@@ -136,16 +136,13 @@ fn liveness_failures(results: &Results) -> Vec<&str> {
 
 /// `etcd 3.4.23: stale read after a network partition`
 fn title(results: &Results, faults: &Faults<'_>) -> String {
-    let code = match (results.violations.first(), results.crashes.is_empty()) {
-        (Some(violation), _) => violation.code.as_str(),
-        (None, true) => "unavailable",
-        (None, false) => "crash",
+    let diagnosis = results.violations.first().and_then(|it| it.diagnosis.as_ref());
+    let problem = match (results.stepped_finding(), diagnosis) {
+        (Some(Finding::Stall), _) => "a connected quorum makes no progress",
+        (_, Some(diagnosis)) => &diagnosis.title,
+        _ if results.crashes.is_empty() => "unavailable",
+        _ => "crash",
     };
-    let title = match results.stepped_finding() {
-        Some(Finding::Stall) => Some("a connected quorum makes no progress"),
-        _ => checker::Kind::of(code).and_then(|kind| kind.title),
-    };
-    let problem = title.map_or_else(|| checker::kind_name(code), str::to_owned);
     let events = faults.earlier.iter().chain(&faults.during);
     let nouns = events.map(|event| match (event.fault.kind.as_str(), event.fault.power) {
         ("partition", _) => "a network partition",

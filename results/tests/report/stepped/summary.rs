@@ -29,6 +29,7 @@ fn documents(history: &history::History, schedule: Value) -> (Results, String, S
         Some(&info),
         history,
         &analysis,
+        &checker::Diagnoses::default(),
         &coverage,
         Strictness::Off,
         Writer::Gone,

@@ -3,6 +3,7 @@
 use super::{Case, Op, Register, RegisterCall, value_found, value_written};
 use crate::proof::parts::letter;
 use history::Value;
+use history::text::listed;
 
 /// Explains why one call of a core must come before another, as the end of a sentence.
 pub fn explain_order(
@@ -55,6 +56,22 @@ pub fn explain_order(
                 format!("{found}, and which {one} would have deleted.")
             } else {
                 format!("{found}, not the value of {one}.")
+            })
+        }
+        (Some(read), _, _, written) => {
+            // The other calls account for the earlier writes of a repeated value.
+            let others = (0..core.len()).filter(|index| ![first, second].contains(index));
+            let earlier: Vec<String> = others
+                .map(|it| core[it].precedes(b).then(|| letter(it)))
+                .collect::<Option<_>>()?;
+            let newer = written.or(value_found(b)).filter(|it| *it != read)?;
+            let change = written.map_or_else(
+                || found(second, newer),
+                |_| format!("{other} wrote {}", case.show(newer)),
+            );
+            (!earlier.is_empty() && case.is_older(read, b, a)).then(|| {
+                let (found, earlier, read) = (found(first, read), listed(&earlier, "and"), case.show(read));
+                format!("{found}, but {change} after {earlier}, and no write of {read} followed.")
             })
         }
         _ => None,

@@ -30,6 +30,8 @@ pub(super) fn sections(
         format!("**Expected:** {}", prose(&line(&expected))),
         format!("**Happened:** {}", prose(&line(&happened))),
     ];
+    let readers = results.elements.as_ref().and_then(|it| it.readers_sentence());
+    sections.extend(readers.map(|sentence| prose(&line(&sentence))));
     let scenario = results.run.as_ref().and_then(|run| run.scenario.as_ref());
     if let Some(about) = repetition.about.as_ref().or(scenario.map(|it| &it.about)) {
         sections.push(format!(

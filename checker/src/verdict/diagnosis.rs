@@ -1,0 +1,92 @@
+//! The cause of each violation, with its evidence. Outputs render a diagnosis, and draw no conclusions themselves.
+//!
+//! A counterexample proves that an object is invalid, and its code names what those few operations show. A diagnosis
+//! also uses the rest of the object's history. Read next: `objects::cause` for the rules.
+
+use super::elements::Named;
+use super::kind::Family;
+use std::collections::BTreeMap;
+
+/// The diagnoses of one check; see [`AnyModel::diagnose`](crate::AnyModel::diagnose).
+#[derive(Clone, Debug, Default)]
+pub struct Diagnoses {
+    /// By key.
+    pub(crate) objects: BTreeMap<u32, Diagnosis>,
+    /// The elements that the last reads of sets, lists and counters lack. `None` for other models.
+    pub missing: Option<MissingElements>,
+}
+
+/// What went wrong with an object.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The family under which the findings count the object.
+    pub family: &'static Family,
+    /// `None` if the counterexample is all the evidence.
+    pub evidence: Option<Evidence>,
+}
+
+/// What became of an acknowledged update that a response missed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Fate {
+    /// All last reads miss the update, although the system had time to catch up.
+    Lost,
+    /// The last reads disagree.
+    Diverged,
+    /// The system still had the update.
+    Stale,
+    /// The history fits several causes.
+    Undecided,
+}
+
+/// The operations that show the fate of an update. All numbers are indices of `History::operations`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Evidence {
+    /// The conclusion.
+    pub fate: Fate,
+    /// The missed update; `None` if only a sum is wrong.
+    pub update: Option<u32>,
+    /// A read that misses the update.
+    pub read: u32,
+    /// For a stale read, a later response that shows the update. For a divergence, a last read that disagrees. If the
+    /// fate is undecided, a failed update that explains the read if it took effect.
+    pub witness: Option<u32>,
+    /// For a loss or a divergence, the last read of each node, or of each client if the nodes are unknown.
+    pub last_reads: Vec<u32>,
+    /// Younger updates may not have reached `last_reads` yet. 0 for final reads.
+    pub(crate) lag_ns: u64,
+}
+
+/// Known elements that some last read lacks, by their [`Fate`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct MissingElements {
+    /// Elements that all last reads lack.
+    pub lost: Named,
+    /// Elements that only some last reads lack.
+    pub diverged: Named,
+    /// Elements that may be late or lost.
+    pub undecided: Named,
+    /// For each of the [`Evidence::last_reads`], the number of lost and diverged elements that it lacks.
+    pub by_read: BTreeMap<u32, usize>,
+}
+
+impl Diagnoses {
+    /// The evidence about an object, also if its violation was not explained.
+    pub fn evidence(&self, key: u32) -> Option<&Evidence> {
+        self.objects.get(&key)?.evidence.as_ref()
+    }
+
+    /// The evidence of a loss or a divergence.
+    pub(crate) fn permanent(&self, key: u32) -> Option<&Evidence> {
+        self.evidence(key).filter(|it| it.is_permanent())
+    }
+}
+
+impl Evidence {
+    pub(crate) fn is_permanent(&self) -> bool {
+        matches!(self.fate, Fate::Lost | Fate::Diverged)
+    }
+}
