@@ -120,20 +120,7 @@ pub fn settle<'a, T>(
     let mut passes = 0;
     for attempt in 0..REPLAYS_MAX {
         setup.rules.conditions.wall_time_s = (attempt % 4 == 2).then_some(found.wall_time_s).or(wall_time_s);
-        let (result, mut again) = stepper.play(setup.clone(), |stepper| replay(stepper, attempt));
-        // A further cluster has completed the check, so a second check counts if it fails until the time is up.
-        if again.has_suspected_stall
-            && suspected == Some(Finding::Stall)
-            && origin == Origin::FurtherCluster
-            && doubt.is_none()
-        {
-            let steps = &mut again.found.insert(found.clone()).round.0.steps;
-            // The log files of the first cluster do not have these lines.
-            steps
-                .iter_mut()
-                .flat_map(|step| &mut step.log)
-                .for_each(|line| line.time_us = None);
-        }
+        let (result, again) = stepper.play(setup.clone(), |stepper| replay(stepper, attempt));
         if let Some(reason) = again.doubt() {
             doubt = Some(reason.to_owned());
         } else if again.finding() >= suspected {
