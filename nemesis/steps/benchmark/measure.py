@@ -77,7 +77,7 @@ def compare_parts(runner: Simulated, jobs: list[Job], parts: list[str]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="The variable HARNESS names the program.")
-    parser.add_argument("set", choices=["tuning", "held-out", "planted", "deep"], help="the set of bugs")
+    parser.add_argument("set", choices=["tuning", "held-out", "surplus", "planted", "deep"], help="the set of bugs")
     parser.add_argument("filter", nargs="?", default="", help="a regular expression for the names of the bugs")
     parser.add_argument("--rounds", type=int, default=MARKS[-1], help="the limit of each run")
     parser.add_argument("--runs", type=int, default=1, help="the number of runs for each bug")

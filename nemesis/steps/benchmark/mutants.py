@@ -17,7 +17,7 @@ PROTOCOLS = ("raft", "paxos")
 
 @dataclass(frozen=True)
 class Mutant:
-    # `tuning` or `held-out`.
+    # `tuning`, `surplus` or `held-out`.
     set: str
     protocol: str
     style: str

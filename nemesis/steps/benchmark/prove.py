@@ -15,7 +15,7 @@ from mutants import PROTOCOLS, Mutant, build, find_mutation, mutator, read_list,
 # For each mutant and style. A search of 100 rounds has about 15,000 steps.
 EVENTS = 300_000
 CONTROL_EVENTS = 10 * EVENTS
-# Limits the weight of one line or field, whose mutants are often alike.
+# Limits the weight of one line or field, whose mutants are often alike. The surplus helps to choose sequences.
 MUTANTS_PER_PLACE = 6
 
 
@@ -38,7 +38,8 @@ def harmful_mutants(protocol: str, simulation: Path) -> Iterator[Mutant]:
     places: Counter[str] = Counter()
     for number, scope in sorted(candidates, key=lambda it: lot(mutations[it[0]].name, it[1])):
         mutation = mutations[number]
-        if places[mutation.place] == MUTANTS_PER_PLACE:
+        is_surplus = places[mutation.place] == MUTANTS_PER_PLACE
+        if is_surplus and protocol != "raft":
             continue
         for _, style in sorted((lot(mutation.name, scope, style), style) for style in styles(protocol)):
             # If a mutation shows no effect, then a narrower scope seldom has one.
@@ -46,8 +47,8 @@ def harmful_mutants(protocol: str, simulation: Path) -> Iterator[Mutant]:
                 continue
             result, *events = simulate(simulation, style, number, scope, EVENTS).split()
             if result == "harmful":
-                places[mutation.place] += 1
-                name = "tuning" if places.total() % 3 else "held-out"
+                places[mutation.place] += not is_surplus
+                name = "surplus" if is_surplus else "tuning" if places.total() % 3 else "held-out"
                 yield Mutant(name, protocol, style, scope, mutation.name, int(events[0]))
                 break
 

@@ -42,7 +42,7 @@ def tested(rules: list[dict[str, Any]]) -> frozenset[str]:
 class Simulated:
     def __init__(self, work: Path) -> None:
         self.program = os.environ.get("SIMULATED") or self.compile()
-        self.libraries = {it: str(build(it, "node.c", work / it, "-shared", "-fPIC")) for it in PROTOCOLS}
+        self.libraries = {it: str(build(it, "node.c", work / it, "-O1", "-shared", "-fPIC")) for it in PROTOCOLS}
 
     @staticmethod
     def compile() -> str:

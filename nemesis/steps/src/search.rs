@@ -13,7 +13,7 @@ mod merge;
 mod report;
 
 pub use coverage::{Coverage, Gap};
-pub use log::FewerMoves;
+pub use log::{FewerMoves, PartyMove, Sequence};
 pub use report::{LogReport, ProgressReport, Protocol, SearchReport, Shortfall};
 
 use rand::{Rng, SeedableRng};
@@ -143,6 +143,14 @@ impl Search {
         self.report.count(stepper.trace());
         self.majorities.learn_from(stepper, options);
         played
+    }
+
+    /// Plays a round with only this sequence, for the benchmark. Returns whether the system and the options allow that.
+    pub fn run_sequence(&mut self, stepper: &mut impl Stepper, sequence: &Sequence) -> Result<bool, Stopped> {
+        match &self.strategy {
+            Strategy::Decree(_) => Ok(false),
+            Strategy::Log(search) => search.play_sequence(stepper, &self.options, sequence, &mut self.rng),
+        }
     }
 
     /// A stall ends its round. So once a stall is known, even the checks within plans keep to their share of the steps.

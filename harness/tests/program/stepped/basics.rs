@@ -1,6 +1,6 @@
 //! Stepped rounds: the search, the story, replays of step files, and the fallback to timed faults.
 //!
-//! `tests/subjects/measure` measures the rates. These tests show that each language and transport works.
+//! `nemesis/steps/benchmark` measures the rates. These tests show that each language and transport works.
 
 use crate::place::{CERTAIN_BUG, GO_CACHE, Place, ROOT, err, out, two_at_a_time};
 use serde_json::Value;

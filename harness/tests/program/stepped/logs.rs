@@ -1,5 +1,5 @@
 //! Stepped rounds of replicated logs: the default test of a store, its story, step files, and the way back to timed
-//! faults. `tests/subjects/measure` measures the rates.
+//! faults. `nemesis/steps/benchmark` measures the rates.
 
 use crate::place::{GO_CACHE, Place, ROOT, err, out};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //go:build simulation
 
-// A deterministic simulation of a cluster, which classifies a mutant or a planted bug without the harness.
+// A deterministic simulation of a cluster, which classifies a planted bug without the harness.
 // It replaces main.go, http.go and storage.go, and prints how many trials showed each class of ../README.md:
 //
 //	go run -tags simulation .

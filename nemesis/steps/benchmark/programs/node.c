@@ -182,7 +182,12 @@ const char *encode(const struct output *output) {
     static char text[TEXT_MAX];
     int length = sprintf(text, "%s", KINDS[output->message.type]), end = sizeof output->message / sizeof(int);
     while (!IS_DECREE && !output->words[end - 1]) end--;
-    for (int i = 2; i < end; i++) length += sprintf(text + length, " %d", output->words[i]);
+    for (int i = 2; i < end; i++) {
+        /* Most numbers have one digit, and sprintf would dominate a simulated search. */
+        unsigned word = output->words[i];
+        if (word > 9) length += sprintf(text + length, " %d", output->words[i]);
+        else text[length++] = ' ', text[length++] = '0' + word;
+    }
     strcpy(text + length, "\n");
     return text;
 }

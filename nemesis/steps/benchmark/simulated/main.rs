@@ -1,6 +1,7 @@
-//! Runs the search on simulated nodes, for `measure.py --simulated`.
+//! Runs the search on simulated nodes, for the scripts of the benchmark.
 //!
-//! Reads one [`Job`] from each line of its input, and prints one result. With an argument, it lists the planted bugs.
+//! Reads one [`Job`] from each line of its input, and prints one result. The argument `list` prints the planted bugs
+//! instead, and `choose` reads a [`Selection`] and prints sequences.
 
 #![expect(clippy::unwrap_used, dead_code, reason = "the simulators belong to the tests")]
 
@@ -24,13 +25,14 @@ mod decrees {
 }
 
 mod mutant;
+mod selection;
 
 use decrees::style::{Bug, Style};
 use logs::cluster::{Cluster, Replica};
 use logs::styles::{self, Setup};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use steps::{Fate, Finding, Options, Search, Stepper, Trace};
+use steps::{Fate, Finding, Options, Search, Sequence, Stepper, Trace};
 
 /// The work of starting all nodes and of a restart, in steps.
 const START_WORK: usize = 25;
@@ -51,6 +53,22 @@ struct Job {
 enum Subject {
     Planted(String),
     Mutant(mutant::Mutant),
+}
+
+#[derive(Deserialize)]
+struct Selection {
+    list: String,
+    targets: Vec<Target>,
+    attempts: usize,
+    seed: u64,
+}
+
+#[derive(Deserialize)]
+struct Target {
+    subject: Subject,
+    name: String,
+    rule: Option<String>,
+    weight: f64,
 }
 
 fn planted_logs() -> impl Iterator<Item = (String, Setup)> {
@@ -157,14 +175,81 @@ fn work_of(trace: &Trace) -> usize {
         + trace.calls.len()
 }
 
-fn main() {
-    if std::env::args().len() > 1 {
-        let names = planted_logs()
-            .map(|it| it.0)
-            .chain(planted_decrees().map(|it| it.0));
-        return names.for_each(|name| println!("{name}"));
+impl Selection {
+    fn run(self) -> Vec<Sequence> {
+        let target = |Target {
+                          subject,
+                          name,
+                          rule,
+                          weight,
+                      }| {
+            let play = match subject {
+                Subject::Mutant(mutant) => player::<mutant::Node>(self.seed, move || mutant.load()),
+                Subject::Planted(name) => {
+                    let (_, setup) = planted_logs().find(|it| it.0 == name).unwrap();
+                    let load = move || (setup, logs::run::options(setup));
+                    if setup.is_raft {
+                        player::<logs::raft::Raft>(self.seed, load)
+                    } else {
+                        player::<logs::multi_paxos::MultiPaxos>(self.seed, load)
+                    }
+                }
+            }?;
+            Some(selection::Target {
+                name,
+                rule,
+                weight,
+                play,
+            })
+        };
+        let mut targets = Vec::from_iter(self.targets.into_iter().filter_map(target));
+        selection::improve(
+            Sequence::parse_list(&self.list).unwrap(),
+            &mut targets,
+            self.attempts,
+            self.seed,
+        )
     }
-    for line in std::io::stdin().lines() {
-        println!("{}", serde_json::from_str::<Job>(&line.unwrap()).unwrap().run());
+}
+
+/// Lets a search learn how the system elects. `None` if a bug keeps the search from that.
+fn player<R: Replica + 'static>(
+    seed: u64,
+    load: impl Fn() -> (Setup, Options) + 'static,
+) -> Option<selection::Play> {
+    let (setup, options) = load();
+    let (mut cluster, mut search) = (
+        Cluster::<R>::new(setup, seed, i64::MAX),
+        Search::new(options, seed),
+    );
+    search.end_progress_checks();
+    (0..10).find(|_| search.run_round(&mut cluster).is_ok() && search.fork().is_some())?;
+    Some(Box::new(move |sequence| {
+        load();
+        let is_played = search.run_sequence(&mut cluster, sequence).unwrap();
+        (
+            is_played && cluster.trace().is_violation,
+            usize::from(is_played) * work_of(cluster.trace()),
+        )
+    }))
+}
+
+fn main() {
+    match std::env::args().nth(1).as_deref() {
+        Some("choose") => {
+            let selection: Selection = serde_json::from_reader(std::io::stdin()).unwrap();
+            selection.run().iter().for_each(|sequence| println!("{sequence}"));
+        }
+        Some(_) => {
+            let names = planted_logs()
+                .map(|it| it.0)
+                .chain(planted_decrees().map(|it| it.0));
+            names.for_each(|name| println!("{name}"));
+        }
+        None => {
+            for line in std::io::stdin().lines() {
+                println!("{}", serde_json::from_str::<Job>(&line.unwrap()).unwrap().run());
+            }
+        }
     }
 }

@@ -10,7 +10,8 @@
 //! | `recognise` | Holds the facts about the program. |
 //! | `execute` | Carries out moves. |
 //! | `round` | Draws the details of elections, writes and checks. |
-//! | `plans` | Steers towards situations, and says whether the trace shows them. |
+//! | `rules` | Says which situations a trace shows. |
+//! | `plans` | Chooses the moves of a round. |
 //! | `agenda`, `themes` | Choose and play the next round. |
 //! | `simplify` | Plays a round again with fewer moves. |
 
@@ -19,9 +20,11 @@ mod execute;
 mod plans;
 mod recognise;
 mod round;
+mod rules;
 mod simplify;
 mod themes;
 
+pub use plans::{PartyMove, Sequence};
 pub use simplify::FewerMoves;
 
 use rand_chacha::ChaCha8Rng;
@@ -63,6 +66,7 @@ impl LogSearch {
     ) -> Result<(), Stopped> {
         self.profile.nodes = stepper.trace().nodes.len();
         self.pace.is_known = self.profile.is_known();
+        self.profile.leave_out(options);
         let theme = self.agenda.next(options, &self.profile);
         let mut round = Round::new(
             Player::new(stepper, self.pace.clone()),
@@ -72,16 +76,9 @@ impl LogSearch {
             rng,
         );
         let played = themes::play(&mut round, theme.clone());
-        if let Theme::Plan(plan) = theme {
-            let (trace, end) = (round.player.trace(), round.plan_end);
-            let events = plans::events(trace, &round.ledger, end);
-            self.agenda.add_work(plan, trace, options, round.profile);
-            self.agenda.record(
-                plan,
-                &events,
-                trace.nodes.len(),
-                matches!(played, Err(End::Stopped)),
-            );
+        if let Theme::Plan(plan, _) = theme {
+            self.agenda
+                .record(plan, &round, matches!(played, Err(End::Stopped)));
         }
         self.pace = round.player.pace.clone();
         round.ledger.count(
@@ -101,29 +98,40 @@ impl LogSearch {
         stop_only(played)
     }
 
+    pub(super) fn play_sequence(
+        &self,
+        stepper: &mut impl Stepper,
+        options: &Options,
+        sequence: &Sequence,
+        rng: &mut ChaCha8Rng,
+    ) -> Result<bool, Stopped> {
+        if !sequence.is_possible(options, self.profile.nodes) {
+            return Ok(false);
+        }
+        stepper.begin_round()?;
+        let (profile, majorities) = (&mut self.profile.clone(), &mut Majorities::default());
+        let mut player = Player::new(stepper, self.pace.clone());
+        player.pace.is_known = true;
+        stop_only(sequence.play(&mut Round::new(player, options, profile, majorities, rng))).map(|()| true)
+    }
+
     /// A copy for the next round. `None` if that round has to find out how the system elects.
     pub(super) fn fork(&mut self, options: &Options) -> Option<LogSearch> {
         if !self.profile.is_known() || self.profile.untried_sign().is_some() {
             return None;
         }
-        // Copy only the choices for the next plan.
-        let owed = std::mem::take(&mut self.profile.owed);
-        let mut copy = LogSearch {
+        let copy = LogSearch {
             moves: Vec::new(),
             ..self.clone()
         };
-        if let Theme::Plan(plan) = self.agenda.next(options, &self.profile) {
+        if let Theme::Plan(plan, _) = self.agenda.next(options, &self.profile) {
             self.agenda.reserve(plan);
-            copy.profile
-                .owed
-                .extend(owed.get(plan.name).map(|it| (plan.name.to_owned(), it.clone())));
         }
-        self.profile.owed = owed;
         Some(copy)
     }
 
     pub(super) fn join(&mut self, before: &LogSearch, after: &LogSearch, options: &Options) {
-        if let Theme::Plan(plan) = before.agenda.clone().next(options, &before.profile) {
+        if let Theme::Plan(plan, _) = before.agenda.clone().next(options, &before.profile) {
             self.agenda.release(plan);
         }
         merge_fields!(self, before, after: profile, pace, report, agenda);

@@ -1,4 +1,4 @@
-//! How often the search finds each planted bug. `examples/rates.rs` prints the whole table.
+//! How often the search finds each planted bug. `benchmark/measure.py` prints the whole table.
 
 use crate::run::run;
 use crate::styles::{DEADLINES, OPERATED, SERVES_LATE, SINGLE_PRE_VOTE, STYLES, Setup};

@@ -1,27 +1,34 @@
-//! Which plan a round plays, and which plans have reached their situation.
+//! Which plan a round plays, and which rules the rounds have tested.
 
 use serde::{Deserialize, Serialize};
 
-use super::plans::{COMPETING_CALLS, Event, PLANS, Plan, WALK};
+use super::plans::{self, COMPETING_CALLS, PLANS, SEQUENCE, Sequence, WALK};
 use super::recognise::{Profile, Sign};
+use super::round::Round;
+use super::rules::{Event, RULES, Rule, events};
 use crate::search::coverage::{Need, PlanFate, PlanResult};
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
-use crate::trace::Trace;
-
-/// A plan that has missed its situation gets this many turns before the weights apply.
-const TRIES: usize = 3;
-/// For each such part of its weight, a plan gets another turn in the first pass.
-const HEAVY: usize = 7;
 
 /// The first surveys are each followed by a round of progress checks, with this many writes for each majority.
 const SERVICE_WRITES: [usize; 2] = [1, 6];
 
-/// The shares of the work for scripted plans, walks and competing calls: with a leader, and without one.
-const SHARES: [[usize; 3]; 2] = [[48, 48, 4], [15, 10, 75]];
 /// The work of a round, in messages: for starting its nodes, and as a guess while it runs.
 const START_WORK: usize = 50;
-const RUNNING_WORK: [usize; 3] = [200, 1000, 500];
+const RUNNING_WORK: usize = 200;
+/// Each plan begins with this much work, so that plans with small shares come later. A walk is long, and comes later too.
+const FIRST_WORK: usize = 20;
+const FIRST_WALK_WORK: usize = 600;
+/// Until their list is played, sequences get this multiple of their share.
+const LIST_FACTOR: usize = 8;
+/// The share of competing calls in a store without a leader.
+const LEADERLESS_SHARE: usize = 500;
+
+/// A rule with many sequences in the list has many ways to fail, and the list knows only some. So the rule counts as tested
+/// only after this many further rounds for each of its sequences.
+const ROUNDS_PER_SEQUENCE: usize = 2;
+/// The walks after which their rule counts as tested.
+const WALKS_MIN: usize = 10;
 
 /// What a round does.
 #[derive(Debug, Clone)]
@@ -35,20 +42,20 @@ pub(super) enum Theme {
         writes: usize,
     },
     SignTrial(Sign),
-    Plan(&'static Plan),
+    /// An index in [`PLANS`], and the number of that plan's earlier turns.
+    Plan(usize, usize),
 }
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct Agenda {
-    /// For each plan: how often it was played, whether it was ever reached, and on how many other clusters it runs now.
+    /// For each plan: how often it was played, its work, and on how many other clusters it runs now.
     turns: [usize; PLANS.len()],
-    reached: [bool; PLANS.len()],
+    work: [usize; PLANS.len()],
     running: [usize; PLANS.len()],
-    /// Whether a leader was ever elected in the plan.
-    begun: [bool; PLANS.len()],
+    reached: [bool; RULES.len()],
+    /// The turns of all plans in which a leader was elected.
+    turns_with_leader: usize,
     has_seen_snapshot: bool,
-    /// The work that counts towards each of the [`SHARES`].
-    work: [usize; 3],
     surveys: usize,
     services: usize,
 }
@@ -64,131 +71,111 @@ impl Agenda {
             Theme::Survey {
                 checks_progress: self.surveys > SERVICE_WRITES.len(),
             }
+        } else if let Some(sign) = profile.untried_sign() {
+            Theme::SignTrial(sign)
         } else {
-            profile
-                .untried_sign()
-                .map_or_else(|| Theme::Plan(self.next_plan(options, profile)), Theme::SignTrial)
+            let plan = self.next_plan(options, profile);
+            Theme::Plan(plan, self.turns[plan] + self.running[plan])
         }
     }
 
-    /// Whether some plan has not had its first turn. Without a leader, these turns are not urgent.
-    fn is_in_first_pass(&self, options: &Options, profile: &Profile) -> bool {
-        let is_new = |(index, plan): (usize, &Plan)| {
-            self.turns[index] + self.running[index] == 0
-                && options.uses(plan.name)
-                && plan.obstacle(options, profile).is_none()
+    /// The plan that has had the least of its share.
+    fn next_plan(&self, options: &Options, profile: &Profile) -> usize {
+        let used_share = |&index: &usize| {
+            let (first_work, share) = match (PLANS[index].name, PLANS[index].share) {
+                (WALK, share) => (FIRST_WALK_WORK, share),
+                (COMPETING_CALLS, _) if profile.is_leaderless => (0, LEADERLESS_SHARE),
+                (SEQUENCE, share) if !profile.is_leaderless => (0, share),
+                (_, share) => (FIRST_WORK, share),
+            };
+            1000 * (first_work + self.work[index] + RUNNING_WORK * self.running[index]) / share
         };
-        !profile.is_leaderless && PLANS.iter().enumerate().any(is_new)
+        let possible = (0..PLANS.len()).filter(|&index| PLANS[index].is_possible(options, profile));
+        possible.min_by_key(used_share).expect("some plans need nothing")
     }
 
-    /// The share that has had the least of its work.
-    fn due_share(&self, profile: &Profile) -> usize {
-        let mut work = self.work;
-        for (plan, running) in PLANS.iter().zip(self.running) {
-            work[share(plan)] += running * RUNNING_WORK[share(plan)];
-        }
-        let shares = SHARES[usize::from(profile.is_leaderless)];
-        (0..shares.len())
-            .min_by_key(|&it| (work[it] + RUNNING_WORK[it]) / shares[it])
-            .expect("there are shares")
-    }
-
-    pub(super) fn add_work(&mut self, plan: &Plan, trace: &Trace, options: &Options, profile: &Profile) {
-        if share(plan) > 0 || !self.is_in_first_pass(options, profile) {
-            self.work[share(plan)] += START_WORK + trace.messages.len();
-        }
-    }
-
-    /// Each plan comes once. Within the share of the scripted plans, those follow that have missed their situation, and then
-    /// all by their weights.
-    fn next_plan(&self, options: &Options, profile: &Profile) -> &'static Plan {
-        let due = (!self.is_in_first_pass(options, profile)).then(|| self.due_share(profile));
-        let possible = PLANS
-            .iter()
-            .enumerate()
-            .map(|(index, plan)| {
-                (
-                    plan,
-                    (
-                        self.turns[index] + self.running[index],
-                        self.reached[index] || self.lacks_snapshots(plan),
-                    ),
-                )
-            })
-            .filter(|(plan, _)| {
-                options.uses(plan.name)
-                    && plan.obstacle(options, profile).is_none()
-                    && due.is_none_or(|due| share(plan) == due)
-            });
-        let rank = |&(plan, (turns, is_reached)): &(&Plan, (usize, bool))| {
-            let turns = turns.saturating_sub(plan.weight / HEAVY);
-            (
-                turns > 0,
-                turns > 0 && is_reached || turns >= TRIES,
-                1000 * turns / plan.weight,
-            )
+    /// Notes what a round has shown. A round that was cut off is no turn of its plan.
+    pub(super) fn record(&mut self, plan: usize, round: &Round<'_>, is_cut_off: bool) {
+        let (trace, options, profile) = (round.player.trace(), round.options, &*round.profile);
+        let is_listed =
+            PLANS[plan].name == SEQUENCE && round.turn < Sequence::list(options, profile.nodes).len();
+        let factor = if is_listed && !profile.is_leaderless {
+            LIST_FACTOR
+        } else {
+            1
         };
-        possible.min_by_key(rank).expect("some plans need nothing").0
-    }
+        self.work[plan] += (START_WORK + trace.messages.len()) / factor;
+        self.turns[plan] += usize::from(!is_cut_off);
 
-    /// Notes what a round has shown. A round that was cut off counts only if it has reached its plan.
-    pub(super) fn record(&mut self, played: &Plan, events: &[Event<usize>], nodes: usize, is_cut_off: bool) {
-        let is_reached = played.is_reached(events, nodes);
-        self.turns[played.index()] += usize::from(is_reached || !is_cut_off);
-        self.reached[played.index()] |= is_reached;
-        self.begun[played.index()] |= is_reached || events.iter().any(|it| matches!(it, Event::Wins(_)));
+        let events = events(trace, &round.ledger, round.plan_end);
+        self.turns_with_leader += usize::from(events.iter().any(|it| matches!(it, Event::Wins(_))));
         self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
+        for (rule, is_reached) in RULES.iter().zip(&mut self.reached).filter(|it| !*it.1) {
+            *is_reached =
+                rule.obstacle(options, profile).is_none() && rule.is_reached(&events, profile.nodes);
+        }
     }
 
-    fn lacks_snapshots(&self, plan: &Plan) -> bool {
-        plan.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot
+    /// Counts a plan as running, so that the next cluster gets another plan or its next turn.
+    pub(super) fn reserve(&mut self, plan: usize) {
+        self.running[plan] += 1;
     }
 
-    /// Counts a plan as running, so that the next cluster gets another plan.
-    pub(super) fn reserve(&mut self, plan: &Plan) {
-        self.running[plan.index()] += 1;
-    }
-
-    pub(super) fn release(&mut self, plan: &Plan) {
-        self.running[plan.index()] -= 1;
+    pub(super) fn release(&mut self, plan: usize) {
+        self.running[plan] -= 1;
     }
 
     pub(super) fn plans_begun(&self) -> usize {
-        self.begun.iter().filter(|&&is_begun| is_begun).count()
+        self.turns_with_leader.min(RULES.len())
+    }
+
+    /// Whether the rounds that aim at a rule have been played. A rule without a plan and a sequence needs the whole list.
+    fn has_played_for(&self, rule: &Rule, list: &[&Sequence]) -> bool {
+        let turns = |name| plans::index_of(name).map(|index| self.turns[index]);
+        let is_own = |it: &&Sequence| it.rules.iter().any(|name| name == rule.name);
+        let sequences = match list.iter().rposition(is_own) {
+            Some(last) => last + ROUNDS_PER_SEQUENCE * list.iter().copied().filter(is_own).count(),
+            None if turns(rule.name).is_some() => 0,
+            None => list.len(),
+        };
+        let own_turns = if rule.name == WALK { WALKS_MIN } else { 1 };
+        turns(SEQUENCE) >= Some(sequences) && turns(rule.name).is_none_or(|turns| turns >= own_turns)
     }
 
     pub(super) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
-        let result = |(index, plan): (usize, &Plan)| PlanResult {
-            name: plan.name,
-            rule: plan.rule,
-            fate: match plan.obstacle(options, profile) {
-                _ if self.reached[index] => PlanFate::Reached,
-                Some(need) => PlanFate::RuledOut(need),
-                None if self.turns[index] == 0 => PlanFate::NotPlayed,
-                None => PlanFate::Missed(self.lacks_snapshots(plan).then_some(Need::Snapshots)),
-            },
+        let list = Sequence::list(options, profile.nodes);
+        let result = |(rule, is_reached): (&Rule, bool)| {
+            let lacks_snapshots = rule.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot;
+            let fate = match (
+                rule.obstacle(options, profile),
+                is_reached,
+                self.has_played_for(rule, &list),
+            ) {
+                (Some(need), ..) => PlanFate::RuledOut(need),
+                (None, true, true) => PlanFate::Reached,
+                (None, true, false) => PlanFate::Seldom,
+                (None, false, true) => PlanFate::Missed(lacks_snapshots.then_some(Need::Snapshots)),
+                (None, false, false) => PlanFate::NotPlayed,
+            };
+            PlanResult {
+                name: rule.name,
+                rule: rule.text,
+                fate,
+            }
         };
-        // The scripted plans are named after the rules for leaders.
-        PLANS
+        // All other rules are about leaders.
+        let applies = |rule: &Rule| !profile.is_leaderless || [WALK, COMPETING_CALLS].contains(&rule.name);
+        RULES
             .iter()
-            .enumerate()
-            .filter(|(_, plan)| !profile.is_leaderless || share(plan) > 0)
+            .zip(self.reached)
+            .filter(|it| applies(it.0))
             .map(result)
             .collect()
     }
 }
 
-/// The index in a row of [`SHARES`].
-fn share(plan: &Plan) -> usize {
-    match plan.name {
-        WALK => 1,
-        COMPETING_CALLS => 2,
-        _ => 0,
-    }
-}
-
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
-        merge_fields!(self, before, after: turns, reached, begun, has_seen_snapshot, work);
+        merge_fields!(self, before, after: turns, work, reached, turns_with_leader, has_seen_snapshot);
     }
 }

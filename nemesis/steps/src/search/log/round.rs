@@ -1,6 +1,6 @@
 //! The state of the search during one round, and the parts from which plans are built.
 //!
-//! Most plans divide the nodes into two `sides`. `duties` are the work of one leader, `reigns` change the leader at random,
+//! Scripts divide the nodes into two `sides`. `duties` are the work of one leader, `reigns` change the leader,
 //! and the `ledger` chooses the keys. `service` has the progress checks.
 
 mod compaction;
@@ -14,15 +14,12 @@ mod service;
 mod sides;
 
 pub(super) use compaction::{PAIRS_MAX, SHORT_FILL};
-pub(super) use duties::Duty;
 pub(super) use ledger::{Ledger, keys};
 pub(super) use retries::retry_of;
 pub(super) use sides::Side;
 
-use std::panic::Location;
-
 use rand::RngExt;
-use rand::seq::{IndexedRandom, SliceRandom};
+use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::execute::{Election, Move, Player, Standing, Talk, Until};
@@ -49,21 +46,18 @@ pub(crate) struct Round<'a> {
     pub(crate) faults: Faults,
     /// The step before which all acknowledged writes have been read again.
     pub(crate) audited: usize,
-    /// The name of the plan. Empty in a survey.
-    pub(crate) plan: &'static str,
+    /// The number of earlier rounds with this plan.
+    pub(crate) turn: usize,
     crashes: usize,
 }
 
 /// The faults of a round. Few faults at a time give short stories, and leave room for each fault to matter.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Faults {
-    pub(crate) late_messages: bool,
     pub(crate) crashes: bool,
     pub(crate) duplicates: bool,
     /// Whether connections with a backlog are reset, which costs fewer steps than delivering the backlog.
     pub(crate) resets: bool,
-    /// Whether some reigns have so many writes that the nodes may take snapshots.
-    pub(crate) long_logs: bool,
     /// Whether the operator may act before any move.
     pub(crate) operator: bool,
     /// Whether some responses are lost, and clients retry at later leaders.
@@ -84,7 +78,8 @@ impl<'a> Round<'a> {
             faults: Faults::default(),
             audited: 0,
             crashes: 0,
-            plan: "",
+
+            turn: 0,
             plan_end: 0,
             needs_checks: false,
             majorities,
@@ -95,20 +90,8 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Draws a choice. A plan gets only a few turns, so each place in the code makes up for its earlier draws: after
-    /// one variant of a situation, the other variant becomes more likely.
-    #[track_caller]
     pub(crate) fn chance(&mut self, probability: f64) -> bool {
-        let owed = self
-            .profile
-            .owed
-            .entry(self.plan.to_owned())
-            .or_default()
-            .entry(Location::caller().to_string())
-            .or_default();
-        let is_drawn = self.rng.random_bool((probability + *owed).clamp(0.0, 1.0));
-        *owed += probability - f64::from(is_drawn);
-        is_drawn
+        self.rng.random_bool(probability)
     }
 
     /// The size of a bare majority.
@@ -183,12 +166,11 @@ impl<'a> Round<'a> {
     /// Tries to elect the first of `nodes`, with the votes of the next. Returns the winner, who in some systems is
     /// another member of that majority.
     pub(crate) fn elect(&mut self, nodes: &[usize]) -> Played<Option<usize>> {
-        let (group, outsiders) = nodes.split_at(self.majority());
-        self.elect_within(group, outsiders)
+        self.elect_within(&nodes[..self.majority()])
     }
 
     /// Tries to elect the first of a group of any size.
-    pub(crate) fn elect_within(&mut self, group: &[usize], outsiders: &[usize]) -> Played<Option<usize>> {
+    pub(crate) fn elect_within(&mut self, group: &[usize]) -> Played<Option<usize>> {
         if self.faults.resets && self.chance(0.9) {
             self.make(Move::Disconnect(group.to_vec()))?;
         }
@@ -196,27 +178,29 @@ impl<'a> Round<'a> {
             let duplicates = self.chance(0.6);
             self.make(Move::Duplicates(duplicates))?;
         }
-        let (methods, is_late) = (
-            self.profile.methods(&self.player.pace, self.rng),
-            self.faults.late_messages,
-        );
-        let election = Election {
-            has_old_votes: is_late && self.chance(0.5),
-            bystander: outsiders
-                .choose(self.rng)
-                .copied()
-                .filter(|_| is_late && self.chance(0.2)),
-            ..self.election(group, methods, self.profile.broadcasts())
-        };
-        if !self.ledger.reigns.is_empty() {
+        let methods = self.profile.methods(&self.player.pace, self.rng);
+        let election = self.election(group, methods, self.profile.broadcasts());
+        if !self.ledger.reigns.is_empty() || self.player.now() > 0 {
             return self.hold(election);
         }
         let leader = match self.hold(election)? {
-            None => self.repeat_first_election(group)?,
+            None if self.options.uses("repeated-first-election") => self.repeat_first_election(group)?,
             leader => leader,
         };
         self.profile.record_first_election(group[0], leader.is_some());
         Ok(leader)
+    }
+
+    /// Lets the first of a group time out and pass its pre-vote, if there is one. Its requests for votes stay held.
+    pub(crate) fn begin_election(&mut self, group: &[usize]) -> Played {
+        let Some(stages @ 2..) = self.profile.broadcasts() else {
+            return self.make(Move::Campaign(group[0]));
+        };
+        let methods = self.profile.methods(&self.player.pace, self.rng);
+        self.make(Move::Elect(Election {
+            is_unfinished: true,
+            ..self.election(group, methods, Some(stages - 1))
+        }))
     }
 
     /// No log lags in the first election of a round. If that election fails, then either the candidate has led since the
@@ -235,11 +219,10 @@ impl<'a> Round<'a> {
 
     /// Holds an election, and returns the winner.
     pub(crate) fn hold(&mut self, election: Election) -> Played<Option<usize>> {
-        let (start, methods) = (self.player.now(), election.methods.clone());
+        let start = self.player.now();
         let Some(victory) = self.player.play(Move::Elect(election))? else {
             return Ok(None);
         };
-        self.profile.record_attempts(&methods[..=victory.attempt]);
         self.ledger.reigns.push((start, victory.leader));
         Ok(Some(victory.leader))
     }

@@ -2,7 +2,7 @@
 
 use super::agenda::Theme;
 use super::execute::{Election, Move, Until};
-use super::plans::Plan;
+use super::plans::{PLANS, Plan};
 use super::recognise::{Method, Profile, Sign};
 use super::round::{Faults, Round, others};
 use crate::search::{End, Played};
@@ -13,7 +13,7 @@ const SURVEY_ELECTIONS: usize = 4;
 
 pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     let played = match theme {
-        Theme::Plan(plan) => play_plan(round, plan),
+        Theme::Plan(plan, turn) => play_plan(round, &PLANS[plan], turn),
         Theme::Survey {
             checks_progress: true,
         } => survey(round),
@@ -36,14 +36,12 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     }
 }
 
-fn play_plan(round: &mut Round<'_>, plan: &Plan) -> Played {
-    round.plan = plan.name;
+fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
+    round.turn = turn;
     round.faults = Faults {
-        late_messages: round.chance(0.5),
         crashes: round.options.may_crash() && round.chance(0.5),
         duplicates: round.options.may_duplicate && round.chance(0.25),
         resets: round.options.may_reset && round.chance(round.profile.reset_share()),
-        long_logs: round.chance(0.3),
         operator: !(round.options.requests.is_empty() && round.options.removable.is_empty())
             && round.chance(0.3),
         retries: round.options.may_retry && round.chance(0.5),
@@ -54,8 +52,7 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan) -> Played {
     if round.needs_checks {
         return Ok(());
     }
-    let reigns = usize::from(round.chance(0.15));
-    round.play_reigns(reigns)
+    round.audit_last_writes()
 }
 
 /// Hands the lead from node to node while all nodes are up to date, to learn how the system elects.

@@ -77,6 +77,7 @@ impl Player<'_> {
 
     fn may_reset(&self, message: usize) -> bool {
         self.stepper().options().may_reset
+            && self.uses("blocking")
             && self.trace().messages[message].connection.is_some()
             && self.trace().is_ready(message)
     }

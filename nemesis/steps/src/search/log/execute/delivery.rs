@@ -64,11 +64,6 @@ impl Player<'_> {
         })
     }
 
-    /// Whether the last fresh request to a peer can arrive before an earlier request.
-    pub(crate) fn may_overtake(&self, leader: usize, peer: usize) -> bool {
-        matches!(self.requests(leader, peer)[..], [_, .., last] if self.trace().is_ready(last))
-    }
-
     /// The oldest message to a leader that a fresh message or a call has caused at a peer.
     pub(crate) fn response(&self, leader: usize, peer: usize) -> Option<usize> {
         let (trace, began) = (self.trace(), self.began[leader]);
@@ -231,13 +226,23 @@ impl Player<'_> {
             .is_empty()
     }
 
-    pub(crate) fn exchange(&mut self, from: usize, to: usize, age: usize, responds: bool) -> Played {
-        let (requests, known) = (self.requests(from, to), self.trace().messages.len());
-        if let Some(&request) = requests.get(requests.len().saturating_sub(age + 1)) {
-            self.deliver(request)?;
+    pub(crate) fn exchange(&mut self, mut from: usize, mut to: usize, age: usize, hops: usize) -> Played {
+        if self.held(|_, it| (it.from, it.to) == (from, to)).is_empty() {
+            self.unblock(&[from, to])?;
         }
-        for response in self.held(|index, it| responds && index >= known && (it.from, it.to) == (to, from)) {
-            self.deliver(response)?;
+        if self.standings[from] == Standing::Leading && self.standings[to] == Standing::WithoutLeader {
+            self.standings[to] = Standing::Following;
+        }
+        let held = self.held(|_, it| (it.from, it.to) == (from, to));
+        let mut next = Vec::from_iter(
+            held.get(held.len().saturating_sub(age).saturating_sub(1))
+                .copied(),
+        );
+        for _ in 0..hops {
+            let known = self.trace().messages.len();
+            next.into_iter().try_for_each(|message| self.deliver(message))?;
+            (from, to) = (to, from);
+            next = self.held(|index, it| index >= known && (it.from, it.to) == (from, to));
         }
         Ok(())
     }
@@ -255,23 +260,14 @@ impl Player<'_> {
         Ok(())
     }
 
-    /// Delivers the latest responses or requests that were sent to a node before a step, oldest first.
-    pub(crate) fn deliver_late(&mut self, node: usize, are_responses: bool, before: usize) -> Played {
-        let late = self.held(|index, message| {
-            message.to == node && message.sent < before && self.trace().is_reply(index) == are_responses
-        });
+    /// Delivers the latest responses or requests that were sent to a node, oldest first.
+    pub(crate) fn deliver_late(&mut self, node: usize, are_responses: bool) -> Played {
+        let late =
+            self.held(|index, message| message.to == node && self.trace().is_reply(index) == are_responses);
         for &message in &late[late.len().saturating_sub(LATE_MAX)..] {
             self.deliver(message)?;
         }
         Ok(())
-    }
-
-    pub(crate) fn deliver_stray(&mut self, node: usize, choice: u16) -> Played {
-        let ready = self.held(|index, message| message.to == node && self.trace().is_ready(index));
-        match usize::from(choice).checked_rem(ready.len()) {
-            Some(position) => self.deliver(ready[position]),
-            None => Ok(()),
-        }
     }
 
     pub(crate) fn disconnect(&mut self, nodes: &[usize]) -> Played {

@@ -29,11 +29,15 @@ impl Player<'_> {
             while won.is_none()
                 && !matches!(method, Method::Open | Method::Held)
                 && split_votes < SPLIT_VOTES_MAX
+                && self.uses("split-votes")
                 && self.has_won_only_pre_vote(election)
             {
                 split_votes += 1;
                 self.time_out(election.group[0])?;
                 won = self.collect_votes(election)?;
+            }
+            if won.is_some() && election.is_unfinished {
+                break;
             }
             if let Some((leader, announced)) = won {
                 let is_late =
@@ -175,7 +179,7 @@ impl Player<'_> {
     /// Returns the winner and the number of its broadcasts.
     fn collect_votes(&mut self, election: &Election) -> Played<Option<(usize, usize)>> {
         let (candidate, voters) = (election.group[0], &election.group[1..]);
-        let (mut probed, mut has_disturbed, start) = (0, false, self.now());
+        let (mut probed, start) = (0, self.now());
         for _ in 0..DELIVERIES_MAX * election.group.len() {
             if self.next_fresh(candidate, voters, false).is_none() {
                 self.unblock(&election.group)?;
@@ -193,16 +197,6 @@ impl Player<'_> {
             match &election.sign {
                 Sign::Broadcasts(needed) if broadcasts >= *needed => {
                     return Ok(Some((candidate, broadcasts)));
-                }
-                Sign::Broadcasts(needed) if broadcasts + 1 == *needed && !has_disturbed => {
-                    has_disturbed = true;
-                    self.disturb_votes(election)?;
-                    continue;
-                }
-                Sign::Heartbeat { .. } if !has_disturbed => {
-                    has_disturbed = true;
-                    self.disturb_votes(election)?;
-                    continue;
                 }
                 Sign::Heartbeat { timeouts }
                     if next.is_none() || self.has_asked_in_turn(candidate, voters) =>
@@ -252,19 +246,6 @@ impl Player<'_> {
         self.unblock(&[node])?;
         self.wait(node, self.pace.pulse_ms())?;
         Ok(self.has_output())
-    }
-
-    fn disturb_votes(&mut self, election: &Election) -> Played {
-        let candidate = election.group[0];
-        if election.has_old_votes {
-            self.deliver_late(candidate, true, self.began[candidate])?;
-        }
-        match election.bystander {
-            Some(peer) if Sign::Broadcasts(self.broadcasts(candidate) + 1) == election.sign => {
-                self.withhold(candidate, peer)
-            }
-            _ => Ok(()),
-        }
     }
 
     /// How often a message has made a node address a third node, since its campaign began.

@@ -31,12 +31,13 @@ pub(crate) enum Move {
         leader: usize,
         peer: usize,
     },
-    /// One fresh message of a link arrives, and perhaps its responses. An `age` of 0 selects the newest message.
+    /// One held message of a link arrives, then the replies to it, and so on for `hops` messages in a row. An `age` of 0
+    /// selects the newest message.
     Exchange {
         from: usize,
         to: usize,
         age: usize,
-        responds: bool,
+        hops: usize,
     },
     /// All held messages become old.
     AbandonAll,
@@ -51,11 +52,6 @@ pub(crate) enum Move {
     Crash(usize, Crash),
     /// From now on, datagrams arrive twice, or only once.
     Duplicates(bool),
-    /// A node gets one of its held messages, which `choice` selects.
-    Stray {
-        node: usize,
-        choice: u16,
-    },
     /// The latest leader gets a read. With `informs`, all nodes first hear from that leader.
     Probe {
         read: Operation,
@@ -79,10 +75,8 @@ pub(crate) struct Election {
     pub(crate) sign: Sign,
     /// The members that accept writes from clients.
     pub(crate) servers: Vec<usize>,
-    /// Whether the candidate gets old responses while it collects its votes.
-    pub(crate) has_old_votes: bool,
-    /// A node outside the group that is asked for its vote. Its response stays held.
-    pub(crate) bystander: Option<usize>,
+    /// Whether the sign shows only the end of the pre-vote.
+    pub(crate) is_unfinished: bool,
 }
 
 /// A leader exchanges fresh messages with one peer after another.
@@ -124,8 +118,7 @@ impl Election {
             group,
             methods,
             sign,
-            has_old_votes: false,
-            bystander: None,
+            is_unfinished: false,
         }
     }
 }

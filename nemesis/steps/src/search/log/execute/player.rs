@@ -117,23 +117,17 @@ impl<'a> Player<'a> {
             }
             Move::Talk(talk) => self.talk(&talk)?,
             Move::Withhold { leader, peer } => self.withhold(leader, peer)?,
-            Move::Exchange {
-                from,
-                to,
-                age,
-                responds,
-            } => self.exchange(from, to, age, responds)?,
+            Move::Exchange { from, to, age, hops } => self.exchange(from, to, age, hops)?,
             Move::AbandonAll => self.began = vec![self.now(); self.began.len()],
             Move::Abandon(leader) => self.began[leader] = self.now(),
-            Move::LateResponses(node) => self.deliver_late(node, true, usize::MAX)?,
-            Move::LateRequests(node) => self.deliver_late(node, false, usize::MAX)?,
+            Move::LateResponses(node) => self.deliver_late(node, true)?,
+            Move::LateRequests(node) => self.deliver_late(node, false)?,
             Move::Disconnect(nodes) => self.disconnect(&nodes)?,
             Move::Crash(node, kind) => {
                 self.standings[node] = Standing::WithoutLeader;
                 self.step(Action::Crash { node, kind })?;
             }
             Move::Duplicates(duplicates) => self.duplicates = duplicates,
-            Move::Stray { node, choice } => self.deliver_stray(node, choice)?,
             Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
             Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),
         }
@@ -142,7 +136,10 @@ impl<'a> Player<'a> {
 
     /// Lets the voters respond to a new leader that does not serve before that. Returns whether the node is such a leader.
     fn establish(&mut self, node: usize) -> Played<bool> {
-        let Some(mut peers) = self.unconfirmed[node].take() else {
+        let Some(mut peers) = self.unconfirmed[node]
+            .take()
+            .filter(|_| self.uses("late-service"))
+        else {
             return Ok(false);
         };
         // Plans expect that any node can succeed the first leader, so no node may miss its first entry.
@@ -198,6 +195,10 @@ impl<'a> Player<'a> {
             self.latest_leader = Some((server, nodes.to_vec()));
         }
         Ok(service)
+    }
+
+    pub(super) fn uses(&self, part: &str) -> bool {
+        self.stepper.options().uses(part)
     }
 
     pub(crate) fn stepper(&self) -> &dyn Stepper {

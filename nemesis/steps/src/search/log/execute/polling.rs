@@ -17,7 +17,7 @@ impl Player<'_> {
         if !self.pace.polling.is_ruled_out || self.stepper().is_paused(node) {
             return self.let_poll(node);
         }
-        if self.has_replied(message, step) {
+        if self.has_replied(message, step) || !self.uses("late-replies") {
             return Ok(());
         }
         let (kind, is_response) = (
@@ -55,7 +55,7 @@ impl Player<'_> {
         let step = self.now() - 1;
         self.let_poll(node)?;
         // A blocked leader is silent for another reason, and a wait would only lengthen its backlog.
-        if self.standings[node] != Standing::Leading || self.is_blocked(node) {
+        if self.standings[node] != Standing::Leading || self.is_blocked(node) || !self.uses("queued-calls") {
             return Ok(());
         }
         let has_sent = self.trace().sent_in(step).any(|it| it.from == node);
@@ -69,7 +69,7 @@ impl Player<'_> {
 
     /// Lets a node find the input of the last step.
     pub(crate) fn let_poll(&mut self, node: usize) -> Played {
-        if self.has_output() {
+        if self.has_output() || !self.uses("polling") {
             return Ok(());
         }
         if let Some(limit_ms) = self.pace.polling.limit_ms() {

@@ -110,13 +110,8 @@ fn exchange(round: &mut Round<'_>, sender: Option<usize>) -> Played {
     } else {
         round.rng.random_range(0..round.player.requests(from, to).len())
     };
-    let responds = round.rng.random_bool(RESPONSE);
-    round.make(Move::Exchange {
-        from,
-        to,
-        age,
-        responds,
-    })?;
+    let hops = 1 + usize::from(round.rng.random_bool(RESPONSE));
+    round.make(Move::Exchange { from, to, age, hops })?;
     if round.faults.crashes && round.profile.is_leaderless && round.rng.random_bool(0.02) {
         round.crash(to)?;
     }
@@ -158,7 +153,7 @@ fn audit(round: &mut Round<'_>, key: u64) -> Played {
                 from,
                 to,
                 age: 0,
-                responds: true,
+                hops: 2,
             })?;
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
         round.commit_with(a.leader, &left[1..])?;
     }
     let voters = [right, &left[1..][..usize::from(is_even)]].concat();
-    let Some(rival) = round.elect_within(&voters, &[])? else {
+    let Some(rival) = round.elect_within(&voters)? else {
         return Ok(());
     };
     if is_even {
@@ -52,7 +52,7 @@ pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
         round.crash(a.leader)?;
     }
     round.repair(rival, &others(&members, rival))?;
-    if round.elect_within(&members, &[])? == Some(a.leader) {
+    if round.elect_within(&members)? == Some(a.leader) {
         round.commit_with(a.leader, &members[1..])?;
         round.change(a.leader, MemberStep::Remove, right[0])?;
         let key = round.commit_with(a.leader, &left[1..])?;

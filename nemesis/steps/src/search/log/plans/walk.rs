@@ -110,10 +110,6 @@ impl Walk<'_, '_> {
             .collect()
     }
 
-    fn flip(&mut self, probability: f64) -> bool {
-        self.round.rng.random_bool(probability)
-    }
-
     /// The touched node in a follow-up. Otherwise equally often that node, a former leader, and any node.
     fn node(&mut self) -> usize {
         if self.is_follow_up && Some(self.touched) != self.down {
@@ -157,7 +153,7 @@ impl Walk<'_, '_> {
 
     /// All nodes, beginning with a candidate and the nodes that are most likely to vote.
     fn order_for(&mut self, candidate: usize) -> Vec<usize> {
-        let (mut nodes, avoids_removed) = (self.round.shuffled_nodes(), self.flip(0.8));
+        let (mut nodes, avoids_removed) = (self.round.shuffled_nodes(), self.round.chance(0.8));
         let trace = self.round.player.trace();
         nodes.sort_by_key(|&node| {
             (
@@ -192,7 +188,7 @@ impl Walk<'_, '_> {
     /// Lets all nodes elect any leader, which works with every membership. Returns whether that leader serves.
     fn find_leader(&mut self) -> Played<bool> {
         // An election would cure a leader that is stuck.
-        if self.flip(0.3) {
+        if self.round.chance(0.3) {
             let start = self.round.player.now();
             self.check_progress()?;
             if self.round.player.now() > start {
@@ -234,13 +230,13 @@ impl Walk<'_, '_> {
     /// Each node catches up, leads and is read, the touched node first.
     fn conclude(&mut self) -> Played {
         // An election would cure a leader that is stuck.
-        if self.flip(0.4) {
+        if self.round.chance(0.4) {
             self.check_progress()?;
         }
         self.down = None;
         for node in self.order_for(self.touched) {
             if node != self.leader() {
-                if node != self.touched || self.flip(0.7) {
+                if node != self.touched || self.round.chance(0.7) {
                     self.round.lose_backlog(self.leader(), &[node])?;
                     self.round.repair(self.leader(), &[node])?;
                 }
@@ -258,7 +254,7 @@ impl Walk<'_, '_> {
     }
 
     fn play_plan(&mut self) -> Played {
-        if self.flip(0.5) {
+        if self.round.chance(0.5) {
             self.round.lose_backlog(self.leader(), &self.order[1..])?;
             self.connect_all()?;
         }
@@ -266,8 +262,11 @@ impl Walk<'_, '_> {
         let plans = Vec::from_iter(
             PLANS
                 .iter()
-                .filter(|plan| plan.name != WALK && plan.obstacle(round.options, round.profile).is_none()),
+                .filter(|plan| plan.name != WALK && plan.is_possible(round.options, round.profile)),
         );
-        (plans.choose(round.rng).expect("some plans need nothing").play)(round)
+        (plans
+            .choose_weighted(round.rng, |plan| plan.share)
+            .expect("some plans need nothing")
+            .play)(round)
     }
 }

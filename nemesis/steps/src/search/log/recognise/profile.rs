@@ -1,6 +1,5 @@
 //! What the search has learned about the elections of a system.
 
-use std::collections::HashMap;
 use std::mem::discriminant;
 
 use rand::RngExt;
@@ -12,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::elections::{Method, Sign, Victory};
 use super::pace::Pace;
 use crate::search::merge::{Merge, merge_fields};
+use crate::stepper::Options;
 use crate::trace::{Action, Trace};
 
 /// The number of observations from which the search draws a conclusion.
@@ -33,19 +33,13 @@ pub(crate) struct Profile {
     /// If the surveys have shown no sign of victory: the sign that has worked, and the number of trials.
     tried_sign: Option<Sign>,
     sign_trials: usize,
-    /// For each plan and choice, how much less often the choice was drawn than its probability says.
-    pub(crate) owed: HashMap<String, HashMap<String, f64>>,
     /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
     pub(crate) has_had_long_fill: bool,
     pub(crate) has_early_snapshots: bool,
     /// Whether an election has failed that nothing should have prevented.
     pub(crate) has_unreliable_elections: bool,
-    /// How many calls at a follower were not refused, and how many were.
-    calls_at_followers: [usize; 2],
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
     changes_after_resets: [usize; 2],
-    /// How many elections were won after one timeout, and how many only after two timeouts in a row.
-    wins_by_timeouts: [usize; 2],
     /// For the first rounds: the first candidate, and whether its election has succeeded.
     first_elections: Vec<(usize, bool)>,
 }
@@ -62,6 +56,12 @@ impl Profile {
             &[Method::Open; 6],
         ]
         .concat()
+    }
+
+    /// Forgets the facts that the benchmark leaves out.
+    pub(crate) fn leave_out(&mut self, options: &Options) {
+        self.has_unreliable_elections &= options.uses("extra-attempts");
+        self.first_elections.retain(|_| options.uses("first-candidate"));
     }
 
     /// Whether enough elections have been watched to aim the next.
@@ -144,11 +144,6 @@ impl Profile {
         )
     }
 
-    pub(crate) fn followers_refuse(&self) -> bool {
-        let [accepted, refused] = self.calls_at_followers;
-        refused >= SAMPLES_MIN + 4 * accepted
-    }
-
     /// The share of the rounds that reset connections. Some programs reconnect only after their timers.
     pub(crate) fn reset_share(&self) -> f64 {
         let [failures, successes] = self.changes_after_resets;
@@ -167,7 +162,6 @@ impl Profile {
             (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
                 vec![Method::VotersFirst(Some(pace.loyalty_ms())), Method::Timeout]
             }
-            _ if self.needs_head_start() && rng.random_bool(0.8) => vec![Method::TwoTimeouts; 2],
             (Method::Timeout, 1) => vec![Method::Timeout, Method::TwoTimeouts],
             _ => vec![Method::Timeout, Method::Timeout, Method::TwoTimeouts],
         };
@@ -200,19 +194,6 @@ impl Profile {
         }
     }
 
-    /// Whether a candidate often loses to peers that time out too, unless it is a term ahead of them.
-    fn needs_head_start(&self) -> bool {
-        let [once, twice] = self.wins_by_timeouts;
-        twice >= SAMPLES_MIN && 3 * twice >= once
-    }
-
-    /// Learns from the methods that an election has tried, the successful method last.
-    pub(crate) fn record_attempts(&mut self, methods: &[Method]) {
-        if methods[0] == Method::Timeout {
-            self.wins_by_timeouts[usize::from(methods.ends_with(&[Method::TwoTimeouts]))] += 1;
-        }
-    }
-
     /// Learns from an election of a survey. Only the first election of a round is easier than others.
     pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool) {
         if victory.follows_split_vote {
@@ -220,12 +201,6 @@ impl Profile {
             victory.broadcasts = victory.broadcasts.max(BROADCASTS_WITH_PRE_VOTE);
         }
         self.victories.extend(had_leader.then_some(victory));
-    }
-
-    /// Notes whether a follower has refused a call, and returns that.
-    pub(crate) fn record_call_at_follower(&mut self, is_refused: bool) -> bool {
-        self.calls_at_followers[usize::from(is_refused)] += 1;
-        is_refused
     }
 
     /// Learns from the attempt to change the leader that began in the step `start`.
@@ -243,13 +218,6 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections);
-        merge_fields!(self, before, after: calls_at_followers, changes_after_resets, wins_by_timeouts, first_elections, walks);
-        for (plan, choices) in &after.owed {
-            let own = self.owed.entry(plan.clone()).or_default();
-            for (choice, owed) in choices {
-                let known = before.owed.get(plan).and_then(|known| known.get(choice));
-                *own.entry(choice.clone()).or_default() += owed - known.unwrap_or(&0.0);
-            }
-        }
+        merge_fields!(self, before, after: changes_after_resets, first_elections, walks);
     }
 }

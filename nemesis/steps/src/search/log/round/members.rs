@@ -47,7 +47,7 @@ impl Round<'_> {
     pub(crate) fn elect_among(&mut self, group: &[usize]) -> Played<Option<usize>> {
         let mut group = group.to_vec();
         for _ in 0..group.len() {
-            if let Some(leader) = self.elect_within(&group, &[])? {
+            if let Some(leader) = self.elect_within(&group)? {
                 return Ok(Some(leader));
             }
             group.rotate_left(1);
@@ -57,7 +57,7 @@ impl Round<'_> {
 
     /// A group that should be too small or too old tries to elect its first node, which is asked for a key.
     pub(crate) fn challenge(&mut self, group: &[usize], key: u64) -> Played {
-        self.elect_within(group, &[])?;
+        self.elect_within(group)?;
         self.complete(group[0], &group[1..], self.ledger.read(key))
     }
 }

@@ -41,15 +41,10 @@ impl Round<'_> {
         )
     }
 
-    /// Elects any leader, which becomes `a`.
-    pub(crate) fn begin_with_leader(&mut self) -> Played<Option<(Side, Side, usize)>> {
-        let nodes = self.shuffled_nodes();
-        Ok(self.elect(&nodes)?.map(|_| self.sides()))
-    }
-
     /// Elects any leader, which becomes `a`, and lets all nodes get a write.
     pub(crate) fn begin_with_all_nodes(&mut self) -> Played<Option<(Side, Side, usize)>> {
-        let sides = self.begin_with_leader()?;
+        let nodes = self.shuffled_nodes();
+        let sides = self.elect(&nodes)?.map(|_| self.sides());
         if let Some((a, ..)) = &sides {
             self.commit(a)?;
             self.update_all(a.leader, a.peers())?;
@@ -57,14 +52,10 @@ impl Round<'_> {
         Ok(sides)
     }
 
-    pub(crate) fn elects(&mut self, side: &Side) -> Played<bool> {
-        Ok(self.elect(&side.nodes)? == Some(side.leader))
-    }
-
-    /// Continues a campaign that has begun, until the candidate has broadcast this often.
-    pub(crate) fn continues(&mut self, group: &[usize], broadcasts: usize) -> Played<bool> {
-        let election = self.election(group, vec![Method::Held], Some(broadcasts));
-        if Some(broadcasts) == self.profile.broadcasts() {
+    /// Continues a campaign that has begun, until the candidate has broadcast this often, or else has completed a write.
+    pub(crate) fn continues(&mut self, group: &[usize], broadcasts: Option<usize>) -> Played<bool> {
+        let election = self.election(group, vec![Method::Held], broadcasts);
+        if broadcasts == self.profile.broadcasts() {
             return Ok(self.hold(election)?.is_some());
         }
         self.make(Move::Elect(election)).map(|()| false)
@@ -94,12 +85,5 @@ impl Round<'_> {
             Some((leader, peers)) => self.audit(leader, &peers[..self.majority() - 1], keys),
             None => Ok(()),
         }
-    }
-
-    /// One leader commits a write, and its rival is asked for it.
-    pub(crate) fn compare(&mut self, writer: &Side, reader: &Side) -> Played {
-        let key = self.commit(writer)?;
-        self.read(reader.leader, key)?;
-        self.talk(reader.leader, &reader.voters, Until::Responses)
     }
 }

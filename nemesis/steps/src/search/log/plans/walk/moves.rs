@@ -9,7 +9,6 @@ use super::Walk;
 use super::choice::Kind;
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
-use crate::search::log::recognise::Method;
 use crate::search::log::round::{Side, others};
 use crate::trace::{KEYS_PER_ROUND, MemberStep, Outcome};
 
@@ -46,7 +45,7 @@ impl Walk<'_, '_> {
 
     /// The leader, or sometimes a node that may only believe that it leads. Also returns its peers.
     fn server(&mut self) -> (usize, Vec<usize>) {
-        let server = if self.flip(1.0 / 6.0) {
+        let server = if self.round.chance(1.0 / 6.0) {
             self.node()
         } else {
             self.leader()
@@ -58,14 +57,18 @@ impl Walk<'_, '_> {
         let candidate = self.follower();
         let nodes = self.order_for(candidate);
         self.elect(nodes)?;
-        if self.flip(0.3) { self.audit(2) } else { Ok(()) }
+        if self.round.chance(0.3) {
+            self.audit(2)
+        } else {
+            Ok(())
+        }
     }
 
     /// The leader gets requests that reach only a minority, and the other nodes replace it. It must complete none of them.
     pub(super) fn isolate_leader(&mut self) -> Played {
         let leader = self.leader();
         // A leader may refuse requests until it has committed an entry.
-        if self.flip(0.8) {
+        if self.round.chance(0.8) {
             self.round.talk(leader, &self.group()[1..], Until::Silence)?;
         }
         let start = self.round.player.now();
@@ -79,13 +82,13 @@ impl Walk<'_, '_> {
         self.round
             .write_some(leader, if has_keys { &[1, 2, 4, 8, 12] } else { &[1] })?;
         self.round.talk(leader, &minority[1..], Until::Silence)?;
-        if self.flip(0.5) {
+        if self.round.chance(0.5) {
             self.round.maintain(leader)?;
         }
-        if self.flip(0.3) {
+        if self.round.chance(0.3) {
             self.round.crash(leader)?;
         }
-        if self.flip(0.7) {
+        if self.round.chance(0.7) {
             self.round.lose_backlog(leader, &self.order[1..])?;
         }
         let has_acknowledged = !self
@@ -131,16 +134,8 @@ impl Walk<'_, '_> {
     pub(super) fn campaign(&mut self) -> Played {
         self.touched = self.follower();
         let (nodes, round) = (self.order_for(self.touched), &mut *self.round);
-        let (group, stages) = (
-            &nodes[..round.majority()],
-            round.profile.broadcasts().unwrap_or(1),
-        );
-        let methods = if stages > 1 {
-            round.profile.methods(&round.player.pace, round.rng)
-        } else {
-            vec![Method::Timeout]
-        };
-        round.make(Move::Elect(round.election(group, methods, Some(stages - 1))))?;
+        let group = &nodes[..round.majority()];
+        round.begin_election(group)?;
         for _ in 0..round.rng.random_range(0..4) {
             round.make(Move::Campaign(nodes[0]))?;
         }
@@ -174,7 +169,7 @@ impl Walk<'_, '_> {
 
     fn fill(&mut self) -> Played {
         let mut size = *FILL_SIZES.start();
-        while size < *FILL_SIZES.end() && self.flip(DOUBLING) {
+        while size < *FILL_SIZES.end() && self.round.chance(DOUBLING) {
             size *= 2;
         }
         let count = if std::mem::take(&mut self.owes_large_fill) {
@@ -201,20 +196,20 @@ impl Walk<'_, '_> {
     fn inform(&mut self) -> Played {
         let leader = self.leader();
         let mut peers = others(&self.running(), leader);
-        if self.is_follow_up || self.flip(0.7) {
+        if self.is_follow_up || self.round.chance(0.7) {
             self.touched = self.follower();
             peers.retain(|&node| node == self.touched);
-            if self.flip(0.4) {
+            if self.round.chance(0.4) {
                 self.order[1..].sort_by_key(|&node| node != self.touched);
             }
         }
         let has_backlog = peers
             .iter()
             .any(|&peer| self.round.player.requests(leader, peer).len() > 8);
-        if has_backlog || self.flip(0.5) {
+        if has_backlog || self.round.chance(0.5) {
             self.round.lose_backlog(leader, &peers)?;
         }
-        let is_whole = self.is_follow_up && self.flip(0.6);
+        let is_whole = self.is_follow_up && self.round.chance(0.6);
         let until = if is_whole {
             Until::Silence
         } else {
@@ -237,8 +232,16 @@ impl Walk<'_, '_> {
     fn deliver_late(&mut self) -> Played {
         let node = self.node();
         for _ in 0..self.round.rng.random_range(1..=6) {
-            let choice = self.round.rng.random();
-            self.round.make(Move::Stray { node, choice })?;
+            let from = *self.order.choose(self.round.rng).expect("there are nodes");
+            let age = *[0, 1, 2, usize::MAX, usize::MAX]
+                .choose(self.round.rng)
+                .expect("there are ages");
+            self.round.make(Move::Exchange {
+                from,
+                to: node,
+                age,
+                hops: 1,
+            })?;
         }
         Ok(())
     }
@@ -277,7 +280,7 @@ impl Walk<'_, '_> {
     }
 
     fn maintain(&mut self) -> Played {
-        let node = if self.flip(0.5) {
+        let node = if self.round.chance(0.5) {
             self.leader()
         } else {
             self.node()
@@ -297,7 +300,7 @@ impl Walk<'_, '_> {
             voters: nodes[1..self.round.majority()].to_vec(),
             nodes,
         };
-        if self.flip(0.8) && self.round.hand_over(leader, &side)? {
+        if self.round.chance(0.8) && self.round.hand_over(leader, &side)? {
             self.order = side.nodes;
         }
         Ok(())
@@ -313,7 +316,7 @@ impl Walk<'_, '_> {
                 .filter(|&it| self.round.player.trace().may_be_no_member(it)),
         );
         let member = match changing.choose(self.round.rng) {
-            Some(&member) if self.flip(0.9) => member,
+            Some(&member) if self.round.chance(0.9) => member,
             _ => any,
         };
         let may_be_last = others(&self.order, member)
@@ -325,7 +328,7 @@ impl Walk<'_, '_> {
         self.touched = member;
         self.order[1..].sort_by_key(|&node| (Some(node) == self.down, node == member));
         // A refused removal may still take effect, so the member could never be added again.
-        if self.flip(0.9) {
+        if self.round.chance(0.9) {
             let (peers, start) = (
                 others(&others(&self.running(), leader), member),
                 self.round.player.now(),
@@ -351,7 +354,10 @@ impl Walk<'_, '_> {
             self.round
                 .change(if stage.names_member() { leader } else { member }, stage, member)?;
             // A member without data is rare, because it takes three stages. So the next move usually gets such a member.
-            if self.flip(if stage == MemberStep::Join { 0.8 } else { 0.25 }) {
+            if self
+                .round
+                .chance(if stage == MemberStep::Join { 0.8 } else { 0.25 })
+            {
                 break;
             }
             let mut peers = others(&self.running(), leader);
@@ -375,7 +381,7 @@ impl Walk<'_, '_> {
             return Ok(());
         }
         let node = self.follower();
-        let (mut nodes, keeps_leader) = (self.order_for(node), self.flip(0.6));
+        let (mut nodes, keeps_leader) = (self.order_for(node), self.round.chance(0.6));
         nodes.sort_by_key(|&node| keeps_leader && node != self.leader());
         let start = self.round.player.now();
         self.round.check_majority(&nodes)?;

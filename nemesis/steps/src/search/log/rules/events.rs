@@ -15,6 +15,9 @@ pub(crate) enum Event<N> {
     Hears(N, N),
     /// The node gets a message from before the last election.
     HearsOld(N),
+    /// The first node gets a request for its vote. The second node has timed out after the last but one election, and had
+    /// heard nothing of the last election, so it probably campaigns in the same term.
+    HearsRival(N, N),
     Restarts(N),
     GetsRead(N),
     GetsRetry(N),
@@ -33,8 +36,8 @@ pub(crate) enum Event<N> {
     Maintains(N),
     /// The first node accepts a request that names the second.
     Transfers(N, N),
-    /// The node is asked to remove a member.
-    GetsRemoval(N),
+    /// The node is asked to remove a member, and has not done so when another node wins.
+    StrandsRemoval(N),
     /// The removal of the node succeeds.
     Leaves(N),
     Joins(N),
@@ -47,6 +50,7 @@ impl<N> Event<N> {
             Event::TimesOut(a) => Event::TimesOut(node(a)),
             Event::Hears(a, b) => Event::Hears(node(a), node(b)),
             Event::HearsOld(a) => Event::HearsOld(node(a)),
+            Event::HearsRival(a, b) => Event::HearsRival(node(a), node(b)),
             Event::Restarts(a) => Event::Restarts(node(a)),
             Event::GetsRead(a) => Event::GetsRead(node(a)),
             Event::GetsRetry(a) => Event::GetsRetry(node(a)),
@@ -58,7 +62,7 @@ impl<N> Event<N> {
             Event::GetsSnapshot(a) => Event::GetsSnapshot(node(a)),
             Event::Maintains(a) => Event::Maintains(node(a)),
             Event::Transfers(a, b) => Event::Transfers(node(a), node(b)),
-            Event::GetsRemoval(a) => Event::GetsRemoval(node(a)),
+            Event::StrandsRemoval(a) => Event::StrandsRemoval(node(a)),
             Event::Leaves(a) => Event::Leaves(node(a)),
             Event::Joins(a) => Event::Joins(node(a)),
         }
@@ -84,7 +88,7 @@ pub(crate) fn events(trace: &Trace, ledger: &Ledger<'_>, end: usize) -> Vec<Even
         add_call(&mut timeline, trace, ledger, call);
     }
     for call in &trace.operator_calls {
-        add_request(&mut timeline, call);
+        add_request(&mut timeline, ledger, call);
     }
     timeline.retain(|(step, _)| *step < end);
     timeline.sort_by_key(|(step, _)| *step);
@@ -104,6 +108,10 @@ fn of_step(
             .iter()
             .any(|(start, _)| (message.sent + 1..step).contains(start));
         events.push(Event::Hears(message.to, message.from));
+        events.extend(
+            is_from_rival(trace, ledger, step, message.from)
+                .then_some(Event::HearsRival(message.to, message.from)),
+        );
         events.extend(is_old.then_some(Event::HearsOld(message.to)));
     }
     if let Some(node) = snapshots.receiver(step) {
@@ -138,16 +146,33 @@ fn add_call(timeline: &mut Timeline, trace: &Trace, ledger: &Ledger<'_>, call: &
     let success = call.ended.filter(|_| call.is_ok());
     let is_refused =
         call.outcome == Outcome::Fail && call.ended.is_some_and(|end| trace.input_step(end) == started);
-    let is_overtaken = |&(start, leader): &(usize, usize)| {
-        leader != node && start > started && success.is_none_or(|end| end >= start)
-    };
-    if !is_refused && ledger.reigns.iter().any(is_overtaken) {
+    if !is_refused && is_overtaken(ledger, node, started, success) {
         timeline.push((started, Event::Strands(node)));
     }
     if let Some(end) = success {
         timeline.push((end, Event::Acknowledges(node)));
         timeline.extend(deaf_nodes(trace, started, end).map(|peer| (end, Event::Misses(peer))));
     }
+}
+
+/// Whether another node begins to win between the start of a request and its success.
+fn is_overtaken(ledger: &Ledger<'_>, node: usize, started: usize, success: Option<usize>) -> bool {
+    let overtakes = |&(start, leader): &(usize, usize)| {
+        leader != node && start > started && success.is_none_or(|end| end >= start)
+    };
+    ledger.reigns.iter().any(overtakes)
+}
+
+/// Whether the message of a step goes back to the timer of a node that has not led, and knew nothing of the last election.
+fn is_from_rival(trace: &Trace, ledger: &Ledger<'_>, step: usize, sender: usize) -> bool {
+    let reigns = &ledger.reigns[..ledger.reigns.partition_point(|it| it.0 <= step)];
+    let ([.., (election, _)], Some(timeout)) = (reigns, trace.lineage(step).last()) else {
+        return false;
+    };
+    let mut recent = reigns.iter().rev().take(2);
+    matches!(trace.steps[timeout].action, Action::Wait { node, .. } if node == sender)
+        && recent.all(|&(start, leader)| leader != sender && (start == *election || start < timeout))
+        && (*election..timeout).all(|it| trace.delivered(it).is_none() || trace.actor(it) != Some(sender))
 }
 
 /// The nodes that take no part in the steps from `first` to `last`.
@@ -158,7 +183,7 @@ fn deaf_nodes(trace: &Trace, first: usize, last: usize) -> impl Iterator<Item = 
     })
 }
 
-fn add_request(timeline: &mut Timeline, call: &OperatorCall) {
+fn add_request(timeline: &mut Timeline, ledger: &Ledger<'_>, call: &OperatorCall) {
     let &OperatorCall { node, started, .. } = call;
     if call.outcome == Outcome::Fail && call.ended == Some(started) {
         return;
@@ -168,7 +193,10 @@ fn add_request(timeline: &mut Timeline, call: &OperatorCall) {
         (None, Some(heir)) => timeline.push((started, Event::Transfers(node, heir))),
         (None, None) => timeline.push((started, Event::Maintains(node))),
         (Some(MemberStep::Remove), Some(member)) => {
-            timeline.push((started, Event::GetsRemoval(node)));
+            timeline.extend(
+                is_overtaken(ledger, node, started, success)
+                    .then_some((started, Event::StrandsRemoval(node))),
+            );
             timeline.extend(success.map(|end| (end, Event::Leaves(member))));
         }
         (Some(MemberStep::Join), _) => timeline.extend(success.map(|end| (end, Event::Joins(node)))),
