@@ -1,6 +1,7 @@
 //! Stepped rounds: the search, traces, step files and the private view.
 
 mod basics;
+mod benchmark;
 mod builds;
 mod doubts;
 mod failures;

@@ -14,11 +14,11 @@ from mutants import HERE, find_mutation, read_list
 from runners import Simulated
 
 LIST = HERE.parent / "src/search/log/plans/sequence/list.txt"
-HEADER = "# Written by benchmark/choose_sequences.py. Each line has the moves of a round, and the rules that depend on it.\n"
+HEADER = "# Chosen with benchmark/choose_sequences.py. Each line has the moves of a round, and the rules that depend on it.\n"
 
 # A mutant has the weight 1 in the style in which it is proven harmful. It may be harmful in these styles too.
 FURTHER_STYLES = {"datagrams": 0.25, "queues": 0.25, "connections": 0.25}
-PLANTED_STYLES = {"ticks": 4, "multi-paxos": 4, "textbook": 1, "loop": 1.5, "deadlines": 1.5, "serves-late": 1}
+PLANTED_STYLES = {"ticks": 4, "multi-paxos": 4, "textbook": 2, "loop": 2, "deadlines": 1.5, "serves-late": 1}
 
 
 def targets(runner: Simulated) -> Iterator[dict[str, object]]:

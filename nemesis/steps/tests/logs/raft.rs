@@ -605,6 +605,15 @@ impl Replica for Raft {
             ("stale-vote", Body::Vote { is_trial: false, .. })
             | ("stale-append-response", Body::Appended { .. })
             | ("accept-old-leader", Body::Append { .. }) => term = self.state.term,
+            (
+                "vote-at-follower",
+                Body::Vote {
+                    is_trial: false,
+                    ok: true,
+                },
+            ) if self.role == Role::Follower && self.votes.len() == 1 => {
+                (self.role, term) = (Role::Candidate, self.state.term);
+            }
             ("count-pre-votes", Body::Vote { is_trial, .. })
                 if self.role == Role::Candidate && term == self.state.term =>
             {

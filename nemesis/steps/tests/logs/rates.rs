@@ -7,7 +7,7 @@ use crate::styles::{DEADLINES, OPERATED, SERVES_LATE, SINGLE_PRE_VOTE, STYLES, S
 const FINDS: usize = 5;
 const SEEDS: u64 = 7;
 
-/// These bugs need an exact race, which only some turns of one plan draw. They get twenty seeds.
+/// These bugs need an exact race, which depends on random timers. They get twenty seeds.
 const RARE: [&str; 16] = [
     "apply-twice",
     "catch-up-sends-votes",
@@ -33,11 +33,7 @@ const DEEP_FINDS: usize = 2;
 const DEEP_SEEDS: u64 = 30;
 
 /// Styles in which the search misses a bug.
-const MISSES: [(&str, &str); 4] = [
-    // The bug needs a request that ends before the conflicting entries of its receiver. These leaders seldom send one.
-    ("textbook", "commit-past-append"),
-    ("loop", "commit-past-append"),
-    ("polling", "commit-past-append"),
+const MISSES: [(&str, &str); 1] = [
     // The power fails in the step of the delivery, but this node replies in a later wait.
     ("polling", "reply-before-sync"),
 ];

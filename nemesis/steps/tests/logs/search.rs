@@ -108,6 +108,17 @@ fn bugs_that_need_a_shorter_request_or_a_fresh_snapshot_are_found_with_every_see
 }
 
 #[test]
+fn a_late_vote_at_a_follower_is_found() {
+    for style in [STYLES[1], STYLES[2]] {
+        assert!(
+            run(style.with("vote-at-follower"), 1, false).cost.is_some(),
+            "{}",
+            style.name
+        );
+    }
+}
+
+#[test]
 fn after_the_fix_a_script_ends_with_a_read_of_every_key() {
     for style in STYLES.into_iter().filter(|style| style.is_raft) {
         let script = Script::from_trace(&run(style.with("no-log-check"), 1, false).trace);

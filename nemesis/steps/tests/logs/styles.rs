@@ -153,7 +153,7 @@ const fn with_habit(name: &'static str, habit: Habit) -> Setup {
     }
 }
 
-const RAFT_BUGS: &str = "no-log-check last-term-only longest-log vote-twice stale-vote append-clears-vote \
+const RAFT_BUGS: &str = "no-log-check last-term-only longest-log vote-twice stale-vote append-clears-vote vote-at-follower \
     no-previous-term keep-conflicts always-truncate accept-old-leader figure-8 minority-commit commit-past-append \
     match-whole-log stale-match stale-append-response follower-reads local-reads index-without-term fail-on-step-down \
     vote-not-stored term-not-stored leader-log-not-stored replay-keeps-conflicts no-sync no-vote-sync reply-before-sync";

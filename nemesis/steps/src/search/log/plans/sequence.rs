@@ -135,7 +135,7 @@ impl Sequence {
                     .collect(),
             };
             let peers = rng.random_range(1..=usize::from(parties / 2));
-            match rng.random_range(0..16) {
+            match rng.random_range(0..19) {
                 0 if moves.len() > 1 => drop(moves.remove(at)),
                 1 => moves[at] = drawn(moves[at].verb, moves[at].peers.len()),
                 2 if verb.has_peers() == moves[at].verb.has_peers() => moves[at].verb = verb,
@@ -148,6 +148,23 @@ impl Sequence {
                 6 | 7 => drop(moves.splice(at + 1.., borrowed.skip(from))),
                 8 => moves.extend(borrowed),
                 9 => drop(moves.splice(at + 1.., borrowed.skip(from % 2))),
+                10..=12 => {
+                    // An exchange stops halfway. Its rest arrives later, and clients act at once.
+                    let (actor, peer) = (names[0], names[1]);
+                    let rest = PartyMove {
+                        verb: Verb::SendOldest,
+                        actor: peer,
+                        peers: vec![actor],
+                    };
+                    let reads = PartyMove {
+                        verb: Verb::Audit,
+                        actor,
+                        peers: names[rng.random_range(1..=2)..][..usize::from(parties / 2)].to_vec(),
+                    };
+                    let later = rng.random_range(at + 1..=moves.len());
+                    moves.splice(later..later, [rest, reads]);
+                    moves.splice(at..at, [drawn(Verb::Timer, 0), drawn(Verb::Send, 1)]);
+                }
                 _ => moves.insert(rng.random_range(0..=moves.len()), drawn(verb, peers)),
             }
         }
