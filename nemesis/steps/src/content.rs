@@ -9,7 +9,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::Message;
+use crate::trace::{Message, Trace};
 
 /// The number of leading tokens that are compared.
 const TOKENS_MAX: usize = 256;
@@ -139,6 +139,22 @@ impl Content {
             .collect();
         self.tokens.contains(&Token::Number(number))
             || self.binary_size.is_some() && self.tokens.windows(digits.len()).any(|window| window == digits)
+    }
+
+    /// Whether this content of a message has a proposed value, as the clients spell it.
+    pub(crate) fn has_value(&self, trace: &Trace, message: &Message, value: i64) -> bool {
+        match (trace.values.get(&value), &message.text) {
+            (Some(value), Some(text)) => text.contains(value.as_str()),
+            _ => self.has_number(value),
+        }
+    }
+
+    /// One item for each token, which is `None` for a word or an identifier.
+    pub(crate) fn numbers(&self) -> impl Iterator<Item = Option<i64>> {
+        self.tokens.iter().map(|token| match *token {
+            Token::Number(number) => Some(number),
+            _ => None,
+        })
     }
 
     /// The position and value of the first byte that is not zero, which is often the type of a binary message.

@@ -28,19 +28,19 @@ static const char *const KINDS[] = {COMMON_KINDS, "PREPARE", "PROMISE", "ACCEPT"
 struct message { HEADER, ballot, other, value; };
 
 static struct disk {
-    int round;    /* Reset: race */
+    int round;    /* Reset: restart */
     int promised; /* Reset: race */
-    int voted;    /* Reset: handover */
+    int voted;    /* Reset: minority-vote */
     int value;    /* Reset: handover */
 } *disk;
 
 static struct memory {
-    int role;        /* Reset: race */
-    int promised_by; /* Reset: race */
-    int promises;    /* Reset: late-promises */
-    int highest;     /* Reset: handover */
-    int voted_by;    /* Reset: race */
-    int counted;     /* Reset: race */
+    int role;        /* Reset: late-promises */
+    int promised_by; /* Reset: starvation */
+    int promises;    /* Reset: split-promises */
+    int highest;     /* Reset: minority-vote */
+    int voted_by;    /* Reset: split-votes */
+    int counted;     /* Reset: split-votes */
     int ballot, wish, value, votes, has_repeated, decision;
     int client_count, clients[CLIENTS_MAX];
 } *memory;
@@ -64,11 +64,15 @@ static void on_prepare(const struct message *m) {
 }
 
 static void on_accept(const struct message *m) {
+    /* Rule: unpromised-vote */
     disk->promised = m->ballot;
-    /* Rule: handover */
+    /* Rule: minority-vote */
     disk->voted = m->ballot;
+    /* Rule: handover */
     disk->value = m->value;
+    /* Rule: stored-ballot */
     save();
+    /* Rule: split-votes */
     reply(MESSAGE(ACCEPTED, .ballot = m->ballot, .value = m->value));
     EACH_NODE(node) {
         if (has(VOTES_TO_ALL) && node != m->from)
@@ -90,12 +94,18 @@ static void on_request(const struct message *m) {
     return m->type == PREPARE ? on_prepare(m) : on_accept(m);
 }
 
+/* Rule: split-promises */
+
 static void begin_ballot(void) {
     disk->round++;
+    /* Rule: restart */
     save();
+    /* Rule: split-promises */
     memory->role = PREPARING;
     memory->ballot = disk->round * 10;
+    /* Rule: race */
     memory->ballot += self;
+    /* Rule: split-promises */
     memory->value = memory->wish;
     memory->highest = 0;
     memory->promised_by = 0;
@@ -109,19 +119,24 @@ static void begin_ballot(void) {
 static void on_promise(const struct message *m) {
     if (memory->role != PREPARING || m->ballot != memory->ballot || memory->promised_by & 1 << m->from)
         return;
+    /* Rule: starvation */
     memory->promised_by |= 1 << m->from;
     memory->promises++;
-    /* Rule: handover */
+    /* Rule: minority-vote */
     if (m->value && m->other > memory->highest) {
         memory->highest = m->other;
         memory->value = m->value;
     }
+    /* Rule: handover */
     if (memory->promises >= majority()) {
+        /* Rule: late-promises */
         memory->role = ACCEPTING;
         memory->has_repeated = false;
         send_requests();
     }
 }
+
+/* Rule: race */
 
 static void on_reject(const struct message *m) {
     disk->round = max(disk->round, m->other / 10);
@@ -130,6 +145,8 @@ static void on_reject(const struct message *m) {
         set_timer(10, 60);
     }
 }
+
+/* Rule: split-votes */
 
 static void learn(int value) {
     memory->role = DECIDED;
@@ -166,6 +183,8 @@ static void on_message(const struct message *m) {
     default: return on_request(m);
     }
 }
+
+/* Rule: split-promises */
 
 /* A call without a value reads what this node has learned. */
 static void on_client(int id, int key, int value) {

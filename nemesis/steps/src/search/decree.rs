@@ -4,8 +4,8 @@
 //! search aims. It sees who sends to whom, in which step, and which messages look alike.
 //!
 //! - `recognise` finds the phases, the acceptors and the quorum by experiment.
-//! - `plans` are fixed situations that depend on one rule of Paxos, and a `contest` draws new such situations.
-//! - `mutation` derives situations from faulty models of Paxos.
+//! - `plans` are fixed situations that depend on one rule of Paxos.
+//! - A `walk` takes random moves, and keeps the nodes close to a disagreement with the help of the `ledger`.
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
 //! - `trials` play a missed plan again with other remedies, and remember the remedies that work.
 //! - `unstructured` rounds and `partitions` need no recognition, and `leases` disturbs the renewal of a lease.
@@ -13,10 +13,9 @@
 
 mod agenda;
 mod conclusion;
-mod contest;
 mod execute;
 mod leases;
-mod mutation;
+mod ledger;
 mod partitions;
 mod plans;
 mod recognise;
@@ -24,6 +23,7 @@ mod round;
 mod service;
 mod trials;
 mod unstructured;
+mod walk;
 
 pub(super) use conclusion::conclude;
 
@@ -85,21 +85,27 @@ impl DecreeSearch {
             Theme::Survey => self.recognition.survey(&mut round),
             Theme::Experiment => self.recognition.experiment(&mut round),
             Theme::Plan(plan) => round.play_plan(plan, &mut trial),
-            Theme::Contest => round.play_contest(),
-            Theme::Mutation => round.play_mutation(&mut self.agenda.tested_mutants),
+            Theme::Walk => round.play_walk(self.agenda.walks),
             Theme::Leases(turn) => round.play_leases(turn),
             Theme::Unstructured => round.play_unstructured(),
         };
-        let (ended, is_reached) = (played.and_then(|()| round.reveal()), round.is_reached);
+        // A walk has its own last calls, and leaves too many messages to deliver them all.
+        let is_complete = matches!(theme, Theme::Walk) && round.trace().results() >= 2;
+        let ended = played.and_then(|()| if is_complete { Ok(()) } else { round.reveal() });
+        let (is_reached, situations) = (round.is_reached, round.ledger.situations);
         if matches!(ended, Err(End::Stopped)) {
             return Err(Stopped);
         }
         trial.is_reached = is_reached || stepper.trace().has_finding();
-        self.agenda.record(theme, trial.is_reached);
+        self.agenda.record(theme, trial.is_reached, situations);
         if let Theme::Plan(_) = theme {
             self.agenda.trials.record(trial);
         }
-        conclude(stepper, options)
+        if is_complete {
+            Ok(())
+        } else {
+            conclude(stepper, options)
+        }
     }
 
     /// `None` if the next round checks progress.

@@ -154,7 +154,7 @@ impl SearchReport {
         self.shortfall().is_some() || self.log.is_some() && self.plans_reached.is_empty()
     }
 
-    /// Says that the search of a log has begun fewer than a third of the plans that it could play, with the remedy.
+    /// Says that the search has begun fewer than a third of the plans that it could play, with the remedy.
     pub fn few_plans(&self) -> Option<String> {
         let (reached, missed) = (self.plans_reached.len(), self.plans_missed.len());
         let possible = reached + missed + self.plans_not_played.len();
@@ -164,7 +164,7 @@ impl SearchReport {
             "raise --time-limit"
         };
         // A correct system may never get into some situations, so a plan need not be reached to count here.
-        let begun = reached.max(self.log?.plans_begun);
+        let begun = reached.max(self.log.map_or(0, |log| log.plans_begun));
         (self.lasting_shortfall().is_none() && 3 * begun < possible).then(|| {
             format!(
                 "the stepped rounds reached only {reached} of {}; {remedy}",

@@ -34,11 +34,12 @@ fn the_plans_find_their_bugs_within_twenty_rounds() {
 }
 
 #[test]
-fn contests_find_bugs_that_no_plan_foresees() {
+fn walks_find_bugs_that_no_plan_foresees() {
     for bug in [
         Bug::PromiseFromVote,
         Bug::SecondVoteNotStored,
         Bug::BestBallotKept,
+        Bug::LatePromiseAsksAgain,
     ] {
         assert!(find(style("roles-udp"), bug, 1, 100).is_some(), "{bug:?}");
     }
@@ -66,6 +67,27 @@ fn a_plan_counts_only_if_its_moves_happen() {
     );
     assert!(report.plans_reached.contains(&"race".to_owned()), "{report:?}");
     assert_eq!((report.shortfall(), report.plans_not_played.len()), (None, 0));
+}
+
+#[test]
+fn a_search_with_few_plans_has_a_caveat() {
+    assert!(report(STYLES[0], 4).few_plans().is_some());
+    assert_eq!(report(STYLES[0], 20).few_plans(), None);
+}
+
+#[test]
+fn a_broad_rule_is_tested_only_after_many_rounds() {
+    let mut cluster = Cluster::new(style("roles-udp"), None, 1);
+    let mut search = Search::new(cluster.search_options(false), 1);
+    for (rounds, reason) in [(20, Some("too few rounds had the situation")), (230, None)] {
+        (0..rounds).for_each(|_| search.run_round(&mut cluster).unwrap());
+        let rules = search.coverage();
+        let rule = rules
+            .iter()
+            .find(|it| it.plan.as_deref() == Some("race"))
+            .unwrap();
+        assert_eq!(rule.gap.as_ref().map(|gap| gap.reason.as_str()), reason);
+    }
 }
 
 #[test]

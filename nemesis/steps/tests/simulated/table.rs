@@ -16,7 +16,7 @@ const RUNS: usize = 24;
 const TOTAL_PERCENT_MIN: usize = 95;
 const MEAN_ROUNDS_MAX: usize = 15;
 
-/// The fewest runs that have to find a bug. The lower numbers are for bugs that often need a lucky contest.
+/// The fewest runs that have to find a bug. The lower numbers are for bugs that often need a lucky walk.
 fn finds_min(bug: Bug) -> usize {
     use Bug::*;
     match bug {

@@ -1,11 +1,13 @@
 //! Chooses the theme of each round from the results of the earlier rounds.
 //!
-//! Recognition comes first, then each plan once. After that, most rounds are mutation-guided, or contests. If the moves seldom reach
+//! Recognition comes first, then each plan once. After that, most rounds are walks. If the moves seldom reach
 //! their situations, the guess about the protocol is probably wrong, and most rounds are unstructured.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::mutation::TestedMutants;
+use super::ledger::Situation;
 use super::plans::{PLANS, SearchPlan};
 use super::recognise::{Profile, Recognition};
 use super::trials::Trials;
@@ -14,23 +16,16 @@ use crate::search::merge::{Merge, merge_fields};
 use crate::search::report::SearchReport;
 use crate::stepper::Options;
 
-/// The themes of the rounds after the first pass over the plans, in turn.
-const CYCLE: [Kind; 10] = {
-    use Kind::{Contest, Mutation, Plan, Unstructured};
-    [
-        Mutation,
-        Contest,
-        Mutation,
-        Contest,
-        Plan,
-        Contest,
-        Contest,
-        Mutation,
-        Contest,
-        Unstructured,
-    ]
-};
-/// In a system with leases, this many of those rounds are about leases at first, and then one in this many.
+/// After the first pass over the plans, one in this many rounds repeats a plan, and one is unstructured.
+const CYCLE: usize = 20;
+const REPEAT_TURN: usize = 11;
+const UNSTRUCTURED_TURN: usize = 12;
+/// A broad rule counts as tested after this many rounds with its situation. They find 95 % of the bugs that show in 3 % of
+/// such rounds.
+const ROUNDS_PER_RULE: usize = 100;
+/// A situation that this many walks have never had is taken to be impossible, so that its plan is the whole test.
+const WALKS_WITHOUT_SITUATION: usize = 30;
+/// In a system with leases, this many later rounds are about leases at first, and then one in this many.
 const FIRST_LEASE_ROUNDS: usize = 4;
 const ROUNDS_PER_LEASE: usize = 3;
 /// Without a protocol that can be trusted, a survey follows this many other rounds. The number doubles each time.
@@ -48,19 +43,9 @@ pub(crate) enum Theme {
     Survey,
     Experiment,
     Plan(&'static SearchPlan),
-    Contest,
-    Mutation,
+    Walk,
     /// With the number of earlier such rounds.
     Leases(usize),
-    Unstructured,
-}
-
-#[derive(Clone, Copy)]
-enum Kind {
-    Plan,
-    Contest,
-    Mutation,
-    Leases,
     Unstructured,
 }
 
@@ -70,9 +55,12 @@ pub(crate) struct Agenda {
     experiments: usize,
     rounds_since_survey: usize,
     pub(crate) trials: Trials,
-    pub(crate) tested_mutants: TestedMutants,
+    /// The number of rounds with each situation.
+    situations: BTreeMap<Situation, usize>,
+    pub(crate) walks: usize,
     /// The plans that run on other clusters now.
     running: Vec<String>,
+    /// The walks in which two ballots have asked for votes.
     contests: usize,
     /// Whether a node has answered a read under a lease. `None` before the first try.
     has_leases: Option<bool>,
@@ -82,6 +70,9 @@ pub(crate) struct Agenda {
 
 impl Agenda {
     pub(crate) fn next(&self, options: &Options, profile: &Profile, recognition: &Recognition) -> Theme {
+        if !options.uses("recognition") {
+            return Theme::Unstructured;
+        }
         if self.surveys == 0 {
             return Theme::Survey;
         }
@@ -97,41 +88,34 @@ impl Agenda {
                 Theme::Unstructured
             };
         }
-        let plans = Vec::from_iter(
-            PLANS
-                .iter()
-                .filter(|plan| self.obstacle(plan, options, profile).is_none()),
-        );
+        let plans = Vec::from_iter(PLANS.iter().filter(|plan| {
+            options.uses("plans")
+                && options.uses(plan.name)
+                && self.obstacle(plan, options, profile).is_none()
+        }));
         let turns = |plan: &&SearchPlan| {
             self.trials.rounds(plan.name) + self.running.iter().filter(|name| *name == plan.name).count()
         };
-        let plan = plans
-            .iter()
-            .copied()
-            .min_by_key(turns)
-            .expect("some plans suit every system");
+        let Some(plan) = plans.iter().copied().min_by_key(turns) else {
+            return Theme::Walk;
+        };
         if let Some(open) = self.open_plan(&plans, turns(&plan) == 0) {
             return Theme::Plan(open);
         }
-        let kind = if turns(&plan) == 0 {
-            Kind::Plan
-        } else if self.has_leases.map_or(
-            self.lease_rounds == 0 && !options.readers.is_empty() && !profile.reads_locally,
-            |has| {
+        let is_lease_due = match self.has_leases {
+            None => self.lease_rounds == 0 && !options.readers.is_empty() && !profile.reads_locally,
+            Some(has) => {
                 has && (self.lease_rounds < FIRST_LEASE_ROUNDS
                     || self.rounds_since_survey.is_multiple_of(ROUNDS_PER_LEASE))
-            },
-        ) {
-            Kind::Leases
-        } else {
-            CYCLE[self.rounds_since_survey % CYCLE.len()]
+            }
         };
-        match kind {
-            Kind::Plan => Theme::Plan(plan),
-            Kind::Contest => Theme::Contest,
-            Kind::Mutation => Theme::Mutation,
-            Kind::Leases => Theme::Leases(self.lease_rounds),
-            Kind::Unstructured => Theme::Unstructured,
+        match self.rounds_since_survey % CYCLE {
+            _ if turns(&plan) == 0 => Theme::Plan(plan),
+            _ if is_lease_due && options.uses("leases") => Theme::Leases(self.lease_rounds),
+            REPEAT_TURN if options.uses("repeats") => Theme::Plan(plan),
+            UNSTRUCTURED_TURN if options.uses("unstructured") => Theme::Unstructured,
+            _ if options.uses("walk") => Theme::Walk,
+            _ => Theme::Plan(plan),
         }
     }
 
@@ -149,17 +133,23 @@ impl Agenda {
     }
 
     /// Notes that a round has been played.
-    pub(crate) fn record(&mut self, theme: Theme, is_reached: bool) {
+    pub(crate) fn record(&mut self, theme: Theme, is_reached: bool, situations: BTreeSet<Situation>) {
+        for situation in situations {
+            *self.situations.entry(situation).or_default() += 1;
+        }
         self.rounds_since_survey += 1;
         match theme {
             Theme::Survey => {
                 self.surveys += 1;
                 self.rounds_since_survey = 0;
-                (self.trials, self.tested_mutants) = Default::default();
+                (self.trials, self.situations) = Default::default();
             }
             Theme::Experiment => self.experiments += 1,
             Theme::Plan(_) => {}
-            Theme::Contest | Theme::Mutation => self.contests += usize::from(is_reached),
+            Theme::Walk => {
+                self.walks += 1;
+                self.contests += usize::from(is_reached);
+            }
             Theme::Leases(turn) => {
                 self.lease_rounds = turn + 1;
                 *self.has_leases.get_or_insert(false) |= is_reached;
@@ -221,20 +211,34 @@ impl Agenda {
         let result = |plan: &SearchPlan| PlanResult {
             name: plan.name,
             rule: plan.rule,
-            fate: match self.obstacle(plan, options, profile) {
-                Some(need) => PlanFate::RuledOut(need),
-                None if self.trials.is_reached(plan.name) => PlanFate::Reached,
-                None if self.trials.rounds(plan.name) > 0 => PlanFate::Missed(plan.cause_of_miss(profile)),
-                None => PlanFate::NotPlayed,
-            },
+            fate: self
+                .obstacle(plan, options, profile)
+                .map_or_else(|| self.fate(plan, profile), PlanFate::RuledOut),
         };
         PLANS.iter().map(result).collect()
+    }
+
+    fn fate(&self, plan: &SearchPlan, profile: &Profile) -> PlanFate {
+        match plan
+            .situation
+            .map(|it| self.situations.get(&it).copied().unwrap_or_default())
+        {
+            Some(ROUNDS_PER_RULE..) => PlanFate::Reached,
+            _ if self.trials.rounds(plan.name) == 0 => PlanFate::NotPlayed,
+            _ if !self.trials.is_reached(plan.name) => PlanFate::Missed(plan.cause_of_miss(profile)),
+            Some(rounds) if rounds > 0 || self.walks < WALKS_WITHOUT_SITUATION => PlanFate::Seldom,
+            _ => PlanFate::Reached,
+        }
     }
 }
 
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
-        merge_fields!(self, before, after: trials, tested_mutants, contests, unstructured);
+        merge_fields!(self, before, after: trials, walks, contests, unstructured);
+        for (situation, rounds) in &after.situations {
+            let old = before.situations.get(situation).unwrap_or(&0);
+            self.situations.entry(*situation).or_default().merge(old, rounds);
+        }
         self.has_leases = self.has_leases.max(after.has_leases);
     }
 }

@@ -1,4 +1,4 @@
-//! Carries out the moves of plans and contests with any style of proposer.
+//! Carries out the moves of plans and walks with any style of proposer.
 //!
 //! Read next: `moves` for the vocabulary, `effect` for whether a move happened, `exchange` and `network` for the
 //! steps that moves share, `probes` for the calls that reveal a disagreement. `remedy` lists the help for a move that
@@ -15,4 +15,6 @@ mod sleeps;
 mod unblock;
 
 pub(crate) use moves::Move;
+pub(crate) use network::spreads_value;
 pub(crate) use remedy::{Remedies, Remedy};
+pub(crate) use unblock::Allowance;

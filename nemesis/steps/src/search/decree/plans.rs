@@ -6,17 +6,17 @@
 mod assignment;
 mod catalogue;
 
-pub(crate) use assignment::Parts;
+pub(crate) use assignment::{Assignment, Parts, Position};
 pub(crate) use catalogue::PLANS;
 
 use super::execute::Move;
+use super::ledger::Situation;
 use super::recognise::{ACCEPT, Broadcast, PREPARE, Profile, Role};
 use super::round::Round;
 use super::trials::Trial;
 use crate::search::Played;
 use crate::search::coverage::Need;
 use crate::stepper::Options;
-use assignment::{Assignment, Position};
 
 /// Everything about one plan.
 #[derive(Debug)]
@@ -24,6 +24,8 @@ pub(crate) struct SearchPlan {
     pub(crate) name: &'static str,
     /// What the plan tests. It completes "Not tested: ".
     pub(crate) rule: &'static str,
+    /// Set if the rule is too broad for one round to test it.
+    pub(crate) situation: Option<Situation>,
     needs: &'static [Need],
     position: Position,
     /// Whether responses are duplicated. Duplicates lengthen a story, so most plans have none.

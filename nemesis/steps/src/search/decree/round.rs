@@ -5,6 +5,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
 use super::execute::{Remedies, Remedy};
+use super::ledger::Ledger;
 use super::recognise::{Broadcast, Profile, Role, Traffic};
 use crate::search::{End, Played};
 use crate::stepper::{Options, Stepper, Stopped};
@@ -13,10 +14,10 @@ use crate::trace::{Action, Call, Crash, Fate, Message, Outcome, Trace};
 /// The most steps in a round, and the most auxiliary messages besides these.
 const STEPS_MAX: usize = 600;
 const AUXILIARY_MAX: usize = 1200;
-/// The most crashes in a round. A restart takes as long as hundreds of other steps.
+/// The most crashes in a plan, or in the first part of a walk. A restart takes as long as hundreds of other steps.
 const CRASHES_MAX: usize = 3;
 /// The most proposals in a round.
-const PROPOSALS_MAX: usize = 16;
+const PROPOSALS_MAX: usize = 32;
 /// The limit of a wait for a proposer's timeout or back-off.
 pub(crate) const TIMEOUT_MS: u64 = 3000;
 
@@ -27,6 +28,7 @@ pub(crate) struct Round<'a> {
     pub(crate) profile: &'a mut Profile,
     pub(crate) rng: &'a mut ChaCha8Rng,
     pub(crate) traffic: Traffic,
+    pub(crate) ledger: Ledger,
     /// The remedies in which this round departs from the suggestions of the survey.
     pub(crate) switched: Remedies,
     /// The remedies on which a step of this round has depended.
@@ -54,7 +56,7 @@ pub(crate) struct Round<'a> {
     auxiliary: usize,
     /// The values of the remaining proposals, the next value last.
     values: Vec<i64>,
-    crashes: usize,
+    pub(crate) crashes_left: usize,
 }
 
 impl<'a> Round<'a> {
@@ -69,6 +71,7 @@ impl<'a> Round<'a> {
         let guess_ms = [0, 0, 30, 110].choose(rng).copied().unwrap_or_default();
         Round {
             traffic: Traffic::new(stepper.trace().nodes.len()),
+            ledger: Ledger::new(stepper.trace().nodes.len()),
             switched,
             considered: Remedies::new(),
             duplicates: false,
@@ -83,7 +86,7 @@ impl<'a> Round<'a> {
             steps_max: STEPS_MAX,
             auxiliary: 0,
             values: draw_values(rng),
-            crashes: 0,
+            crashes_left: CRASHES_MAX,
             stepper,
             options,
             profile,
@@ -142,6 +145,7 @@ impl<'a> Round<'a> {
         // The stepper may fire overdue timers in a separate step before the action.
         for step in first..trace.steps.len() {
             self.traffic.observe(trace, step, responds_late, self.profile);
+            self.ledger.observe(trace, step, &self.traffic, self.profile);
         }
         if trace.has_finding() || trace.steps.len() >= self.steps_max + self.auxiliary.min(AUXILIARY_MAX) {
             return Err(End::Over);
@@ -188,10 +192,10 @@ impl<'a> Round<'a> {
             ref crashable,
             ..
         } = *self.options;
-        if !(may_kill || may_cut_power) || self.crashes == CRASHES_MAX || !crashable.contains(&node) {
+        if !(may_kill || may_cut_power) || self.crashes_left == 0 || !crashable.contains(&node) {
             return None;
         }
-        self.crashes += 1;
+        self.crashes_left -= 1;
         Some(if may_cut_power {
             Crash::PowerFailure
         } else {

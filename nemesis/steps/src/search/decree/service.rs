@@ -40,7 +40,7 @@ impl DecreeSearch {
             );
             round.steps_max = round.rng.random_range(1..=DISTURBANCES_MAX);
             let played = if round.profile.has_quorums() && round.rng.random_bool(0.7) {
-                round.play_contest()
+                round.play_walk(0)
             } else {
                 round.play_unstructured()
             };

@@ -44,7 +44,7 @@ impl Trials {
         self.0.push(trial);
     }
 
-    /// The switched remedies for contests and new plans. Of the sets that have helped, this set has missed the fewest
+    /// The switched remedies for walks and new plans. Of the sets that have helped, this set has missed the fewest
     /// plans that are known to be possible.
     pub(crate) fn adopted(&self) -> Remedies {
         let has_helped =

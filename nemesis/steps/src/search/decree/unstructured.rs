@@ -37,7 +37,11 @@ impl Round<'_> {
         } else {
             0.5
         };
-        if !self.profile.has_quorums() && self.options.may_reset && self.rng.random_bool(share) {
+        if !self.profile.has_quorums()
+            && self.options.may_reset
+            && self.options.uses("partitions")
+            && (self.rng.random_bool(share) || !self.options.uses("episodes"))
+        {
             return self.play_partitions();
         }
         // The guess about auxiliary messages may be wrong.

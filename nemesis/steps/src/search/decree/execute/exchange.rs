@@ -2,7 +2,7 @@
 
 use super::remedy::Remedy;
 use crate::search::Played;
-use crate::search::decree::recognise::{ACCEPT, Broadcast, PREPARE, Role};
+use crate::search::decree::recognise::{Broadcast, PREPARE, Role};
 use crate::search::decree::round::{Round, TIMEOUT_MS};
 use crate::trace::{Action, Fate};
 
@@ -83,21 +83,6 @@ impl Round<'_> {
             || self
                 .unreached(broadcast, nodes)
                 .any(|node| self.any_message(Role::Request(broadcast), |m| m.to == node))
-    }
-
-    /// If a proposer has asked one acceptor for two different votes in its latest attempt, delivers all its requests
-    /// for votes. A correct proposer only repeats itself.
-    pub(crate) fn deliver_conflicting_requests(&mut self, proposer: usize) -> Played {
-        let role = Role::Request(Broadcast {
-            phase: ACCEPT,
-            ..self.broadcast(proposer)
-        });
-        if self.traffic.has_conflict(self.trace(), role) {
-            while let Some(request) = self.find_held(|_, _, other| other == role) {
-                self.deliver(request)?;
-            }
-        }
-        Ok(())
     }
 
     pub(crate) fn lose_requests(&mut self, proposer: usize, nodes: &[usize]) -> Played {

@@ -2,6 +2,7 @@
 
 use super::remedy::Remedy;
 use crate::search::Played;
+use crate::search::decree::ledger::Meaning;
 use crate::search::decree::recognise::{ACCEPT, Role};
 use crate::search::decree::round::Round;
 use crate::trace::{Action, Fate, Message};
@@ -10,20 +11,12 @@ impl Round<'_> {
     /// Delivers a held message, after the harmless messages ahead of it. If a vote or a decision is ahead of it,
     /// the connection is reset instead, and the sender has to repeat the message.
     pub(crate) fn deliver(&mut self, index: usize) -> Played {
-        let (from, connection) = (
-            self.trace().messages[index].from,
-            self.trace().messages[index].connection,
-        );
+        let from = self.trace().messages[index].from;
         let role = self.traffic.roles[index];
         if matches!(role, Role::Request(_)) {
             self.empty_queue(self.trace().messages[index].to, from)?;
         }
-        while let Some(next) = self.find_held(|other, message, _| {
-            other == index
-                || other < index
-                    && connection.is_some()
-                    && (message.from, message.connection) == (from, connection)
-        }) {
+        while let Some(next) = self.next_on_connection(index) {
             let ahead = self.traffic.roles[next];
             let is_refused =
                 matches!(role, Role::Response(broadcast) if self.traffic.is_outbid(ahead, broadcast));
@@ -38,6 +31,15 @@ impl Round<'_> {
             self.deliver_ready(next)?;
         }
         self.await_response(self.trace().messages[index].to)
+    }
+
+    /// The first held message that is ahead of a message, or else that message itself if it is held.
+    pub(crate) fn next_on_connection(&self, index: usize) -> Option<usize> {
+        let Message { from, connection, .. } = self.trace().messages[index];
+        self.find_held(|other, it, _| {
+            other == index
+                || other < index && connection.is_some() && (it.from, it.connection) == (from, connection)
+        })
     }
 
     /// Delivers a ready message, and cuts the receiver's power if the plan has asked for that.
@@ -63,9 +65,7 @@ impl Round<'_> {
         if !self.may_lose(&lost) {
             return Ok(());
         }
-        let first = self.find_held(|_, message, _| {
-            lost.connection.is_some() && (message.from, message.connection) == (lost.from, lost.connection)
-        });
+        let first = self.next_on_connection(index);
         self.perform(Action::Drop {
             message: first.unwrap_or(index),
         })?;
@@ -130,7 +130,7 @@ impl Round<'_> {
     }
 
     /// Whether a node has crashed in or after a step. Its earlier connections are then in nobody's way.
-    pub(super) fn has_crashed_since(&self, node: usize, step: usize) -> bool {
+    pub(crate) fn has_crashed_since(&self, node: usize, step: usize) -> bool {
         self.trace().steps[step..].iter().any(|step| match step.action {
             Action::Crash { node: crashed, .. } => crashed == node,
             Action::DeliverAndCutPower { message } => self.trace().messages[message].to == node,
@@ -175,12 +175,16 @@ impl Round<'_> {
         self.deliver_background(start)
     }
 
+    pub(crate) fn is_background(&self, index: usize) -> bool {
+        self.traffic.roles[index] == Role::Background && self.ledger.meanings[index] == Meaning::Other
+    }
+
     /// Delivers the greetings and heartbeats that were sent in or after a step.
     pub(crate) fn deliver_background(&mut self, since: usize) -> Played {
         for _ in 0..4 * self.trace().nodes.len() {
-            let Some(message) = self.find_held(|index, message, role| {
+            let Some(message) = self.find_held(|index, message, _| {
                 let is_spared = self.is_spared(message.from) || self.is_spared(message.to);
-                role == Role::Background
+                self.is_background(index)
                     && message.sent >= since
                     && !is_spared
                     && self.trace().is_ready(index)
@@ -194,6 +198,6 @@ impl Round<'_> {
 }
 
 /// Whether a message can tell its receiver a value, which would make the nodes agree too early.
-pub(super) fn spreads_value(role: Role) -> bool {
+pub(crate) fn spreads_value(role: Role) -> bool {
     matches!(role, Role::Request(broadcast) if broadcast.phase > 0) || role == Role::Relay
 }

@@ -14,7 +14,7 @@ const QUEUE_MAX: usize = 8;
 impl Round<'_> {
     /// Advances the queues to the `nodes` that have not been sent the proposer's request. Returns whether that
     /// has released a message.
-    pub(super) fn release_requests(&mut self, proposer: usize, nodes: &[usize]) -> Played<bool> {
+    pub(crate) fn release_requests(&mut self, proposer: usize, nodes: &[usize]) -> Played<bool> {
         for &node in nodes {
             let known = self.trace().messages.len();
             let is_sent = self.any_message(Role::Request(self.broadcast(proposer)), |m| m.to == node);

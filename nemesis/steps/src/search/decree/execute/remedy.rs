@@ -37,7 +37,7 @@ pub(crate) type Remedies = BTreeSet<Remedy>;
 
 impl Remedy {
     pub(crate) fn is_suggested_by(self, profile: &Profile) -> bool {
-        let awaits_others = profile.is_sequential || profile.outwaits_quorum;
+        let awaits_others = profile.awaits_others();
         match self {
             Remedy::LoseAhead | Remedy::DeliverAhead | Remedy::CallAgain | Remedy::AvoidInformed => false,
             Remedy::HoldPromises => profile.polls,
@@ -52,6 +52,7 @@ impl Remedy {
 impl Round<'_> {
     pub(crate) fn uses(&self, remedy: Remedy) -> bool {
         remedy.is_suggested_by(self.profile) != self.switched.contains(&remedy)
+            && (self.options.left_out.is_empty() || self.options.uses(&format!("{remedy:?}")))
     }
 
     /// Notes that the next step depends on a remedy, and returns whether the round uses that remedy.

@@ -7,12 +7,17 @@ use crate::search::decree::execute::Move::{
     self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, LateRequests, LateResponses,
     Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
 };
+use crate::search::decree::ledger::Situation;
 use crate::search::decree::recognise::{ACCEPT, PREPARE};
 
 pub(crate) static PLANS: [SearchPlan; 19] = [
-    SearchPlan::new("handover", "a proposal after a decision", handover).with_duplicates(),
-    SearchPlan::new("race", "two proposals at once", race),
-    SearchPlan::new("minority-vote", "the choice among old votes", minority_vote).showing_ranks(),
+    SearchPlan::new("handover", "a proposal after a decision", handover)
+        .judged_by(Situation::ReportedVote)
+        .with_duplicates(),
+    SearchPlan::new("race", "two proposals at once", race).judged_by(Situation::OutbidRequest),
+    SearchPlan::new("minority-vote", "the choice among old votes", minority_vote)
+        .judged_by(Situation::DifferentVotes)
+        .showing_ranks(),
     SearchPlan::new(
         "unsynced-vote",
         "a vote that has to survive a power failure",
@@ -32,9 +37,11 @@ pub(crate) static PLANS: [SearchPlan; 19] = [
     )
     .needing(&[Need::LastingConnections, Need::Crashes, Need::SpareAcceptor]),
     SearchPlan::new("late-promises", "promises for an earlier ballot", late_promises)
+        .judged_by(Situation::LatePromise)
         .needing(&[Need::SecondAttempts]),
     SearchPlan::new("restart", "the ballot of a restarted proposer", restart).needing(&[Need::Crashes]),
     SearchPlan::new("split-votes", "votes from different ballots", split_votes)
+        .judged_by(Situation::MixedVotes)
         .at(Position::PivotOfThreePeers)
         .needing(&[Need::SecondAttempts]),
     SearchPlan::new("underbid", "a lower ballot after a higher one", underbid).at(Position::LeftAndSenior),
@@ -58,6 +65,7 @@ pub(crate) static PLANS: [SearchPlan; 19] = [
         "promises from different ballots",
         split_promises,
     )
+    .judged_by(Situation::SecondBallot)
     .needing(&[Need::SecondAttempts]),
     SearchPlan::new(
         "replayed-promises",
@@ -70,6 +78,7 @@ pub(crate) static PLANS: [SearchPlan; 19] = [
         "a vote that has to survive a restart",
         stored_ballot,
     )
+    .judged_by(Situation::RestartAfterVote)
     .needing(&[Need::Crashes]),
     SearchPlan::new("second-promise", "two promises after a vote", second_promise),
 ];
@@ -79,6 +88,7 @@ impl SearchPlan {
         SearchPlan {
             name,
             rule,
+            situation: None,
             needs: &[],
             position: Position::Left,
             duplicates: false,
@@ -89,6 +99,11 @@ impl SearchPlan {
 
     const fn needing(self, needs: &'static [Need]) -> SearchPlan {
         SearchPlan { needs, ..self }
+    }
+
+    const fn judged_by(mut self, situation: Situation) -> SearchPlan {
+        self.situation = Some(situation);
+        self
     }
 
     const fn at(self, position: Position) -> SearchPlan {

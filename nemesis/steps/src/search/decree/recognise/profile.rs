@@ -16,6 +16,9 @@ pub(crate) const POLL_MS_MAX: u64 = 250;
 /// The most examples of background messages that are kept.
 const EXAMPLES_MAX: usize = 24;
 
+/// This many retries settle which number is the ballot.
+const RISES_MAX: i32 = 20;
+
 /// The observed habits of a system.
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Profile {
@@ -57,6 +60,10 @@ pub(crate) struct Profile {
     pub(super) welcome: Option<Content>,
     /// Of two proposers, the proposer that is listed first has the higher first ballot.
     pub(crate) has_falling_ranks: bool,
+    /// For each token of a request for promises, how often a retry has raised it, minus how often a retry has lowered it.
+    rises: Vec<i32>,
+    /// For each phase, an example of a refusal, if its words set it apart from a consent.
+    pub(crate) refusals: [Option<Content>; 2],
     /// A node responds to a read without asking other nodes.
     pub(crate) reads_locally: bool,
 }
@@ -90,6 +97,50 @@ impl Profile {
         if let Err(position) = self.acceptors.binary_search(&node) {
             self.acceptors.insert(position, node);
         }
+    }
+
+    pub(super) fn add_retry(&mut self, earlier: &Content, later: &Content) {
+        if self.rises.contains(&RISES_MAX) || self.is_opaque() {
+            return;
+        }
+        self.rises
+            .resize(self.rises.len().max(later.numbers().count()), 0);
+        for (rises, (old, new)) in self.rises.iter_mut().zip(earlier.numbers().zip(later.numbers())) {
+            *rises += new.cmp(&old) as i32;
+        }
+    }
+
+    /// The number in a request for promises that retries raise most reliably.
+    pub(crate) fn ballot_number(&self, request: &Content) -> Option<i64> {
+        let rising = self
+            .rises
+            .iter()
+            .zip(request.numbers())
+            .filter(|(rises, _)| **rises > 0);
+        rising.min_by_key(|(rises, _)| -**rises)?.1
+    }
+
+    /// The survey's response in one of the two phases, if it is readable text.
+    pub(crate) fn consent(&self, phase: usize) -> Option<&Content> {
+        self.stages
+            .answer(phase)
+            .filter(|it| !it.is_binary() && !self.is_opaque())
+    }
+
+    /// Whether a text is unlike all requests and background messages.
+    pub(crate) fn is_unknown(&self, content: &Content) -> bool {
+        !content.is_binary()
+            && !self.is_opaque()
+            && self.nearest_request(content).is_some_and(|it| !it.resembles)
+    }
+
+    /// Whether a proposer may wait for an acceptor that it does not need.
+    pub(crate) fn awaits_others(&self) -> bool {
+        self.is_sequential || self.outwaits_quorum
+    }
+
+    pub(crate) fn is_opaque(&self) -> bool {
+        self.stages.is_opaque
     }
 
     pub(crate) fn add_background(&mut self, content: Content) {

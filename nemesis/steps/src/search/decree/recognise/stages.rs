@@ -215,6 +215,10 @@ impl Stages {
         self.examples().any(|(_, known)| known.has_shape_of(content))
     }
 
+    pub(super) fn answer(&self, phase: usize) -> Option<&Content> {
+        self.stages()[*self.guess?.get(phase)?].answer.as_ref()
+    }
+
     /// Whether a content is a vote, as far as the words of a vote set it apart from the other messages of the two phases.
     pub(super) fn is_vote(&self, content: &Content) -> bool {
         let Some([promise, vote]) = self.guess.map(|guess| guess.map(|stage| &self.stages()[stage])) else {
@@ -303,10 +307,7 @@ impl Stage {
             (other.from, other.to) == (message.to, message.from)
                 && matches!(message.fate, Fate::Delivered(step) if step <= other.sent)
         };
-        let has_value = match (trace.values.get(&value), &message.text) {
-            (Some(value), Some(text)) => text.contains(value.as_str()),
-            _ => content.has_number(value),
-        };
+        let has_value = content.has_value(trace, message, value);
         Stage {
             message: message.clone(),
             content,

@@ -35,7 +35,7 @@ pub(crate) struct Broadcast {
 pub(crate) struct Traffic {
     /// For each message of the trace.
     pub(crate) roles: Vec<Role>,
-    contents: Vec<Content>,
+    pub(crate) contents: Vec<Content>,
     /// For each node, its latest broadcast.
     pub(crate) broadcasts: Vec<Broadcast>,
     /// For each node, the sender of the last request that it received and the role of a response, until it responds.
@@ -75,20 +75,6 @@ impl Traffic {
             .iter()
             .position(|other| *other == role)
             .map(|index| &self.contents[index])
-    }
-
-    /// Whether one node has been sent two messages with this role, and the later one is no repetition.
-    pub(crate) fn has_conflict(&self, trace: &Trace, role: Role) -> bool {
-        let messages: Vec<usize> = (0..self.roles.len())
-            .filter(|&index| self.roles[index] == role)
-            .collect();
-        let &[first, second, ..] = messages.as_slice() else {
-            return false;
-        };
-        messages.iter().any(|&later| {
-            trace.messages[later].to == trace.messages[first].to
-                && !self.contents[later].repeats(&self.contents[first], &self.contents[second])
-        })
     }
 
     /// Whether a role is a request for votes that began before the broadcast, and so probably has a lower ballot.
@@ -225,6 +211,8 @@ impl Traffic {
             nearest.map(|nearest| (nearest.stage, nearest.resembles))
         };
         match recognised.map(|(stage, resembles)| (profile.stages.phase(stage), resembles)) {
+            // The proposer's own acceptor sends its vote together with the requests.
+            Some((Some(ACCEPT), _)) if !profile.is_opaque() && profile.stages.is_vote(content) => Role::Relay,
             // A reaction to another node's request can be a retry, but not a later phase.
             Some((Some(phase), resembles))
                 if may_request && (is_expected || resembles) && (phase == PREPARE || !is_reaction) =>
@@ -244,6 +232,9 @@ impl Traffic {
                         phase,
                     )
                 });
+                if phase == PREPARE {
+                    self.compare_ballots(broadcast, content, profile);
+                }
                 profile.retries |= broadcast.attempt > 1;
                 profile.asks_without_promise |=
                     phase == ACCEPT && !self.has_responded(trace, broadcast, message.to);
@@ -252,6 +243,17 @@ impl Traffic {
             Some((None, resembles)) if is_expected || resembles && may_request => Role::Auxiliary(sender),
             _ if is_reaction && !profile.is_heartbeat(content) => Role::Relay,
             _ => Role::Background,
+        }
+    }
+
+    /// Compares the first request of an attempt with the first request of the attempt before.
+    fn compare_ballots(&self, broadcast: Broadcast, content: &Content, profile: &mut Profile) {
+        let previous = Broadcast {
+            attempt: broadcast.attempt.saturating_sub(1),
+            ..broadcast
+        };
+        if let [Some(earlier), None] = [previous, broadcast].map(|it| self.example(Role::Request(it))) {
+            profile.add_retry(earlier, content);
         }
     }
 
