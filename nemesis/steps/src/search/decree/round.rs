@@ -14,8 +14,8 @@ use crate::trace::{Action, Call, Crash, Fate, Message, Outcome, Trace};
 /// The most steps in a round, and the most auxiliary messages besides these.
 const STEPS_MAX: usize = 600;
 const AUXILIARY_MAX: usize = 1200;
-/// The most crashes in a plan, or in the first part of a walk. A restart takes as long as hundreds of other steps.
-const CRASHES_MAX: usize = 3;
+/// The most crashes in a plan, or in one part of a walk. A restart takes as long as hundreds of other steps.
+pub(crate) const CRASHES_MAX: usize = 3;
 /// The most proposals in a round.
 const PROPOSALS_MAX: usize = 32;
 /// The limit of a wait for a proposer's timeout or back-off.
@@ -37,6 +37,8 @@ pub(crate) struct Round<'a> {
     pub(crate) duplicates: bool,
     /// Whether retransmitted requests also reach the nodes that have responded.
     pub(crate) is_starving: bool,
+    /// Whether late promises and further calls reach a probe between its phases.
+    pub(crate) interrupts_probes: bool,
     /// The time that a node gets to replace a broken connection.
     pub(crate) reconnect_ms: u64,
     /// Copies of responses that are kept for a later attempt.
@@ -76,6 +78,7 @@ impl<'a> Round<'a> {
             considered: Remedies::new(),
             duplicates: false,
             is_starving: false,
+            interrupts_probes: false,
             reconnect_ms: profile.reconnect_ms.unwrap_or(guess_ms),
             reserved: Vec::new(),
             cuts_power_at: None,

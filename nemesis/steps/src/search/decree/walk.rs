@@ -29,7 +29,7 @@ use delivery::Arrival;
 const FIRST_STEPS: usize = 20;
 const STEPS_MAX: usize = 80;
 const CHOICE_STEPS: usize = 15;
-/// The most crashes once a value may be chosen, and again in the last proposals.
+/// The most crashes in the second part.
 const LATER_CRASHES: usize = 2;
 
 #[derive(Clone, Copy)]
@@ -126,7 +126,8 @@ impl Round<'_> {
     /// Goes on until a client has seen a value, and tells some learners.
     fn choose_value(&mut self, walk: &mut Walk) -> Played {
         (walk.is_open, self.crashes_left) = (false, LATER_CRASHES);
-        if self.result().is_none() {
+        self.interrupts_probes = self.rng.random_bool(0.3);
+        if self.result().is_none() && !self.interrupts_probes {
             self.take_moves(walk, CHOICE_STEPS * self.profile.acceptors.len())?;
         }
         if self.result().is_none() && !self.has_mistake() {

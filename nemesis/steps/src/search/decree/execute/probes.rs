@@ -1,9 +1,10 @@
 //! Makes a hidden disagreement visible to clients: more calls, through other nodes and other quorums.
 
+use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::search::Played;
-use crate::search::decree::recognise::Role;
+use crate::search::decree::recognise::{PREPARE, Role};
 use crate::search::decree::round::Round;
 use crate::trace::{Action, Message, Outcome};
 
@@ -50,6 +51,13 @@ impl Round<'_> {
                 self.retry(proposer, &refusers)?;
             }
             self.prepare(proposer, first)?;
+            if self.interrupts_probes && self.has_pending_call(proposer) {
+                let nodes = Vec::from_iter(0..self.trace().nodes.len());
+                self.deliver_late(proposer, PREPARE, &nodes)?;
+                if self.rng.random_bool(0.3) {
+                    self.propose(proposer)?;
+                }
+            }
             self.accept(proposer, second)?;
             if self.successes(proposer) > successes {
                 break;
