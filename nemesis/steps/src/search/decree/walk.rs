@@ -83,6 +83,14 @@ struct Walk {
 impl Round<'_> {
     /// Walks grow with the number of `earlier` walks, so that a common bug gets a short trace.
     pub(crate) fn play_walk(&mut self, earlier: usize) -> Played {
+        // With overlapping calls and late messages, a request can seem to belong to an attempt that has no promise yet.
+        let asks_without_promise = self.profile.asks_without_promise;
+        let played = self.walk(earlier);
+        self.profile.asks_without_promise = asks_without_promise;
+        played
+    }
+
+    fn walk(&mut self, earlier: usize) -> Played {
         let mut walk = self.draw_walk();
         let steps = (FIRST_STEPS + 2 * earlier).min(STEPS_MAX) * self.profile.acceptors.len();
         let open_steps = self.rng.random_range(0..steps);
