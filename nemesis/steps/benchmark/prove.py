@@ -10,7 +10,16 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from mutants import PROTOCOLS, Mutant, build, find_mutation, mutator, read_list, styles, write_list
+from mutants import (
+    PROTOCOLS,
+    Mutant,
+    build,
+    find_mutation,
+    mutator,
+    read_list,
+    styles,
+    write_list,
+)
 
 # For each mutant and style. A search of 100 rounds has about 15,000 steps.
 EVENTS = 300_000

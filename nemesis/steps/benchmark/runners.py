@@ -5,13 +5,22 @@ import os
 import subprocess
 import sys
 import tempfile
+import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import tomllib
-from mutants import HERE, PROGRAMS, PROTOCOLS, ROOT, Mutant, build, find_mutation, styles
+from mutants import (
+    HERE,
+    PROGRAMS,
+    PROTOCOLS,
+    ROOT,
+    Mutant,
+    build,
+    find_mutation,
+    styles,
+)
 
 # A mutant, or the name of a planted bug.
 Bug = Mutant | str

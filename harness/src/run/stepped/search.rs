@@ -128,7 +128,9 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn is_over(&mut self, is_done: IsDone<'_>) -> bool {
         let report = self.search.report();
-        self.state.lacks_plans = report.few_plans().is_some() && !report.plans_not_played.is_empty();
+        // For a decree, few plans are only a caveat.
+        self.state.lacks_plans =
+            report.log.is_some() && report.few_plans().is_some() && !report.plans_not_played.is_empty();
         self.state.rebuilds = self.stepper.rebuilds;
         let (elapsed, is_done) = (
             self.stepper.now() - self.start,
