@@ -153,12 +153,14 @@ impl Stages {
             let stage = &stages[index];
             let is_failed_attempt =
                 index < promise && stages[promise].is_timed && stage.has_type_of(&stages[promise]);
+            // A decision may be sent twice. Random bytes contain any value by chance.
+            let shows_value = stage.has_value && stage.message.text.is_some();
             let phase = if index == promise || is_failed_attempt {
                 Some(PREPARE)
             } else if index == vote || stage.has_value && stage.message.sent == stages[vote].message.sent {
                 Some(ACCEPT)
             } else if index < vote
-                || stage.is_repeated
+                || stage.is_repeated && !shows_value
                 || !self.is_opaque && self.is_like_auxiliary(stage, vote)
             {
                 None
