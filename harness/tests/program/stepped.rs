@@ -2,6 +2,7 @@
 
 mod basics;
 mod benchmark;
+mod broadcasts;
 mod builds;
 mod doubts;
 mod failures;
