@@ -54,6 +54,10 @@ impl Round<'_> {
             if self.interrupts_probes && self.has_pending_call(proposer) {
                 let nodes = Vec::from_iter(0..self.trace().nodes.len());
                 self.deliver_late(proposer, PREPARE, &nodes)?;
+                // Further steps would repair a mistake that a late promise has caused.
+                if self.result().is_none() && self.has_mistake() {
+                    break;
+                }
                 if self.rng.random_bool(0.3) {
                     self.propose(proposer)?;
                 }
