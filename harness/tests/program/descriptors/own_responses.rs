@@ -182,7 +182,11 @@ fn a_number_that_comes_back_as_text_counts_as_that_number() {
             format!("test {path} {load} {OPTIONS}").split(' '),
         ));
         assert_eq!(output.status.code(), Some(code), "{}", err(&output));
-        assert!(err(&output).contains("encoding"), "{}", err(&output));
+        assert!(
+            err(&output).contains("which counts as the number"),
+            "{}",
+            err(&output)
+        );
     }
 }
 

@@ -53,7 +53,7 @@ fn nanoseconds_are_shown_as_nanoseconds_and_a_write_has_no_result() {
 {"client":4,"op":"read","key":"k","value":5,"call":240,"return":280}"#,
     );
     assert!(text.contains("100 – 130 ns   write(5)\n"), "{text}");
-    assert!(text.contains("A completed 40 ns before B began"), "{text}");
+    assert!(text.contains("B completed 50 ns before C began"), "{text}");
     assert!(!text.contains("0.0") && !text.contains("null"), "{text}");
 }
 
