@@ -4,7 +4,7 @@ use steps::{Coverage, Options, Search};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
-use crate::run::options;
+use crate::run::{options, run};
 use crate::styles::{STYLES, Setup};
 
 fn search(setup: Setup, options: Options, rounds: usize) -> Search {
@@ -55,6 +55,24 @@ fn a_reached_rule_is_not_tested_before_its_sequences_are_played() {
         .into_iter()
         .find(|it| it.plan.as_deref() == Some("shorter-request"));
     assert_eq!(rule.unwrap().gap.unwrap().remedy.unwrap(), "raise --time-limit");
+}
+
+#[test]
+fn a_rule_does_not_count_as_tested_before_its_planted_bug_is_found() {
+    for (bug, rule) in [
+        ("figure-8", "figure-8"),
+        ("commit-old-term", "figure-8"),
+        ("vote-not-stored", "tie-with-restart"),
+    ] {
+        let rounds = run(STYLES[0].with(bug), 1, false).report.rounds;
+        let rules = search(STYLES[0], options(STYLES[0]), rounds - 1).coverage();
+        assert!(
+            rules
+                .iter()
+                .any(|it| it.plan.as_deref() == Some(rule) && it.gap.is_some()),
+            "{bug}"
+        );
+    }
 }
 
 #[test]
