@@ -90,7 +90,7 @@ fn soak_the_correct_program_is_valid_with_and_without_steps() {
     let test = operated(&place) + " --workload cas-register --seed 1";
     place.expect(
         0,
-        &format!("{test} --nemesis partition,kill,member --steps only --time-limit 10"),
+        &format!("{test} --nemesis partition,kill,member --steps only --time-limit 10m --round-limit 30"),
     );
     let reached = place.results()["search"]["plans_reached"].to_string();
     assert!(

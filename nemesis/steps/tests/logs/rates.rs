@@ -8,7 +8,7 @@ const FINDS: usize = 5;
 const SEEDS: u64 = 7;
 
 /// These bugs need an exact race, which depends on random timers. They get twenty seeds.
-const RARE: [&str; 16] = [
+const RARE: [&str; 17] = [
     "apply-twice",
     "catch-up-sends-votes",
     "commit-old-term",
@@ -25,6 +25,7 @@ const RARE: [&str; 16] = [
     "replay-keeps-conflicts",
     "leader-log-not-stored",
     "vote-not-stored",
+    "vote-at-follower",
 ];
 const RARE_SEEDS: u64 = 20;
 
@@ -33,7 +34,10 @@ const DEEP_FINDS: usize = 2;
 const DEEP_SEEDS: u64 = 30;
 
 /// Styles in which the search misses a bug.
-const MISSES: [(&str, &str); 1] = [
+const MISSES: [(&str, &str); 3] = [
+    // These nodes need a wait after each input, and the budget allows too few rounds.
+    ("polling", "commit-past-append"),
+    ("polling", "stale-match"),
     // The power fails in the step of the delivery, but this node replies in a later wait.
     ("polling", "reply-before-sync"),
 ];

@@ -27,6 +27,8 @@ const LEADERLESS_SHARE: usize = 500;
 /// A rule with many sequences in the list has many ways to fail, and the list knows only some. So the rule counts as tested
 /// only after this many further rounds for each of its sequences.
 const ROUNDS_PER_SEQUENCE: usize = 2;
+/// The most reached rules for each turn so far. One long round shows many situations, but is too little for a verdict.
+const RULES_PER_TURN: usize = 2;
 /// The walks after which their rule counts as tested.
 const WALKS_MIN: usize = 10;
 
@@ -110,9 +112,19 @@ impl Agenda {
         let events = events(trace, &round.ledger, round.plan_end);
         self.turns_with_leader += usize::from(events.iter().any(|it| matches!(it, Event::Wins(_))));
         self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
-        for (rule, is_reached) in RULES.iter().zip(&mut self.reached).filter(|it| !*it.1) {
-            *is_reached =
-                rule.obstacle(options, profile).is_none() && rule.is_reached(&events, profile.nodes);
+        let known = self.reached.iter().filter(|&&is_reached| is_reached).count();
+        let allowed = (RULES_PER_TURN * self.turns.iter().sum::<usize>().max(1)).saturating_sub(known);
+        let new = RULES.iter().zip(&mut self.reached).filter(|(rule, is_reached)| {
+            !**is_reached
+                && rule.obstacle(options, profile).is_none()
+                && rule.is_reached(&events, profile.nodes)
+        });
+        for (_, is_reached) in new.take(if profile.is_leaderless {
+            RULES.len()
+        } else {
+            allowed
+        }) {
+            *is_reached = true;
         }
     }
 
