@@ -31,17 +31,19 @@ fn soak_faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n3"));
+    // The gaps let a busy machine end each fault before the next begins.
+    let load = ["--time-limit", "14", "--rate", "100", "--seed", "6"];
     let faults = json!([
         // These faults name n3, although it is the primary. The second relies on the first's query, because
         // the first pauses the only node that would claim the role.
         {"group": 1, "start_ms": 700, "end_ms": 800, "fault": {"kind": "pause", "nodes": ["n3"]}},
-        {"group": 1, "start_ms": 850, "end_ms": 950, "fault": {"kind": "pause", "nodes": ["n3"]}},
-        {"start_ms": 1200, "end_ms": 1300, "fault": {"kind": "pause", "nodes": ["primary"]}},
-        {"start_ms": 1600, "end_ms": 2600, "fault": {"kind": "partition", "shape": "primary",
+        {"group": 1, "start_ms": 2500, "end_ms": 2600, "fault": {"kind": "pause", "nodes": ["n3"]}},
+        {"start_ms": 4500, "end_ms": 4600, "fault": {"kind": "pause", "nodes": ["primary"]}},
+        {"start_ms": 6500, "end_ms": 7500, "fault": {"kind": "partition", "shape": "primary",
             "sides": [["primary"], ["others"]], "cut": [["primary", "others"], ["others", "primary"]]}},
-        {"start_ms": 3000, "end_ms": 3200, "fault": {"kind": "kill", "nodes": ["primary"]}},
+        {"start_ms": 9000, "end_ms": 9200, "fault": {"kind": "kill", "nodes": ["primary"]}},
     ]);
-    let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
+    let run = place.run_schedule(&faults, &[&[file.as_str()], &load[..]].concat());
     run.assert_no_violation();
     let beginnings = |run: &Run| -> Vec<String> {
         let begun = (1..=5)
@@ -76,7 +78,7 @@ fn soak_faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     let elsewhere = Place::new();
     let other = descriptor(&elsewhere, &only("n1"));
     let stored = run.directory.join("schedule.json").display().to_string();
-    let again = elsewhere.run(&[&[other.as_str(), "--schedule", &stored], &LOAD[..]].concat());
+    let again = elsewhere.run(&[&[other.as_str(), "--schedule", &stored], &load[..]].concat());
     again.assert_no_violation();
     let cut = "cut between n1 and n2 n3 n4 n5 (primary)";
     assert_eq!(
