@@ -82,7 +82,8 @@ pub fn filter(calls: &[Call]) -> Vec<sock_filter> {
     program
 }
 
-/// Extends a filter, so that `fsync` and `fdatasync` succeed at once.
+/// Extends a filter, so that `fsync` and `fdatasync` succeed at once, even for an invalid descriptor. Only a simulated disk
+/// can lose unsynced data.
 pub fn skipping_syncs(filter: &[sock_filter]) -> Vec<sock_filter> {
     let skip = [
         load(4),

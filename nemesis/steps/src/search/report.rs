@@ -47,7 +47,7 @@ pub struct SearchReport {
     /// The plans that the faults or the system rule out, each with the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub plans_skipped: BTreeMap<String, String>,
-    /// The rounds in which two proposals were kept in conflict under random disturbances.
+    /// The walks of a Paxos that have kept two proposals in conflict.
     pub contests: usize,
     /// The rounds of random steps, which need no recognition.
     pub unstructured_rounds: usize,
@@ -203,7 +203,7 @@ impl SearchReport {
         }
     }
 
-    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached; 40 contests`
+    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached; 40 walks`
     pub fn summary(&self) -> String {
         let mut parts = Vec::new();
         if self.shortfall() == Some(Shortfall::NoMessages) {
@@ -216,7 +216,7 @@ impl SearchReport {
             parts.push(protocol.unwrap_or_else(|| "the phases of Paxos were not recognised".to_owned()));
         }
         parts.extend(self.plans());
-        parts.extend((self.contests > 0).then(|| counted(self.contests, "contest")));
+        parts.extend((self.contests > 0).then(|| counted(self.contests, "walk")));
         let unstructured = counted(self.unstructured_rounds, "round");
         parts.extend((self.unstructured_rounds > 0).then(|| format!("{unstructured} of random steps")));
         parts.extend(self.progress.map(ProgressReport::summary));

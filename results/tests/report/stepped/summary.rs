@@ -235,7 +235,7 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
     let (table, _) = table.split_once("</dl>").unwrap();
     for text in [table, &block] {
         assert!(
-            text.contains("1 of 2 rules: two proposals at once") && !text.contains("contests"),
+            text.contains("1 of 2 rules: two proposals at once") && !text.contains("walks"),
             "{text}"
         );
     }
@@ -248,5 +248,5 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
         is_verbose: true,
         ..BlockOptions::PLAIN
     };
-    assert!(final_block(&results, None, verbose).contains("10 contests"));
+    assert!(final_block(&results, None, verbose).contains("10 walks"));
 }

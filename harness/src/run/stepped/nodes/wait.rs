@@ -1,4 +1,8 @@
 //! The step in which time passes, and the timers of some nodes fire.
+//!
+//! Most timers are *silent ticks*: the node counts, and sleeps again. So after a tick, the test for idle threads covers
+//! only that node, its tracer and the harness. A packet, a line of output or a request to a simulated disk wakes a thread
+//! of the harness, and leads to the full test. Every step ends with the full test.
 
 use super::{Backoff, Nodes};
 use crate::run::stepped::interruption::Stepped;
