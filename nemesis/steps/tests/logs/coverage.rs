@@ -76,6 +76,21 @@ fn a_rule_does_not_count_as_tested_before_its_planted_bug_is_found() {
 }
 
 #[test]
+fn the_rule_of_a_script_needs_several_variants_and_gets_them_early() {
+    let setup = crate::styles::OPERATED;
+    let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
+    let mut search = Search::new(options(setup), 1);
+    let name = "rival-removals".to_owned();
+    let tested_after = (1..100).find(|_| {
+        search.run_round(&mut cluster).unwrap();
+        let is_tested = |it: &Coverage| it.plan.as_ref() == Some(&name) && it.gap.is_none();
+        search.coverage().iter().any(is_tested)
+    });
+    // The script has its first turn within ten rounds.
+    assert!(tested_after > Some(20), "{tested_after:?}");
+}
+
+#[test]
 fn a_script_reaches_other_rules_than_its_own_but_orderly_elections_are_no_tie() {
     let left_out = ["sequence", "walk", "outcast", "interrupted-campaign"]
         .map(str::to_owned)

@@ -19,8 +19,8 @@ const RUNNING_WORK: usize = 200;
 /// Each plan begins with this much work, so that plans with small shares come later. A walk is long, and comes later too.
 const FIRST_WORK: usize = 20;
 const FIRST_WALK_WORK: usize = 600;
-/// Until their list is played, sequences get this multiple of their share.
-const LIST_FACTOR: usize = 8;
+/// Sequences get this multiple of their share until their list is played, and so does a script until its rule is tested.
+const EARLY_FACTOR: usize = 8;
 /// The share of competing calls in a store without a leader.
 const LEADERLESS_SHARE: usize = 500;
 
@@ -99,19 +99,22 @@ impl Agenda {
     /// Notes what a round has shown. A round that was cut off is no turn of its plan.
     pub(super) fn record(&mut self, plan: usize, round: &Round<'_>, is_cut_off: bool) {
         let (trace, options, profile) = (round.player.trace(), round.options, &*round.profile);
-        let is_listed =
-            PLANS[plan].name == SEQUENCE && round.turn < Sequence::list(options, profile.nodes).len();
-        let factor = if is_listed && !profile.is_leaderless {
-            LIST_FACTOR
+        let events = events(trace, &round.ledger, round.plan_end);
+        self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
+        let is_early = match PLANS[plan].name {
+            SEQUENCE => round.turn < Sequence::list(options, profile.nodes).len(),
+            WALK => false,
+            _ => round.turn + 1 < self.needed_turns(plan),
+        };
+        let factor = if is_early && !profile.is_leaderless {
+            EARLY_FACTOR
         } else {
             1
         };
         self.work[plan] += (START_WORK + trace.messages.len()) / factor;
         self.turns[plan] += usize::from(!is_cut_off);
 
-        let events = events(trace, &round.ledger, round.plan_end);
         self.turns_with_leader += usize::from(events.iter().any(|it| matches!(it, Event::Wins(_))));
-        self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
         let known = self.reached.iter().filter(|&&is_reached| is_reached).count();
         let allowed = (RULES_PER_TURN * self.turns.iter().sum::<usize>().max(1)).saturating_sub(known);
         let new = RULES.iter().zip(&mut self.reached).filter(|(rule, is_reached)| {
@@ -150,14 +153,28 @@ impl Agenda {
             None if turns(rule.name).is_some() => 0,
             None => list.len(),
         };
-        let own_turns = if rule.name == WALK { WALKS_MIN } else { 1 };
-        turns(SEQUENCE) >= Some(sequences) && turns(rule.name).is_none_or(|turns| turns >= own_turns)
+        let has_own_turns = |plan: usize| self.turns[plan] >= self.needed_turns(plan);
+        turns(SEQUENCE) >= Some(sequences) && plans::index_of(rule.name).is_none_or(has_own_turns)
+    }
+
+    /// The turns of a plan after which its rule counts as tested. A script draws one of its variants in each turn, and a
+    /// script with a large share has many.
+    fn needed_turns(&self, plan: usize) -> usize {
+        let plan = &PLANS[plan];
+        match plan.rule() {
+            _ if plan.name == WALK => WALKS_MIN,
+            Some(rule) if self.lacks_snapshots(rule) => 1,
+            _ => plan.share.div_ceil(2),
+        }
+    }
+
+    fn lacks_snapshots(&self, rule: &Rule) -> bool {
+        rule.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot
     }
 
     pub(super) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
         let list = Sequence::list(options, profile.nodes);
         let result = |(rule, is_reached): (&Rule, bool)| {
-            let lacks_snapshots = rule.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot;
             let fate = match (
                 rule.obstacle(options, profile),
                 is_reached,
@@ -166,7 +183,9 @@ impl Agenda {
                 (Some(need), ..) => PlanFate::RuledOut(need),
                 (None, true, true) => PlanFate::Reached,
                 (None, true, false) => PlanFate::Seldom,
-                (None, false, true) => PlanFate::Missed(lacks_snapshots.then_some(Need::Snapshots)),
+                (None, false, true) => {
+                    PlanFate::Missed(self.lacks_snapshots(rule).then_some(Need::Snapshots))
+                }
                 (None, false, false) => PlanFate::NotPlayed,
             };
             PlanResult {

@@ -14,7 +14,7 @@ pub use sequence::{PartyMove, Sequence};
 
 use super::recognise::Profile;
 use super::round::Round;
-use super::rules::RULES;
+use super::rules::{RULES, Rule};
 use crate::search::Played;
 use crate::stepper::Options;
 
@@ -56,9 +56,15 @@ const fn plan(name: &'static str, share: usize, play: fn(&mut Round<'_>) -> Play
 }
 
 impl Plan {
+    pub(super) fn rule(&self) -> Option<&'static Rule> {
+        RULES.iter().find(|rule| rule.name == self.name)
+    }
+
     pub(super) fn is_possible(&self, options: &Options, profile: &Profile) -> bool {
-        let rule = RULES.iter().find(|rule| rule.name == self.name);
-        options.uses(self.name) && rule.is_none_or(|rule| rule.obstacle(options, profile).is_none())
+        options.uses(self.name)
+            && self
+                .rule()
+                .is_none_or(|rule| rule.obstacle(options, profile).is_none())
     }
 }
 
