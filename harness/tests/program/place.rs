@@ -109,13 +109,14 @@ impl Place {
             (arguments.first() == Some(&"test") && arguments.contains(&"--steps"))
                 .then_some(("HARNESS_JOBS", "1")),
         );
-        // A search has to succeed with any seed.
+        // A search has to succeed with any seed. The runs of a hunt keep different seeds.
         if let Some(seed) = test_support::soak_seed()
             && arguments.first() == Some(&"test")
             && arguments.contains(&"--steps")
-            && arguments.contains(&"--seed")
+            && let Some(position) = arguments.iter().rposition(|&it| it == "--seed")
         {
-            command.args(["--seed", &seed.to_string()]);
+            let own: u64 = arguments[position + 1].parse().unwrap();
+            command.args(["--seed", &(seed + own).to_string()]);
         }
         if !arguments.iter().any(|it| {
             [

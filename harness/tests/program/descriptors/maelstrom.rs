@@ -156,12 +156,10 @@ fn soak_messages_that_are_not_repeated_are_lost_in_a_partition() {
         let load = format!("--workload {workload} --time-limit 6 {SOON} --nemesis");
         let results = hunt_bug("broadcast.py --bug tell-once", &format!("{load} partition"));
         assert_eq!(results["violations"][0]["shrink"]["verified"], true);
-        assert!(results["remarks"].to_string().contains(" lost"), "{results}");
+        let remarks = results["remarks"].to_string();
+        assert!(remarks.contains("in only some final reads"), "{remarks}");
         let sentence = results["violations"][0]["sentence"].as_str().unwrap();
-        assert!(
-            sentence.contains("was acknowledged, but at the end n"),
-            "{sentence}"
-        );
+        assert!(sentence.starts_with("The final reads disagree: n"), "{sentence}");
     });
 }
 

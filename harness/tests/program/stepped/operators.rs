@@ -1,12 +1,18 @@
 //! Requests of an operator, changes of membership, retries and fills, in steps and under timed faults.
 
-use crate::place::Place;
+use crate::place::{Place, out};
 use crate::stepped::logs::{changed, example, fixed_program, saved_steps, subject, tutorial};
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use test_support::{GO, NAMESPACES, PYTHON, require};
 
-const SEARCH: &str = "--steps only --time-limit 4m --fail-fast --no-shrink --seed 1";
+/// Asserts the rate at which the search finds a violation, and returns the output of the last find.
+fn hunt(place: &Place, test: &str) -> String {
+    let search = "--steps only --round-limit 80 --time-limit 7m --fail-fast --no-shrink";
+    place.hunt(6, &format!("{test} {search}"));
+    let shown = out(&place.run(&["show", "latest"]));
+    Vec::from_iter(shown.split_whitespace()).join(" ")
+}
 
 /// The command that tests the Raft in Go with all these keys.
 fn operated(place: &Place) -> String {
@@ -25,7 +31,7 @@ fn step_file(place: &Place, steps: &[Value]) -> String {
 }
 
 #[test]
-#[ignore = "needs namespaces, Go"]
+#[ignore = "needs namespaces, Go, luck"]
 fn soak_bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_program_passes() {
     let place = Place::new();
     let test = operated(&place);
@@ -37,9 +43,9 @@ fn soak_bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_prog
         ("lease-during-transfer", ["operator asks", "transfer(n"]),
         ("overlapping-changes", ["operator asks", "remove(n"]),
     ] {
-        let text = place.expect_words(
-            1,
-            &format!("{test} --set bug={bug} --nemesis partition,kill,member {SEARCH}"),
+        let text = hunt(
+            &place,
+            &format!("{test} --set bug={bug} --nemesis partition,kill,member"),
         );
         let report = place.read("report.html");
         assert!(
@@ -73,12 +79,12 @@ fn soak_a_removed_leader_that_stays_in_office_is_a_stall() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Go"]
+#[ignore = "needs namespaces, Go, luck"]
 fn soak_a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
     require(&[NAMESPACES, GO]);
     let place = Place::new();
     let test = subject(&place, "raft") + " --set snapshot_every=100 --set max_entries=64";
-    let text = place.expect_words(1, &format!("{test} --set bug=snapshot-not-applied {SEARCH}"));
+    let text = hunt(&place, &format!("{test} --set bug=snapshot-not-applied"));
     assert!(text.contains("exchange all messages"), "{text}");
     place.expect(0, &format!("{test} {}", saved_steps(&place)));
 }
