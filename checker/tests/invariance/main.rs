@@ -55,7 +55,9 @@ fn assert_invariant(variants: impl Fn(Model) -> Vec<(Notation, Format)> + RefUnw
 
 fn assert_model_invariant(model: Model, variants: &[(Notation, Format)]) {
     let mut verdicts = Vec::new();
-    for seed in seeds(8) {
+    let seeds = seeds(8);
+    // A bug does not show in every history, so further seeds follow until both verdicts have occurred.
+    for seed in seeds.start..seeds.end + 100 {
         let write = |notation, format: Format| format.write(&store::history(model, notation, seed));
         let original = write(Notation::default(), Format::JsonLines);
         let expected = verdict(&original, model, &settings());
@@ -71,9 +73,12 @@ fn assert_model_invariant(model: Model, variants: &[(Notation, Format)]) {
             assert_eq!(found, expected, "{model:?}, seed {seed}\n{original}\n{text}");
         }
         verdicts.push(expected);
+        let has_both = verdicts.contains(&Verdict::Valid) && verdicts.contains(&Verdict::Invalid);
+        if has_both && seed + 1 >= seeds.end {
+            return;
+        }
     }
-    let has_both = verdicts.contains(&Verdict::Valid) && verdicts.contains(&Verdict::Invalid);
-    assert!(has_both, "{model:?}: {verdicts:?}");
+    panic!("{model:?}: {verdicts:?}");
 }
 
 #[test]

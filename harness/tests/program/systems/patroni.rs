@@ -17,8 +17,9 @@ fn soak_a_leader_that_is_cut_off_loses_acknowledged_writes_and_leaves_nothing_be
     let arguments = "test patroni --node-count 3 --workload set --rate 50 --concurrency 3n --time-limit 32 \
                      --progress none --schedule";
     let results = place.hunt(4, &format!("{arguments} {schedule}"));
-    let lost = results["elements"]["lost"]["count"].as_u64();
-    assert!(lost > Some(0), "{results}");
+    // The former leader may still serve some of the final reads.
+    let count = |fate: &str| results["elements"][fate]["count"].as_u64().unwrap_or(0);
+    assert!(count("lost") + count("diverged") > 0, "{results}");
     assert!(results["primary"]["changes"].as_u64() > Some(0), "{results}");
     assert_eq!(processes_of(&place), Vec::<String>::new());
 }
