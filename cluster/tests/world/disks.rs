@@ -24,7 +24,7 @@ tests![
     sqlite_keeps_synced_commits_under_random_loss: [SQLITE],
     a_shared_mapping_is_synced_by_msync_only: [PYTHON],
     syncing_the_whole_file_system_has_no_effect,
-    synced_data_survives_many_power_failures,
+    soak_synced_data_survives_many_power_failures,
     power_can_fail_during_concurrent_random_calls,
     a_file_left_open_does_not_block_a_power_failure_and_is_disconnected,
     unmounting_leaves_only_the_data_directory,
@@ -309,7 +309,7 @@ fn syncing_the_whole_file_system_has_no_effect() {
     assert_eq!(place.lose_everything().files, 1);
 }
 
-fn synced_data_survives_many_power_failures() {
+fn soak_synced_data_survives_many_power_failures() {
     let place = TestDisk::new();
     place.sh("touch log; sync log .");
     let mut kept = 0;

@@ -51,7 +51,7 @@ fn the_power_fails_on_the_named_side_of_a_request() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, Python"]
-fn the_power_can_fail_again_during_recovery() {
+fn soak_the_power_can_fail_again_during_recovery() {
     require(&[NAMESPACES, FUSE, PYTHON]);
     let place = Place::new();
     let at = json!({"side": "before", "request": {"does": "create", "file": "checkpoint.new"}});

@@ -133,7 +133,7 @@ proptest! {
 
     #[test]
     #[ignore = "needs a long run"]
-    fn a_random_loss_leaves_a_state_that_a_disk_could_hold(steps in steps(), seed in any::<u64>()) {
+    fn soak_a_random_loss_leaves_a_state_that_a_disk_could_hold(steps in steps(), seed in any::<u64>()) {
         check(&steps, LossPolicy::Random, seed)?;
     }
 }

@@ -12,10 +12,10 @@ use std::process::{Child, Stdio};
 
 tests![
     sqlite_survives_in_delete_mode: [PYTHON],
-    sqlite_survives_in_truncate_mode: [PYTHON],
-    sqlite_survives_in_persist_mode: [PYTHON],
-    sqlite_survives_in_wal_mode: [PYTHON],
-    sqlite_survives_right_after_truncating_its_journal: [PYTHON],
+    soak_sqlite_survives_in_truncate_mode: [PYTHON],
+    soak_sqlite_survives_in_persist_mode: [PYTHON],
+    soak_sqlite_survives_in_wal_mode: [PYTHON],
+    soak_sqlite_survives_right_after_truncating_its_journal: [PYTHON],
     lmdb_survives: [LMDB],
 ];
 
@@ -25,19 +25,19 @@ fn sqlite_survives_in_delete_mode() {
     survives("delete", |_| true);
 }
 
-fn sqlite_survives_in_truncate_mode() {
+fn soak_sqlite_survives_in_truncate_mode() {
     survives("truncate", |_| true);
 }
 
-fn sqlite_survives_in_persist_mode() {
+fn soak_sqlite_survives_in_persist_mode() {
     survives("persist", |_| true);
 }
 
-fn sqlite_survives_in_wal_mode() {
+fn soak_sqlite_survives_in_wal_mode() {
     survives("wal", |_| true);
 }
 
-fn sqlite_survives_right_after_truncating_its_journal() {
+fn soak_sqlite_survives_right_after_truncating_its_journal() {
     survives("truncate", |point| {
         let request = &point.request;
         (point.side, request.does, &*request.file) == (Side::After, Operation::Truncate, "db-journal")

@@ -15,7 +15,7 @@ fn run(command: &str) -> String {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_benchmark_counts_a_find_and_a_miss() {
+fn soak_the_benchmark_counts_a_find_and_a_miss() {
     let mutant = "measure.py tuning 'raft/connections/on_request_vote: drop save.*always'";
     let short = run(&format!("{mutant} --seed 1 --rounds 1"));
     assert!(

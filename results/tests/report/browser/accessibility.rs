@@ -226,7 +226,7 @@ fn printing_always_uses_the_light_theme() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn flags_never_wrap_at_any_page_width() {
+fn soak_flags_never_wrap_at_any_page_width() {
     let mut chrome = chrome();
     let history = failing();
     let (mut results, ..) = render(&history);

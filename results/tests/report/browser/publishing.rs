@@ -165,7 +165,7 @@ fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Vec<Vec<Word>> {
 
 #[test]
 #[ignore = "needs Chromium, pdftotext"]
-fn printed_text_does_not_overlap() {
+fn soak_printed_text_does_not_overlap() {
     require(&[PDFTOTEXT]);
     let mut chrome = chrome();
     for history in [failing(), passing()] {
