@@ -232,7 +232,7 @@ fn the_tests_also_pass_for_an_unprivileged_user() {
         "{}",
         text(&whoami)
     );
-    // The gate's tests once more, except those that need root, and those of effects that do not depend on the user.
+    // Repeat the gate's tests. Skip a test if it needs root, or if its result does not depend on the user.
     let skipped = [", root]", "faults::", "captures::", "::sqlite_", "::soak_"].map(|part| ["--skip", part]);
     let arguments = [&["--ignored"], skipped.as_flattened()].concat();
     let output = as_nobody("0666", "0666", &arguments, dir.path());
