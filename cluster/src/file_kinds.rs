@@ -26,3 +26,41 @@ pub fn is_log_name(path: &Path) -> bool {
 pub fn is_lock_name(path: &Path) -> bool {
     has_extension(path, &["lock", "lck", "pid"]) || path.as_os_str().as_encoded_bytes().ends_with(b"-shm")
 }
+
+/// How to keep a program from changing a file that has no private view.
+pub fn remedy_for_write(path: &Path) -> &'static str {
+    let is_below = |dir: &str| path.iter().any(|name| name == dir);
+    if is_below("go-build") || is_below("go") && is_below("telemetry") {
+        r#"instead of `go run`, write build = "go build -o server ." in the descriptor, and start {dir}/server"#
+    } else if is_below(".npm") {
+        r#"write env = { npm_config_cache = "/tmp/npm" } in [node]"#
+    } else {
+        "each node has its own {data} and /tmp, so write there, or make that path a symbolic link into /tmp; a compiler \
+         belongs into the key `build`"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_suggests_a_runtime_file_a_log_or_a_lock() {
+        for (path, expected) in [
+            ("/app/__pycache__/raft.pyc", [true, false, false]),
+            ("/tmp/hsperfdata_me/17", [true, false, false]),
+            ("/app/__pycache__/deep/state", [false, false, false]),
+            ("/app/n1.log", [false, true, false]),
+            ("/app/log", [false, false, false]),
+            ("/app/n1.pid", [false, false, true]),
+            ("/app/db-shm", [false, false, true]),
+            ("/app/db-wal", [false, false, false]),
+        ] {
+            assert_eq!(
+                [is_runtime_file, is_log_name, is_lock_name].map(|test| test(Path::new(path))),
+                expected,
+                "{path}"
+            );
+        }
+    }
+}

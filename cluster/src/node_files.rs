@@ -189,7 +189,10 @@ impl NodeFiles {
         let node = &lock(&self.nodes)[node];
         let open = |path: &PathBuf| {
             stamp_at(node.root.as_deref(), path)?;
-            Some((path.clone(), node.root.as_ref()?.open(path, OFlag::O_RDONLY)?))
+            Some((
+                path.clone(),
+                node.root.as_ref()?.open(path, OFlag::O_RDONLY).ok()?,
+            ))
         };
         let selected = node
             .written

@@ -39,6 +39,18 @@ pub fn own_arguments() -> Option<std::ops::Range<u64>> {
     Some(stat.number(48)?..stat.number(49)?)
 }
 
+/// Whether `/proc` numbers processes as this process does. In many containers, the sandbox keeps the `/proc` of an outer
+/// PID namespace. The result does not survive a clone into another namespace.
+pub fn has_own_numbers() -> bool {
+    let status = std::fs::read("/proc/self/status").unwrap_or_default();
+    let status = String::from_utf8_lossy(&status);
+    let line = |name| status.lines().find_map(|line| line.strip_prefix(name));
+    // The first line has one number for each namespace. Emulated kernels lack it.
+    line("NSpid:")
+        .or_else(|| line("Pid:"))
+        .is_some_and(|numbers| numbers.trim().parse() == Ok(std::process::id()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,6 +12,7 @@
 //! that stands still, `file_calls` and `caller` for the calls that name a file, `addresses` for the proxy network.
 
 mod addresses;
+mod buffer;
 pub mod caller;
 pub mod calls;
 mod clock_calls;
@@ -21,6 +22,7 @@ pub mod emulation;
 pub mod file_calls;
 mod filters;
 mod handler;
+mod links;
 mod new_programs;
 pub mod page;
 mod processes;

@@ -19,7 +19,7 @@ mod storage;
 
 pub use layout::ViewLayout;
 
-use crate::file_kinds::{is_log_name, is_runtime_file};
+use crate::file_kinds::{is_log_name, is_runtime_file, remedy_for_write};
 use crate::files::remove;
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
@@ -36,6 +36,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use storage::Storage;
 use tokio::sync::watch;
+
+const REAL_CHANGES_MAX: usize = 1000;
 
 /// Why the programs cannot go on in the private view.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -76,6 +78,8 @@ struct State {
     meeting_point: Option<PathBuf>,
     unsupported_call: Option<String>,
     is_enforced: bool,
+    /// The real files that programs have changed, if they may do that.
+    real_changes: Option<BTreeSet<PathBuf>>,
 }
 
 /// A regular file that programs have changed.
@@ -122,6 +126,7 @@ impl View {
             meeting_point: None,
             unsupported_call: None,
             is_enforced: true,
+            real_changes: None,
         };
         state.mount(run, &emptied);
         if expected.is_some_and(|expected| expected != state.layout.granted) {
@@ -220,6 +225,12 @@ impl View {
         if !(target.is_changed() && limits::is_permitted(target)) {
             return Ok(());
         }
+        if let Some(changes) = &mut state.real_changes {
+            if changes.len() < REAL_CHANGES_MAX && !is_runtime_file(path) {
+                changes.insert(path.clone());
+            }
+            return Ok(());
+        }
         let covered = match &state.layer {
             Ok(layer) => layer
                 .refusal(path)
@@ -229,9 +240,9 @@ impl View {
         Err(match covered {
             Ok(()) => ViewError::Incomplete(path.clone()),
             Err(reason) => ViewError::Impossible(format!(
-                "a program changes {}, which is outside {{data}} and can have no private view ({reason}); move the file to \
-                 {{data}} or $TMPDIR, or create it with the key `build`",
-                shown(path)
+                "a program changes {}, which is outside {{data}} and has no private view here ({reason}); {}",
+                shown(path),
+                remedy_for_write(path)
             )),
         })
     }
@@ -301,7 +312,7 @@ impl View {
         };
         self.changed_files()
             .into_iter()
-            .filter(|it| !is_log_name(&it.path))
+            .filter(|it| !is_log_name(&it.path) && !is_runtime_file(&it.path))
             .filter_map(new_bytes)
             .max_by_key(|(_, bytes)| *bytes)
     }
@@ -339,6 +350,21 @@ impl View {
             .is_ok_and(|layer| layer.has_device(device))
     }
 
+    /// Lets programs change the real files that the view does not cover, instead of waiting for a reset.
+    pub fn allow_real_changes(&self) {
+        lock(&self.state).real_changes.get_or_insert_default();
+    }
+
+    /// The real files that programs have changed since [`View::allow_real_changes`].
+    pub fn real_changes(&self) -> BTreeSet<PathBuf> {
+        lock(&self.state).real_changes.clone().unwrap_or_default()
+    }
+
+    pub(crate) fn protects_real_files(&self) -> bool {
+        let state = lock(&self.state);
+        state.is_enforced && state.real_changes.is_none()
+    }
+
     /// Holds no further call.
     pub(crate) fn stop_enforcing(&self) {
         lock(&self.state).is_enforced = false;
@@ -349,7 +375,9 @@ impl View {
             .send_modify(|first| *first = first.take().or(Some(error)));
     }
 
-    pub(crate) fn check(&self) -> Result<(), ViewError> {
+    /// # Errors
+    /// If the view holds a call.
+    pub fn check(&self) -> Result<(), ViewError> {
         self.error.borrow().clone().map_or(Ok(()), Err)
     }
 
@@ -414,15 +442,20 @@ fn place_of(target: &Target, layer: Option<&Layer>) -> Place {
         Some(file) if is_real(&target.path, file) => Place::Real,
         Some(root) if is_layer(root) => Place::Layer,
         _ if is_layer(&target.parent) => Place::Layer,
-        _ if target
-            .path
-            .parent()
-            .is_some_and(|parent| is_real(parent, &target.parent)) =>
-        {
-            Place::Real
+        Some(root) if root.is_dir() && target.path.metadata().is_ok_and(|real| real.dev() != root.dev()) => {
+            Place::Node
         }
-        _ => Place::Node,
+        // The file may be real unless the harness sees another file system there.
+        _ if real_device(&target.path).is_some_and(|real| real != target.parent.dev()) => Place::Node,
+        _ => Place::Real,
     }
+}
+
+/// The real file system that would hold a new file at this path.
+fn real_device(path: &Path) -> Option<u64> {
+    path.ancestors()
+        .skip(1)
+        .find_map(|dir| Some(dir.metadata().ok()?.dev()))
 }
 
 fn beyond_limits(action: String) -> ViewError {

@@ -14,7 +14,7 @@ use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 use std::ffi::CStr;
 use std::io::{self, IoSlice, IoSliceMut};
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -169,6 +169,11 @@ impl Tracee {
         } else {
             Err(Errno::EFAULT)
         }
+    }
+
+    /// Whether the thread has been killed, so that its call will not run. A thread loses its memory before its files.
+    pub fn is_gone(self) -> bool {
+        self.read_bytes::<1>(0) == Err(Errno::ESRCH)
     }
 
     /// Ptrace has one error for a bad address and for a refusal. [`Tracee::read_bytes`] tells them apart.
@@ -389,4 +394,18 @@ pub fn socket_protocol(path: &CStr) -> Result<[u8; 3], Errno> {
         )
     })?;
     Ok([name[0], name[1], name[2]])
+}
+
+/// Stores the target of a symbolic link, and returns its length. The wrapper in nix allocates.
+pub fn read_link(directory: BorrowedFd<'_>, path: &CStr, target: &mut [u8]) -> Result<usize, Errno> {
+    // SAFETY: the path ends with a zero byte, and the buffer has the given size.
+    let length = unsafe {
+        libc::readlinkat(
+            directory.as_raw_fd(),
+            path.as_ptr(),
+            target.as_mut_ptr().cast(),
+            target.len(),
+        )
+    };
+    Errno::result(length).map(isize::unsigned_abs)
 }

@@ -354,7 +354,7 @@ table! {
     uretprobe                335    -  HARMLESS;
     uprobe                   336    -  HARMLESS;
     pidfd_send_signal        424  424  HARMLESS;
-    io_uring_setup           425  425  TIME | NETWORK;
+    io_uring_setup           425  425  TIME | FILES | NETWORK;
     io_uring_enter           426  426  HARMLESS;
     io_uring_register        427  427  HARMLESS;
     open_tree                428  428  HARMLESS;

@@ -1,25 +1,25 @@
 //! A thread that is stopped at a call, and the file that it means by a path. The thread has other mounts than the harness.
+//!
+//! `Ok(None)` means that the call cannot reach a stored file. After an error, nothing is known about the call.
 
+use super::buffer::Buffer;
 use super::file_calls::{Effect, Name};
+use super::links;
 use crate::files::path_of;
 use crate::kernel::trace::{self, Tracee};
 use nix::errno::Errno;
-use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat, openat2};
+use nix::fcntl::{AT_FDCWD, OFlag, OpenHow, ResolveFlag, openat, openat2};
 use nix::libc;
 use nix::sys::stat::Mode;
 use nix::unistd::Pid;
+use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
-use std::os::fd::AsRawFd;
+use std::io::{self, ErrorKind};
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 
-const LINKS_MAX: usize = 8;
-
-/// In many containers, `/proc` shows an outer PID namespace.
-pub static HAS_OWN_PROC: LazyLock<bool> =
-    LazyLock::new(|| fs::read_link("/proc/self").is_ok_and(|pid| pid == Path::new(&Pid::this().to_string())));
-
-/// A thread, by its directory in `/proc`. All functions return `None` once the thread has been killed.
+/// A thread, by its directory in `/proc`.
 pub struct Caller(PathBuf);
 
 /// The root directory of a thread, with the thread's mounts.
@@ -37,53 +37,117 @@ pub struct Target {
 }
 
 impl Caller {
-    pub fn new(thread: Tracee) -> Option<Caller> {
-        if *HAS_OWN_PROC {
-            return Some(Caller(format!("/proc/{}", thread.id()).into()));
+    /// `has_own_numbers` is from [`crate::procfs::has_own_numbers`].
+    pub fn new(thread: Tracee, has_own_numbers: bool) -> io::Result<Caller> {
+        if has_own_numbers {
+            return Ok(Caller(format!("/proc/{}", thread.id()).into()));
         }
         // Before Linux 6.9, only a main thread has a pidfd. It is older than the other threads.
         let mut older = (1..=thread.id().as_raw()).rev().map(Pid::from_raw);
-        let pidfd = thread.open_thread().ok().or_else(|| {
-            trace::open_process(older.find(|main| thread.belongs_to(Tracee::new(*main)))?).ok()
-        })?;
-        let info = fs::read_to_string(format!("/proc/self/fdinfo/{}", pidfd.as_raw_fd())).ok()?;
-        let pid = info.lines().find_map(|line| line.strip_prefix("Pid:"))?;
-        Some(Caller(format!("/proc/{}", pid.trim()).into()))
-    }
-
-    /// Does not touch the file system of the path.
-    pub fn absolute(&self, name: &Name, effect: Effect) -> Option<PathBuf> {
-        // `chmod` and its relatives also take `.`, or a descriptor alone.
-        if !effect.modifies() {
-            name.path.file_name()?;
-        }
-        let start = match name.directory {
-            _ if name.path.is_absolute() => PathBuf::new(),
-            libc::AT_FDCWD => fs::read_link(self.0.join("cwd")).ok()?,
-            directory => fs::read_link(self.0.join(format!("fd/{directory}"))).ok()?,
-        };
-        let path = start.join(&name.path);
-        // These links lead to a file that the program may have opened only for reading.
-        let mut links = ["/proc/self/fd", "/proc/thread-self/fd", "/dev/fd"].into_iter();
-        let linked = links.find_map(|links| {
-            let mut rest = path.strip_prefix(links).ok()?.components();
-            Some(
-                fs::read_link(self.0.join("fd").join(rest.next()?))
-                    .ok()?
-                    .join(rest),
+        let pidfd = thread.open_thread().or_else(|error| {
+            trace::open_process(
+                older
+                    .find(|main| thread.belongs_to(Tracee::new(*main)))
+                    .ok_or(error)?,
             )
-        });
-        // The kernel marks a file without a name, which is no file of the user.
-        let has_name = |path: &PathBuf| {
-            !path
-                .file_name()
-                .is_some_and(|name| name.as_encoded_bytes().ends_with(b" (deleted)"))
-        };
-        Some(linked.unwrap_or(path)).filter(|path| path.is_absolute() && has_name(path))
+        })?;
+        let info = fs::read_to_string(format!("/proc/self/fdinfo/{}", pidfd.as_raw_fd()))?;
+        let pid = info.lines().find_map(|line| line.strip_prefix("Pid:"));
+        Ok(Caller(
+            format!("/proc/{}", pid.ok_or(ErrorKind::Unsupported)?.trim()).into(),
+        ))
     }
 
-    pub fn root(&self) -> Option<RootDir> {
-        File::open(self.0.join("root")).ok().map(RootDir)
+    /// Does not touch the file system of the path, unless its directory is deleted.
+    pub fn absolute(&self, name: &Name) -> io::Result<Option<PathBuf>> {
+        let start = match name.directory {
+            _ if name.path.is_absolute() => return Ok(Some(name.path.clone())),
+            libc::AT_FDCWD => fs::read_link(self.0.join("cwd"))?,
+            directory => match fs::read_link(self.0.join(format!("fd/{directory}"))) {
+                // If `/proc` still shows the thread, the descriptor is not open.
+                Err(error) if error.kind() == ErrorKind::NotFound => return self.root().map(|_| None),
+                link => link?,
+            },
+        };
+        Ok(if !start.is_absolute() {
+            None
+        } else if name.path.as_os_str().is_empty() {
+            (!is_deleted(&start)).then_some(start)
+        } else {
+            Some(start.join(&name.path))
+        })
+    }
+
+    pub fn root(&self) -> io::Result<RootDir> {
+        let link = self.0.join("root");
+        // The other links in `/proc` would not begin at this root.
+        if fs::read_link(&link)? != Path::new("/") {
+            return Err(io::Error::other("it uses chroot"));
+        }
+        File::open(link).map(RootDir)
+    }
+
+    /// Finds the file at a path from [`Caller::absolute`].
+    pub fn target(
+        &self,
+        root: &RootDir,
+        name: &Name,
+        path: &Path,
+        effect: Effect,
+    ) -> io::Result<Option<Target>> {
+        self.find(root, path, effect)
+            .or_else(|error| match error.raw_os_error() {
+                // The call will fail in the same way. But a relative path may begin below a closed directory.
+                Some(libc::ENOENT | libc::ENOTDIR | libc::ELOOP) => Ok(None),
+                Some(libc::EACCES) if name.path.is_absolute() => Ok(None),
+                _ => Err(error),
+            })
+    }
+
+    fn find(&self, root: &RootDir, path: &Path, effect: Effect) -> io::Result<Option<Target>> {
+        let mut resolved = Buffer::EMPTY;
+        resolved.set(&[b".", path.as_os_str().as_bytes()])?;
+        let path = if !is_virtual(path) && links::is_resolved(root.0.as_fd(), resolved.as_c_str()) {
+            path
+        } else {
+            links::resolve(&mut resolved, effect.follows_link(), |part, target| {
+                self.read_link(root, part, target)
+            })?;
+            as_path(&resolved)
+        };
+        if is_virtual(path) {
+            return Ok(None);
+        }
+        let parent = root.open(path.parent().unwrap_or(path), OFlag::O_PATH | OFlag::O_DIRECTORY)?;
+        let file = match path_of(&parent)
+            .join(path.file_name().unwrap_or_default())
+            .symlink_metadata()
+        {
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            file => Some(file?),
+        };
+        Ok(Some(Target {
+            path: path.to_owned(),
+            effect,
+            parent: parent.metadata()?,
+            file,
+        }))
+    }
+
+    /// See [`links::resolve`]. The links in `/proc` lead to files that the program may have opened only for reading.
+    fn read_link(&self, root: &RootDir, path: &Buffer, target: &mut Buffer) -> Result<bool, Errno> {
+        let read = match links::below_proc_self(path) {
+            Some(rest) => {
+                let mut own = Buffer::EMPTY;
+                own.set(&[self.0.as_os_str().as_bytes(), rest])?;
+                target.read_link(AT_FDCWD, own.as_c_str())
+            }
+            None => target.read_link(root.0.as_fd(), &path.as_c_str()[1..]),
+        };
+        match read {
+            Err(Errno::EINVAL | Errno::ENOENT) => Ok(false),
+            read => read.map(|()| !(path.starts_with(b"/proc/") && is_deleted(as_path(target)))),
+        }
     }
 
     /// The executable of the process.
@@ -94,52 +158,27 @@ impl Caller {
 
 impl RootDir {
     /// Opens an absolute path as the thread would.
-    pub fn open(&self, path: &Path, flags: OFlag) -> Option<File> {
+    pub fn open(&self, path: &Path, flags: OFlag) -> io::Result<File> {
         let flags = flags | OFlag::O_CLOEXEC;
         let how = OpenHow::new().flags(flags).resolve(ResolveFlag::RESOLVE_IN_ROOT);
         let opened = match openat2(&self.0, path, how) {
             // An old kernel, or a concurrent rename. The plain call differs only for absolute symbolic links.
             Err(Errno::ENOSYS | Errno::EPERM | Errno::EAGAIN) => openat(
                 &self.0,
-                &Path::new(".").join(path.strip_prefix("/").ok()?),
+                &Path::new(".").join(path.strip_prefix("/").unwrap_or(path)),
                 flags,
                 Mode::empty(),
             ),
             opened => opened,
         };
-        opened.ok().map(File::from)
+        Ok(opened?.into())
     }
 
     pub fn metadata(&self, path: &Path) -> Option<Metadata> {
-        self.open(path, OFlag::O_PATH | OFlag::O_NOFOLLOW)?
+        self.open(path, OFlag::O_PATH | OFlag::O_NOFOLLOW)
+            .ok()?
             .metadata()
             .ok()
-    }
-
-    /// `None` for the files of the kernel, and if the call will fail because a directory is missing.
-    pub fn resolve(&self, mut path: PathBuf, effect: Effect) -> Option<Target> {
-        for _ in 0..LINKS_MAX {
-            if is_virtual(&path) {
-                return None;
-            }
-            if path.ends_with("..") {
-                path = fs::read_link(path_of(&self.open(&path, OFlag::O_PATH)?)).ok()?;
-            }
-            let parent = self.open(path.parent()?, OFlag::O_PATH | OFlag::O_DIRECTORY)?;
-            let (name, dir) = (path.file_name()?, fs::read_link(path_of(&parent)).ok()?);
-            let entry = path_of(&parent).join(name);
-            let file = entry.symlink_metadata().ok();
-            if !effect.follows_link() || !file.as_ref().is_some_and(Metadata::is_symlink) {
-                return Some(Target {
-                    path: dir.join(name),
-                    effect,
-                    parent: parent.metadata().ok()?,
-                    file,
-                });
-            }
-            path = dir.join(fs::read_link(entry).ok()?);
-        }
-        None
     }
 }
 
@@ -155,6 +194,15 @@ impl Target {
     }
 }
 
-pub fn is_virtual(path: &Path) -> bool {
+fn as_path(bytes: &[u8]) -> &Path {
+    Path::new(OsStr::from_bytes(bytes))
+}
+
+/// Whether a link in `/proc` leads to a file without a name, which is no file of the user.
+fn is_deleted(target: &Path) -> bool {
+    target.as_os_str().as_bytes().ends_with(b" (deleted)") && !target.exists()
+}
+
+fn is_virtual(path: &Path) -> bool {
     ["/proc", "/sys", "/dev"].iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/dev/shm")
 }

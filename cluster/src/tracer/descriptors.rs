@@ -1,7 +1,6 @@
 //! Examines the descriptor from which a thread reads: through a copy, or through `/proc` and the thread itself where
 //! `pidfd_getfd` is refused, as in Docker and before Linux 5.6.
 
-use super::caller::HAS_OWN_PROC;
 use super::calls::Format;
 use super::processes::Processes;
 use super::table::{insert, table, take};
@@ -60,7 +59,7 @@ impl Descriptors {
     pub fn new() -> Descriptors {
         Descriptors {
             can_copy: can_copy_descriptors(),
-            has_own_proc: *HAS_OWN_PROC,
+            has_own_proc: crate::procfs::has_own_numbers(),
             may_have_timeouts: false,
             queries: table(),
         }

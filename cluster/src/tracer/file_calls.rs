@@ -3,8 +3,10 @@
 //! A tracer reports each such call before the kernel executes it, and a thread of the harness decides whether the call
 //! may proceed. The tracer cannot decide that itself, because it cannot allocate.
 
-use crate::kernel::trace::{Registers, Tracee, is_refusal, request_channel};
+use super::buffer::{self, Buffer};
+use crate::kernel::trace::{Registers, Tracee, request_channel};
 use crate::syscalls::{self, FILES, UNSUPPORTED, sys};
+use nix::errno::Errno;
 use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv};
 use nix::unistd::Pid;
@@ -17,21 +19,35 @@ use std::path::PathBuf;
 /// `FS_IOC_SETFLAGS` and `FS_IOC_FSSETXATTR`, which change a file that is open only for reading.
 pub const CHANGING_IOCTLS: [u32; 2] = [0x4008_6602, 0x401c_5820];
 
-/// The meaning of a call. `None` if it names no file.
-fn decode(call: &Report) -> Option<Request> {
+/// The number under which a tracer reports the start of a 32-bit program.
+pub const FOREIGN_PROGRAM: u32 = u32::MAX;
+
+/// The meaning of a call.
+fn decode(call: &Report) -> Result<Request, Errno> {
     use Effect::{Connect, Create, Modify, ModifyEntry, Open, Remove};
     use Request::{Access, Link, Rename, Symlink};
     let modify_at = |flags: usize| {
         let follows = call.arguments[flags] as i32 & libc::AT_SYMLINK_NOFOLLOW == 0;
-        Some(Access(call.at(0)?, if follows { Modify } else { ModifyEntry }))
+        Ok::<_, Errno>(Access(call.at(0)?, if follows { Modify } else { ModifyEntry }))
     };
-    Some(match call.number {
+    Ok(match call.number {
         sys::open => open(call.plain(0)?, call.arguments[1] as i32),
         sys::openat => open(call.at(0)?, call.arguments[2] as i32),
-        sys::openat2 => open(
-            call.at(0)?,
-            i32::from_ne_bytes(call.thread.read_bytes(call.arguments[2]).ok()?),
-        ),
+        sys::openat2 => {
+            // `struct open_how` has the flags, the mode, and the rules of the look-up.
+            let field = |index: u64| {
+                call.thread
+                    .read_bytes(call.arguments[2].wrapping_add(8 * index))
+                    .map(u64::from_ne_bytes)
+            };
+            let mut name = call.at(0)?;
+            if field(2)? & libc::RESOLVE_IN_ROOT != 0
+                && let Ok(relative) = name.path.strip_prefix("/")
+            {
+                name.path = relative.to_owned();
+            }
+            open(name, field(0)? as i32)
+        }
         sys::creat => Access(
             call.plain(0)?,
             Open(libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC),
@@ -64,6 +80,8 @@ fn decode(call: &Report) -> Option<Request> {
         sys::fchmodat2 | sys::utimensat => modify_at(3)?,
         sys::fchownat | sys::file_setattr => modify_at(4)?,
         sys::ptrace => Request::Trace,
+        sys::io_uring_setup => Request::Ring,
+        FOREIGN_PROGRAM => Request::Unreadable("a 32-bit program hides its paths from the tracer"),
         number => Request::Unsupported(syscalls::name(number)),
     })
 }
@@ -112,6 +130,7 @@ pub fn report(mut harness: &UnixStream, thread: Tracee, registers: &Registers) -
         sys::connect | sys::bind => !thread
             .read(arguments[1])
             .is_ok_and(|start| i32::from(start as u16) != libc::AF_UNIX),
+        sys::ioctl => CHANGING_IOCTLS.contains(&(arguments[1] as u32)),
         call => syscalls::has_class(call, FILES | UNSUPPORTED),
     };
     if !is_relevant {
@@ -150,9 +169,9 @@ fn names_no_state(thread: Tracee, address: u64) -> bool {
 
 /// A call at which a thread is stopped.
 pub struct Report {
-    thread: Tracee,
-    number: u32,
-    arguments: [u64; 6],
+    pub thread: Tracee,
+    pub number: u32,
+    pub arguments: [u64; 6],
 }
 
 /// A path as a program has passed it.
@@ -171,8 +190,27 @@ pub enum Request {
     Trace,
     /// The name of a call that fails whatever the decision is.
     Unsupported(String),
-    /// The kernel does not show the arguments.
-    Unreadable,
+    /// The program wants an io_uring, whose operations no tracer sees.
+    Ring,
+    /// The arguments are unknown, for this reason.
+    Unreadable(&'static str),
+}
+
+impl Request {
+    /// The paths of the call, each with the effect on it.
+    pub fn names(&self) -> Vec<(&Name, Effect)> {
+        match self {
+            Request::Access(name, effect) => vec![(name, *effect)],
+            Request::Link(old, new) => vec![(old, Effect::Modify), (new, Effect::Create)],
+            Request::Rename(old, new) => vec![(old, Effect::Remove), (new, Effect::Replace)],
+            Request::Symlink(_, new) => vec![(new, Effect::Create)],
+            Request::Trace | Request::Unsupported(_) | Request::Ring | Request::Unreadable(_) => Vec::new(),
+        }
+    }
+
+    pub fn only_reads(&self) -> bool {
+        matches!(self, Request::Access(_, Effect::Read | Effect::Connect))
+    }
 }
 
 /// The effect of a call on one path.
@@ -227,15 +265,14 @@ impl Report {
         })
     }
 
-    /// `None` if the call names no file, or the thread has been killed.
-    fn request(&self) -> Option<Request> {
-        let is_unreadable = || self.thread.read_bytes::<1>(0).is_err_and(is_refusal);
-        // Access to the directory in `/proc` needs the same permission as access to the memory.
+    /// `None` if the call names no file, will fail, or its thread has been killed.
+    pub fn request(&self) -> Option<Request> {
         match decode(self) {
-            None | Some(Request::Access(_, Effect::Modify | Effect::ModifyEntry)) if is_unreadable() => {
-                Some(Request::Unreadable)
-            }
-            request => request,
+            Ok(request) => Some(request),
+            Err(Errno::EAFNOSUPPORT | Errno::EFAULT | Errno::ENAMETOOLONG | Errno::ESRCH) => None,
+            Err(_) => Some(Request::Unreadable(
+                "the kernel hides the paths of a program from its tracer (PR_SET_DUMPABLE)",
+            )),
         }
     }
 
@@ -248,51 +285,38 @@ impl Report {
     }
 
     /// The path in this argument.
-    fn plain(&self, index: usize) -> Option<Name> {
-        let path = self.path(self.arguments[index], libc::PATH_MAX as usize)?;
-        Some(Name {
-            directory: libc::AT_FDCWD,
-            path,
-        })
+    fn plain(&self, index: usize) -> Result<Name, Errno> {
+        self.name(self.arguments[index], buffer::CAPACITY)
     }
 
     /// The directory in this argument, and the path in the next.
-    fn at(&self, index: usize) -> Option<Name> {
+    fn at(&self, index: usize) -> Result<Name, Errno> {
         if self.arguments[index + 1] == 0 {
-            return Some(self.descriptor(index));
+            return Ok(self.descriptor(index));
         }
-        Some(Name {
+        Ok(Name {
             directory: self.arguments[index] as i32,
             ..self.plain(index + 1)?
         })
     }
 
-    fn socket_name(&self) -> Option<Name> {
+    /// Fails with `EAFNOSUPPORT` unless the address is a path.
+    fn socket_name(&self) -> Result<Name, Errno> {
         let [_, address, length, ..] = self.arguments;
-        self.thread
-            .read_bytes(address)
-            .ok()
-            .filter(|family| i32::from(u16::from_ne_bytes(*family)) == libc::AF_UNIX)?;
-        let path = self.path(address + 2, usize::from(length as u8).checked_sub(2)?)?;
-        Some(Name {
-            directory: libc::AT_FDCWD,
-            path,
-        })
+        let [low, high, first] = self.thread.read_bytes(address)?;
+        if i32::from(u16::from_ne_bytes([low, high])) != libc::AF_UNIX || first == 0 {
+            return Err(Errno::EAFNOSUPPORT);
+        }
+        self.name(address + 2, usize::from(length as u8).saturating_sub(2))
     }
 
-    fn path(&self, address: u64, bytes_max: usize) -> Option<PathBuf> {
-        // An aligned block does not reach into the next page, which may be unmapped.
-        const BLOCK: usize = 256;
-        let mut path = Vec::new();
-        while path.len() < bytes_max && !path.contains(&0) {
-            let next = address + path.len() as u64;
-            let skipped = next % BLOCK as u64;
-            path.extend_from_slice(
-                &self.thread.read_bytes::<BLOCK>(next - skipped).ok()?[skipped as usize..],
-            );
-        }
-        path.truncate(memchr::memchr(0, &path).unwrap_or(bytes_max).min(bytes_max));
-        Some(OsString::from_vec(path).into())
+    fn name(&self, address: u64, bytes_max: usize) -> Result<Name, Errno> {
+        let mut path = Buffer::EMPTY;
+        path.read_string(self.thread, address, bytes_max)?;
+        Ok(Name {
+            directory: libc::AT_FDCWD,
+            path: OsString::from_vec(path.to_vec()).into(),
+        })
     }
 }
 
@@ -311,7 +335,7 @@ mod tests {
                 number,
                 arguments: [name; 6],
             };
-            let is_known = !matches!(decode(&call), Some(Request::Unsupported(_)));
+            let is_known = !matches!(decode(&call), Ok(Request::Unsupported(_)));
             assert_eq!(
                 is_known,
                 syscalls::has_class(number, FILES),

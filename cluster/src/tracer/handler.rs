@@ -159,6 +159,9 @@ impl StopHandler<'_> {
             .map(|view| file_calls::report(view, thread, &registers));
         match (decision, &mut self.addresses) {
             _ if has_class(UNSUPPORTED) => Err(Errno::ENOSYS),
+            (Some(Decision::Deny), _) if registers.call as u32 == syscalls::sys::io_uring_setup => {
+                Err(Errno::ENOSYS)
+            }
             (Some(Decision::Deny), _) => Err(Errno::EROFS),
             (Some(Decision::Hold), _) => Ok(Some(Handled::Held)),
             (_, Some(addresses)) if has_class(NETWORK) => addresses

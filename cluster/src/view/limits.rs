@@ -4,15 +4,16 @@
 
 use super::layer::Layer;
 use super::storage::Storage;
-use super::{Place, place_of, shown};
+use super::{Place, place_of, real_device, shown};
 use crate::files::path_of;
 use crate::sandbox::has_other_users;
 use crate::tracer::caller::{Caller, Target};
 use crate::tracer::file_calls::Effect;
+use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::libc;
 use nix::sys::stat::Mode;
-use nix::unistd::{AccessFlags, access, getegid, geteuid};
+use nix::unistd::{AccessFlags, eaccess, getegid, geteuid};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
@@ -88,13 +89,8 @@ pub fn check_move(caller: &Caller, old: &Target, new: &Target, layer: &Layer) ->
     if !places.contains(&Place::Layer) || places.contains(&Place::Node) {
         return Ok(());
     }
-    let real_device = |it: &Target| {
-        it.path
-            .ancestors()
-            .skip(1)
-            .find_map(|dir| Some(dir.metadata().ok()?.dev()))
-    };
-    let problem = if old.parent.dev() != new.parent.dev() && real_device(old) == real_device(new) {
+    let problem = if old.parent.dev() != new.parent.dev() && real_device(&old.path) == real_device(&new.path)
+    {
         format!("moves or links {} to {}", shown(&old.path), shown(&new.path))
     } else if file.is_dir() && old.path.exists() {
         format!("renames the older directory {}", shown(&old.path))
@@ -121,7 +117,7 @@ pub fn has_known_owner(path: &Path) -> bool {
         || has_other_users()
 }
 
-/// Whether the permissions of the real files allow a change.
+/// False only if the permissions of the real files certainly forbid a change.
 pub fn is_permitted(target: &Target) -> bool {
     // The owner can change the attributes of a read-only file.
     if target.effect.modifies()
@@ -138,7 +134,12 @@ pub fn is_permitted(target: &Target) -> bool {
     } else {
         target.path.parent()
     };
-    changed.is_some_and(|path| access(path, AccessFlags::W_OK).is_ok())
+    !changed.is_some_and(|path| {
+        matches!(
+            eaccess(path, AccessFlags::W_OK),
+            Err(Errno::EACCES | Errno::EROFS)
+        )
+    })
 }
 
 /// Whether a call uses a path at which the real files have a pipe, or a socket of a running program.

@@ -2,8 +2,8 @@
 
 use crate::kernel::trace::Tracee;
 use crate::node_files::NodeFiles;
-use crate::tracer::caller::{Caller, is_virtual};
-use crate::tracer::file_calls::{self, Decision, Effect, Request};
+use crate::tracer::caller::Caller;
+use crate::tracer::file_calls::{self, Decision, Request};
 use crate::view::{View, ViewError};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -37,64 +37,79 @@ impl FileReports {
     /// Returns the socket for a tracer. `node` is the only node that the tracer serves, if there is one.
     pub fn serve(self: &Arc<Self>, node: Option<usize>) -> io::Result<UnixStream> {
         let reports = Arc::clone(self);
+        let has_own_numbers = crate::procfs::has_own_numbers();
         file_calls::serve(move |thread, request| {
-            reports.decide(node, thread, request).unwrap_or(Decision::Proceed)
+            let decided = Caller::new(thread, has_own_numbers)
+                .and_then(|caller| reports.decide(node, &caller, &request));
+            decided.unwrap_or_else(|error| reports.decide_unexamined(thread, &request, &error))
         })
     }
 
-    /// `None` if the call is of no interest, or its thread has been killed.
-    fn decide(&self, node: Option<usize>, thread: Tracee, request: Request) -> Option<Decision> {
-        let caller = Caller::new(thread)?;
-        let names = match request {
-            Request::Access(name, effect) => vec![(name, effect)],
-            Request::Link(old, new) => vec![(old, Effect::Modify), (new, Effect::Create)],
-            Request::Rename(old, new) => vec![(old, Effect::Remove), (new, Effect::Replace)],
-            Request::Symlink(target, new) => {
-                if goes_up(&target) || target.is_absolute() && !self.is_data(&target) && !is_virtual(&target)
-                {
-                    self.has_outward_link.store(true, Ordering::Relaxed);
-                }
-                vec![(new, Effect::Create)]
+    /// A live thread that cannot be examined does not write.
+    fn decide_unexamined(&self, thread: Tracee, request: &Request, error: &io::Error) -> Decision {
+        if request.only_reads() {
+            return Decision::Proceed;
+        } else if !thread.is_gone() {
+            self.view.fail(ViewError::Impossible(format!(
+                "the harness cannot tell which file a program wants to change: {error}"
+            )));
+        }
+        Decision::Hold
+    }
+
+    fn decide(&self, node: Option<usize>, caller: &Caller, request: &Request) -> io::Result<Decision> {
+        match request {
+            Request::Symlink(target, _) if self.leads_outward(target) => {
+                self.has_outward_link.store(true, Ordering::Relaxed)
             }
-            Request::Unsupported(name) => {
-                self.view.note_unsupported_call(name);
-                return None;
+            Request::Unsupported(name) => self.view.note_unsupported_call(name.clone()),
+            Request::Ring if self.view.protects_real_files() => return Ok(Decision::Deny),
+            Request::Unreadable(reason) => {
+                self.view.fail(ViewError::Impossible((*reason).to_owned()));
+                return Ok(Decision::Hold);
             }
-            Request::Unreadable => {
-                let reason = "the kernel hides the paths of a program from its tracer (PR_SET_DUMPABLE)";
-                self.view.fail(ViewError::Impossible(reason.to_owned()));
-                return Some(Decision::Hold);
-            }
-            Request::Trace if node.is_some() => return None,
-            Request::Trace => {
+            Request::Trace if node.is_none() => {
                 self.view.fail(ViewError::Impossible(
                     "a node, a hook or a client uses ptrace".to_owned(),
                 ));
-                return None;
             }
-        };
-        let paths = Vec::from_iter(
-            names
-                .iter()
-                .filter_map(|(name, effect)| Some((caller.absolute(name, *effect)?, *effect))),
-        );
-        if paths.iter().all(|(path, _)| self.is_data(path)) && !self.has_outward_link.load(Ordering::Relaxed)
+            _ => {}
+        }
+        let mut paths = Vec::new();
+        for (name, effect) in request.names() {
+            paths.extend(caller.absolute(name)?.map(|path| (name, path, effect)));
+        }
+        if paths.iter().all(|(_, path, _)| self.is_data(path))
+            && !self.has_outward_link.load(Ordering::Relaxed)
         {
-            return None;
+            return Ok(Decision::Proceed);
         }
         let root = Arc::new(caller.root()?);
-        let targets = Vec::from_iter(
-            paths
-                .into_iter()
-                .filter_map(|(path, effect)| root.resolve(path, effect)),
-        );
+        let mut targets = Vec::new();
+        for (name, path, effect) in paths {
+            targets.extend(caller.target(&root, name, &path, effect)?);
+        }
+        // A rename can bring an older link along.
+        if let [old, new] = &targets[..]
+            && self.is_data(&new.path)
+            && old.file.as_ref().is_some_and(|it| !it.is_file())
+        {
+            self.has_outward_link.store(true, Ordering::Relaxed);
+        }
         if let Some(node) = node {
             targets.iter().for_each(|target| {
                 self.node_files
                     .note(node, target, &root, self.view.is_layer(target.parent.dev()))
             });
         }
-        Some(self.view.decide(&caller, &targets))
+        Ok(self.view.decide(caller, &targets))
+    }
+
+    fn leads_outward(&self, target: &Path) -> bool {
+        let is_stream = ["/dev/null", "/dev/stdout", "/dev/stderr"]
+            .iter()
+            .any(|it| target == Path::new(it));
+        goes_up(target) || target.is_absolute() && !self.is_data(target) && !is_stream
     }
 
     fn is_data(&self, path: &Path) -> bool {
