@@ -17,6 +17,7 @@ pub mod junit;
 pub mod merge;
 pub mod page;
 pub mod plan;
+mod queue;
 pub mod retention;
 pub mod run;
 

@@ -101,7 +101,6 @@ fn resume(options: &CampaignOptions, name: &Path) -> Result<Finished> {
     for combination in &campaign.combinations {
         replay::validated(&combination.command)
             .with_context(|| format!("cannot continue {}: invalid `command`", directory.display()))?;
-        crate::plan::systems::build::for_test(&replay::config(&combination.command)?)?;
     }
     if options.time.is_some() || options.runs.is_some() {
         campaign.runs_max = options.runs;

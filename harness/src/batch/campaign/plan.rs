@@ -97,11 +97,16 @@ pub fn jobs(requested: Jobs, combinations: &[Combination]) -> Result<Jobs> {
 
 fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> {
     let mut configs = Vec::new();
+    let mut has_named_network = false;
     for system in or_default(&options.systems) {
         let base = parse(options, system, None, None)?;
         crate::process::redaction::configure(results::Redaction::requested(base.redact.as_deref()));
         check_test_args(options, &base)?;
         systems::build::for_test(&base).map_err(Refusal::Build)?;
+        let network = network::decide(&base)?;
+        if network.fallback.is_some() && !std::mem::replace(&mut has_named_network, true) {
+            eprintln!("{network}");
+        }
         // Options after `--` override campaign options that come from the environment or `harness.toml`.
         let workloads = if is_from_command_line(&base.origins, "workload") {
             Vec::new()
@@ -119,17 +124,13 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
                 if !config.is_set("rate") && config.schedule.is_none() {
                     config.rate = config.rate.min(RATE);
                 }
-                configs.push(config);
+                configs.push((config, network.backend));
             }
         }
     }
-    let network = network::decide(&configs[0])?;
-    if network.fallback.is_some() {
-        eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
-    }
     let mut combinations = Vec::new();
-    for config in configs {
-        let plan = Plan::new(config.clone(), network.backend)?.fitted_without_connections()?;
+    for (config, backend) in configs {
+        let plan = Plan::new(config.clone(), backend)?.fitted_without_connections()?;
         plan.notes.iter().for_each(|note| crate::ui::print_note(note));
         let combination = combination(&config, &plan);
         if !combinations.contains(&combination) {

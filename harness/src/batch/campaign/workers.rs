@@ -2,6 +2,7 @@
 //! keep ending in errors.
 
 use super::document::{Campaign, Combination, RunRow};
+use super::queue::Queue;
 use super::run::{Job, RUNNING};
 use super::{page, retention};
 use crate::batch::child::one_at_a_time;
@@ -25,8 +26,9 @@ struct Runs<'a> {
     /// The directory of the runs in progress.
     running: &'a Path,
     display: &'a Display,
-    /// Indexes of the runs that have not started.
-    pending: Box<dyn Iterator<Item = u64>>,
+    pending: Queue,
+    /// The error of a build, after which no run begins.
+    failed_build: Option<anyhow::Error>,
     started: Instant,
     /// Time that the campaign had taken before it was resumed.
     earlier_s: f64,
@@ -51,7 +53,7 @@ impl Runs<'_> {
     }
 
     /// Takes back the runs that may have failed because they met. Their directories stay.
-    fn take_back_disturbed_runs(&mut self) -> usize {
+    fn take_back_disturbed_runs(&mut self) -> Result<usize> {
         let runs = &mut self.campaign.runs;
         let systems = Vec::from_iter(
             runs.iter()
@@ -63,9 +65,9 @@ impl Runs<'_> {
         });
         self.repetitions = disturbed.count();
         self.errors = 0;
-        self.pending = Box::new(self.campaign.pending());
+        self.pending = Queue::new(self.campaign)?;
         self.campaign.update_findings();
-        self.repetitions
+        Ok(self.repetitions)
     }
 
     /// The combinations that have produced only errors since the campaign was started or resumed.
@@ -91,14 +93,18 @@ impl Jobs for Runs<'_> {
     fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static> {
         if self.errors >= self.errors_max
             || !self.campaign.has_time() && self.repetitions == 0
+            || self.failed_build.is_some()
             || self.meeting_point().is_some()
         {
             return None;
         }
-        self.repetitions = self.repetitions.saturating_sub(1);
         let failing_combinations = self.failing_combinations();
         let is_worth_a_run = |index: &u64| !failing_combinations.contains(self.campaign.planned(*index).0);
-        let index = self.pending.find(is_worth_a_run)?;
+        let index = self.pending.begin(is_worth_a_run).unwrap_or_else(|error| {
+            self.failed_build = Some(error);
+            None
+        })?;
+        self.repetitions = self.repetitions.saturating_sub(1);
         let (combination, seed) = self.campaign.planned(index);
         let job = Job {
             index,
@@ -114,6 +120,7 @@ impl Jobs for Runs<'_> {
     }
 
     fn ended(&mut self, (job, row): Self::Ended) -> Result<()> {
+        self.pending.end(job.index);
         let campaign = &mut *self.campaign;
         campaign.took_s = self.earlier_s + self.started.elapsed().as_secs_f64();
         let Some(mut row) = row else { return Ok(()) };
@@ -162,7 +169,8 @@ pub async fn run_all(
     let _ = std::fs::remove_dir_all(directory.join(RUNNING));
     let _ = std::fs::remove_dir_all(&running);
     let mut runs = Runs {
-        pending: Box::new(campaign.pending()),
+        pending: Queue::new(campaign)?,
+        failed_build: None,
         started: Instant::now(),
         earlier_s: campaign.took_s,
         earlier_runs: campaign.runs.len(),
@@ -179,7 +187,7 @@ pub async fn run_all(
     if let Some(path) = runs.meeting_point() {
         runs.is_parallel = false;
         if most > 1 {
-            let repeated = counted(runs.take_back_disturbed_runs(), "failed run");
+            let repeated = counted(runs.take_back_disturbed_runs()?, "failed run");
             let remark = format!(
                 "{}. Repeating {repeated} alone.",
                 capitalized(&one_at_a_time(&path))
@@ -189,6 +197,7 @@ pub async fn run_all(
         }
         jobs::execute(&mut runs, Capacity::new(crate::cli::Jobs::Number(1)), stop).await?;
     }
+    runs.failed_build.take().map_or(Ok(()), Err)?;
     let keeps_failing = runs.errors >= runs.errors_max;
     let mut remarks: Vec<String> = Vec::new();
     if keeps_failing {

@@ -6,7 +6,7 @@ use crate::process::mutex::lock;
 use crate::process::{self, redaction, supervisor};
 use anyhow::{Context, Result, ensure};
 use results::text::{command, visible, without_terminal_codes};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, IsTerminal, Read};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitStatus, Stdio};
@@ -16,38 +16,66 @@ use std::sync::Mutex;
 const LINES_MAX: usize = 40;
 const LINE_BYTES_MAX: u64 = 64 << 10;
 
-/// The directory and the words of each build that this process has run.
-static BUILT: Mutex<BTreeSet<(String, Vec<String>)>> = Mutex::new(BTreeSet::new());
+/// The last build of this process. It may have overwritten the result of any earlier build.
+static LATEST: Mutex<Option<Build>> = Mutex::new(None);
 
-/// Like [`run`], for the system of a test.
-pub fn for_test(config: &RunConfig) -> Result<()> {
-    if config.maelstrom.is_some() {
-        Ok(())
-    } else {
-        run(&config.system, &config.set)
+/// A build command with its settings filled in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Build {
+    dir: String,
+    words: Vec<String>,
+}
+
+impl Build {
+    /// `None` without a build, and for an invalid descriptor, which the caller reports when it reads it.
+    fn of(descriptor: &str, set: &[String]) -> Option<Build> {
+        let system = find_configured(descriptor, None, set).ok()?;
+        Some(Build {
+            words: system.build?.words(&system.dir),
+            dir: system.dir,
+        })
+    }
+
+    pub fn of_test(config: &RunConfig) -> Option<Build> {
+        if config.maelstrom.is_some() {
+            None
+        } else {
+            Build::of(&config.system, &config.set)
+        }
+    }
+
+    /// Whether the files are certainly the result of this build.
+    pub fn is_latest(&self) -> bool {
+        lock(&LATEST).as_ref() == Some(self)
     }
 }
 
-/// Builds a system, unless this process has done so. The caller reports an invalid descriptor when it reads it.
+/// Like [`run`], for the system of a test.
+pub fn for_test(config: &RunConfig) -> Result<()> {
+    Build::of_test(config).map_or(Ok(()), |build| update(&build, &config.system))
+}
+
+/// Like [`update`], for a descriptor with these settings.
+pub fn run(descriptor: &str, set: &[String]) -> Result<()> {
+    Build::of(descriptor, set).map_or(Ok(()), |build| update(&build, descriptor))
+}
+
+/// Builds a system, unless that was the last build of this process.
 ///
 /// # Errors
 /// If the build fails. The error has its output.
-pub fn run(descriptor: &str, set: &[String]) -> Result<()> {
-    let Ok(system) = find_configured(descriptor, None, set) else {
-        return Ok(());
-    };
-    let Some(words) = system.build.map(|build| build.words(&system.dir)) else {
-        return Ok(());
-    };
-    if !lock(&BUILT).insert((system.dir.clone(), words.clone())) {
+pub fn update(build: &Build, descriptor: &str) -> Result<()> {
+    if build.is_latest() {
         return Ok(());
     }
-    let shown = visible(&redaction::apply(&command(&words)), 300);
+    *lock(&LATEST) = Some(build.clone());
+    let Build { dir, words } = build;
+    let shown = visible(&redaction::apply(&command(words)), 300);
     if io::stderr().is_terminal() {
         eprintln!("building: {shown}");
     }
     let (status, output) =
-        execute(&words, &system.dir).with_context(|| format!("cannot run `build` of {descriptor}"))?;
+        execute(words, dir).with_context(|| format!("cannot run `build` of {descriptor}"))?;
     ensure!(
         status.success(),
         "`build` of {descriptor} failed with {}: {shown}{output}",

@@ -84,3 +84,26 @@ fn no_round_sees_a_part_of_an_earlier_build_and_a_slow_build_names_the_key() {
     assert!(text.contains("the descriptor's key `build`"), "{text}");
     assert_eq!(shell(&place, "ls dist"), "old\n");
 }
+
+#[test]
+#[ignore = "needs namespaces"]
+fn each_run_of_a_campaign_tests_its_own_build() {
+    let place = Place::new();
+    system(&place, "test $(cat built) = $VARIANT", "");
+    let descriptor = shell(&place, "cat system.toml");
+    let [first, second] = ["first", "second"].map(|name| {
+        let descriptor = descriptor.replace("[node]", &format!("[node]\nenv.VARIANT = '{name}'"));
+        place.write(
+            &format!("{name}.toml"),
+            &format!("build = 'echo {name} >built'\n{descriptor}"),
+        )
+    });
+    let text = place.expect_words(
+        0,
+        &format!(
+            "campaign {first} {second} --runs 6 --jobs 2 --{}",
+            one_step(&place)
+        ),
+    );
+    assert!(text.contains("No violation in 6 runs"), "{text}");
+}
