@@ -19,6 +19,8 @@ const NAME_IN_FILES: &str = "answered-at-the-end";
 const UNANSWERED_MIN: usize = 3;
 /// The lower threshold that applies if all these operations timed out, and one was a final operation.
 const TIMEOUTS_MIN: usize = 2;
+/// In a slow system, timeouts show a stall only if they would coincide by chance in fewer runs than this.
+const CHANCE_MAX: f64 = 0.001;
 /// Shorter standstills are not reported.
 const REPORTED_NS_MIN: u64 = 1_000_000_000;
 /// If clients do not use an object for longer than this, the object counts as idle: its availability during
@@ -135,9 +137,11 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
                 .iter()
                 .any(|&node| failures.get(&(node, key)) >= Some(&TIMEOUTS_MIN))
     };
+    let unlucky = unlucky_objects(history, &end, &servers);
     let is_still = |standstill: &&Standstill| {
         standstill.is_certain()
             && was_asked(standstill.key)
+            && !unlucky.contains(&standstill.key)
             && !has_final_response[standstill.key]
             && standstill.until_ns >= end.used_ns
     };
@@ -174,6 +178,42 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
             format!("every object answered at the end; the longest standstill was {lasted_s:.1} s ({place})");
         Rule::new(NAME, true, value)
     })
+}
+
+/// The objects whose final operations at the `servers` have only timed out, and no more often than chance explains. That
+/// applies if the system is merely slow, so that an object has both timed out and responded at one node.
+fn unlucky_objects(history: &History, end: &End, servers: &BTreeSet<u16>) -> BTreeSet<usize> {
+    let mut timeouts = BTreeMap::<usize, i32>::new();
+    let mut slow_places = BTreeSet::new();
+    let mut served_places = Vec::new();
+    let mut refused = BTreeSet::new();
+    let is_counted =
+        |it: &&Operation| it.start_ns >= end.from_ns && it.end_ns != u64::MAX && servers.contains(&it.node);
+    for operation in recorded::sent_operations(history)
+        .map(|(_, it)| it)
+        .filter(is_counted)
+    {
+        let key = operation.key as usize;
+        if operations::is_answered(history, operation) {
+            served_places.push((operation.node, key));
+        } else if operation.outcome == Outcome::Info {
+            slow_places.insert((operation.node, key));
+            *timeouts.entry(key).or_default() += 1;
+        } else {
+            refused.insert(key);
+        }
+    }
+    if !served_places.iter().any(|place| slow_places.contains(place)) {
+        return BTreeSet::new();
+    }
+    let total: i32 = timeouts.values().sum();
+    timeouts.retain(|key, count| {
+        let others = f64::from(total - *count);
+        let chance =
+            (others / (others + served_places.len() as f64)).powi(*count) * history.keys.len() as f64;
+        chance > CHANCE_MAX && !refused.contains(key)
+    });
+    timeouts.into_keys().collect()
 }
 
 /// The last part of a history. Objects must respond during this time.
@@ -257,6 +297,9 @@ mod tests {
         assert!(objects_answered(&history, Model::Queue.any()).is_none());
         history.operations[17].node = history.operations[0].node;
         assert!(!objects_answered(&history, Model::Queue.any()).unwrap().ok);
+        // The primary is slow for the other queue too, so two timeouts are no surprise.
+        history.operations[12].outcome = Outcome::Info;
+        assert!(objects_answered(&history, Model::Queue.any()).is_none());
     }
 
     #[test]

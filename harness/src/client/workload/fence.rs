@@ -22,10 +22,8 @@ impl Client {
         let node = self.node.clone();
         let uptime = Uptime::begin(&self.spec, &node);
         if let Err(outcome) = self.catch_up().await {
-            return Outcome {
-                kind: EventType::Fail,
-                ..outcome
-            };
+            // The read was never sent, but only a refused marker makes it a refusal.
+            return outcome;
         }
         let read = self.send("read", key, &Value::Null).await;
         // After a restart, the node lags again.
