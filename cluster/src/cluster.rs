@@ -32,6 +32,7 @@ mod reset;
 mod start;
 mod stop;
 mod stopped;
+mod translations;
 mod values;
 mod versions;
 
@@ -47,7 +48,7 @@ pub use stopped::StoppedClocks;
 use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
-use crate::network::{Addressing, CLIENT, Network};
+use crate::network::{Addressing, Network};
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use crate::tracer::Tracer;
@@ -154,8 +155,8 @@ impl Cluster {
         drop(create_machine);
         let node_files = Arc::new(NodeFiles::new(nodes.iter().map(|node| node.dir.join("data"))));
         let (exit_sender, exits) = unbounded_channel();
-        let translator = network
-            .router(CLIENT)
+        let translator = Some(translations::of_clients(&network, &nodes))
+            .filter(|it| it.is_needed())
             .map(Tracer::start_translator)
             .transpose()
             .context("cannot trace the clients")?;
@@ -212,14 +213,6 @@ impl Cluster {
             .into_iter()
             .map(|(index, result)| (self.nodes()[index].clone(), result));
         named.collect()
-    }
-
-    /// Whether a socket is bound to a port of the node at this position in [`Cluster::nodes`].
-    pub fn has_occupied_port(&self, node: usize) -> bool {
-        let node = &self.shared.nodes[node];
-        self.shared
-            .network
-            .has_occupied_port(&node.name, &node.info.ports)
     }
 
     /// The start groups, in startup order. The nodes of a group start together, and must be ready before the

@@ -5,9 +5,13 @@
 //! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between fork and
 //! exec).
 
+mod allocation;
 pub mod arch;
+pub mod notification;
 pub mod trace;
 mod tracing;
+
+pub use allocation::forbid_allocation;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};

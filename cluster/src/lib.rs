@@ -35,6 +35,7 @@ mod file_kinds;
 mod files;
 pub mod hosts;
 mod kernel;
+mod limit;
 mod listening;
 pub mod log;
 pub mod machine;

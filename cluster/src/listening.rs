@@ -26,7 +26,7 @@ pub const TCP: Protocol = Protocol {
     tables: ["net/tcp", "net/tcp6"],
     state: "0A",
 };
-const UDP: Protocol = Protocol {
+pub const UDP: Protocol = Protocol {
     tables: ["net/udp", "net/udp6"],
     state: "07",
 };
@@ -66,6 +66,39 @@ pub fn udp_addresses() -> Vec<SocketAddrV4> {
     lines
         .filter_map(|line| to_ipv4(parse_address(line.split_ascii_whitespace().nth(1)?)?))
         .collect()
+}
+
+/// Whether any socket in this network namespace serves a local address.
+pub fn is_served(address: SocketAddrV4, protocol: Protocol) -> bool {
+    let tables = protocol
+        .tables
+        .map(|name| fs::read_to_string(Path::new("/proc/self").join(name)).unwrap_or_default());
+    let mut servers = tables
+        .iter()
+        .flat_map(|table| table.lines())
+        .filter_map(|line| listener(line, protocol));
+    servers.any(|(own, _)| {
+        to_ipv4(own) == Some(address) || own.ip().is_unspecified() && own.port() == address.port()
+    })
+}
+
+/// The local and the remote address of each connection in TIME_WAIT, in the network namespace of the calling thread.
+pub fn closed_connections() -> Vec<[SocketAddrV4; 2]> {
+    let read = |name| fs::read_to_string(Path::new("/proc/thread-self").join(name)).unwrap_or_default();
+    // Reading a table takes milliseconds.
+    if read("net/sockstat").contains(" tw 0 ") {
+        return Vec::new();
+    }
+    let parse = |line: &str| {
+        let fields = Vec::from_iter(line.split_ascii_whitespace());
+        // This timer also runs for a closed socket in FIN_WAIT2.
+        fields.get(5).filter(|timer| timer.starts_with("03:"))?;
+        Some([
+            to_ipv4(parse_address(fields[1])?)?,
+            to_ipv4(parse_address(fields[2])?)?,
+        ])
+    };
+    TCP.tables.map(read).concat().lines().filter_map(parse).collect()
 }
 
 /// Also accepts the IPv4 address of an IPv6 socket.
@@ -109,17 +142,16 @@ fn process_addresses(entry: &Path, protocol: Protocol) -> Vec<SocketAddr> {
         .map(|name| fs::read_to_string(entry.join(name)).unwrap_or_default());
     let sockets = tables.iter().flat_map(|table| table.lines());
     sockets
-        .filter_map(|line| listener(line, &own, protocol))
+        .filter_map(|line| listener(line, protocol))
+        .filter_map(|(address, inode)| own.contains(inode).then_some(address))
         .collect()
 }
 
-/// The local address in a line of the table, if the line describes a listening socket in `own`.
-fn listener(line: &str, own: &BTreeSet<String>, protocol: Protocol) -> Option<SocketAddr> {
+/// The local address and the inode in a line of the table, if the line describes a listening socket.
+fn listener(line: &str, protocol: Protocol) -> Option<(SocketAddr, &str)> {
     let fields: Vec<&str> = line.split_ascii_whitespace().collect();
     let (address, state, inode) = (fields.get(1)?, fields.get(3)?, fields.get(9)?);
-    (*state == protocol.state && own.contains(*inode))
-        .then(|| parse_address(address))
-        .flatten()
+    (*state == protocol.state).then_some((parse_address(address)?, inode))
 }
 
 /// Parses `0100007F:1F90`: the address as 32-bit words in native byte order, then the port.

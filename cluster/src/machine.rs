@@ -97,7 +97,12 @@ pub(crate) trait Machine: Debug + Send + Sync {
         None
     }
 
-    /// The `TMPDIR` of a local node without a private `/tmp`.
+    /// The guard of a local node that has neither namespaces nor a tracer.
+    fn guard(&self) -> Option<&local::guard::Guard> {
+        None
+    }
+
+    /// The real place of the private directories of a local node without namespaces.
     fn temporary_dir(&self) -> Option<&Path> {
         None
     }

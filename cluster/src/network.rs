@@ -49,6 +49,7 @@ mod remote;
 mod reset;
 mod rules;
 mod switch;
+mod time_wait;
 mod worker;
 
 pub(crate) use backend::Transport;
@@ -286,6 +287,12 @@ impl Network {
             .map_or(Ok(address), |router| router.connect(protocol, address))?)
     }
 
+    /// See [`crate::Cluster::limit`].
+    pub(crate) fn limit(&self) -> Option<String> {
+        let (endpoint, limit) = self.router(CLIENT)?.first_limit()?;
+        Some(format!("{} {limit}", self.names[endpoint]))
+    }
+
     /// The address that programs see in place of the real address of a socket.
     pub(crate) fn shown(&self, real: SocketAddr) -> SocketAddr {
         let translated = self.router(CLIENT).zip(crate::listening::to_ipv4(real));
@@ -338,7 +345,7 @@ impl Network {
     /// the switch.
     pub(crate) fn has_occupied_port(&self, name: &str, ports: &[u16]) -> bool {
         let namespace = self.transport.namespace(self.known_endpoint(name));
-        !ports.is_empty() && namespace.is_some_and(|namespace| endpoint::has_occupied_port(namespace, ports))
+        namespace.is_some_and(|namespace| endpoint::has_occupied_port(namespace, ports))
     }
 
     /// Installs a rule after all other rules. The rule is active when this returns: it applies to all

@@ -224,3 +224,47 @@ impl Node {
 fn stamp_at(root: Option<&RootDir>, path: &Path) -> Option<Stamp> {
     stamp(&root?.metadata(path)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tracer::caller::tests::own_target;
+
+    const APPEND: Effect = Effect::Open(libc::O_WRONLY | libc::O_CREAT | libc::O_APPEND);
+    const REWRITE: Effect = Effect::Open(libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC);
+
+    #[test]
+    fn a_file_is_state_if_it_changes_during_the_work_and_is_no_log() {
+        // The name, the calls of both nodes, whether they work meanwhile, and whether the file is state and shared.
+        for (name, effects, is_working, expected) in [
+            ("state", &[REWRITE][..], true, (true, false)),
+            ("state", &[Effect::Read, REWRITE], true, (true, true)),
+            ("state", &[Effect::Read, REWRITE], false, (false, false)),
+            ("state", &[REWRITE, Effect::Remove], true, (false, false)),
+            ("events", &[APPEND], true, (false, false)),
+            ("node.log", &[REWRITE], true, (false, false)),
+            ("wal.log", &[Effect::Read, APPEND], true, (true, true)),
+            ("node.pid", &[Effect::Read, REWRITE], true, (false, false)),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let files = NodeFiles::new(["n1", "n2"].map(|node| dir.path().join(node)).into_iter());
+            let path = dir.path().join(name);
+            if is_working {
+                files.begin_work();
+            }
+            for effect in effects {
+                let (root, target) = own_target(&path, *effect);
+                let root = Arc::new(root);
+                (0..2).for_each(|node| files.note(node, &target, &root, false));
+            }
+            std::fs::write(&path, "new").unwrap();
+            files.begin_work();
+            files.end_work();
+            assert_eq!(
+                (files.stores_state(0), files.shared_file().is_some()),
+                expected,
+                "{name} {effects:?}"
+            );
+        }
+    }
+}

@@ -179,6 +179,11 @@ pub fn tracer() -> Capability {
     TRACER.clone()
 }
 
+/// Whether the files in `/tmp` can be protected from nodes that have neither namespaces nor a tracer.
+pub fn has_guard() -> bool {
+    kernel::notification::is_available()
+}
+
 /// Runs two steps and reports the last result under the name of the second step.
 fn last_of(steps: &[ProbeStep; 2]) -> Result<Capability, SandboxError> {
     let last = try_all(steps)?

@@ -24,11 +24,14 @@ mod root;
 pub use crate::kernel::leave_network;
 pub use diagnosis::SandboxError;
 pub(crate) use diagnosis::{diagnose_mapping, diagnose_namespaces, diagnose_tun, remember_privilege};
-pub(crate) use host_name::HostName;
+pub(crate) use host_name::{HostName, refuses_host_names};
 pub use identity::Ids;
 pub(crate) use identity::{Identity, has_other_users, maps_of_user};
 pub(crate) use namespaces::{Files, Namespaces};
-pub(crate) use private::{Needs, SHARED_MEMORY, bind, hidden_path, mount_memory, mount_own_shared_memory};
+pub(crate) use private::{
+    Needs, SHARED_MEMORY, bind, hidden_path, is_copied, mount_memory, mount_own_shared_memory,
+    private_directories,
+};
 pub use root::path_in_image;
 pub(crate) use root::{Root, write_in};
 
@@ -142,6 +145,9 @@ pub fn separate_mounts() -> std::io::Result<()> {
         std::fs::write("/proc/self/setgroups", "deny")?;
         std::fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
         std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+    } else if unshare(CloneFlags::CLONE_NEWNS).is_err() {
+        // The root of a container lacks the capability.
+        Identity::current()?.enter_new_namespace()?;
     }
     unshare(CloneFlags::CLONE_NEWNS)?;
     // The machine's mounts propagate into this namespace, but not the other way.

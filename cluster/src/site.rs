@@ -4,7 +4,7 @@
 
 use crate::capabilities::Capabilities;
 use crate::clock::{self, ClockScope, Mechanism};
-use crate::error::{Context, Error, failure};
+use crate::error::{Context, Error, Missing, failure};
 use crate::hosts::{AbilityKind, HostList, HostRules, Hosts};
 use crate::machine::container::{self, Container};
 use crate::machine::local::{Local, LocalCapabilities, Unsandboxed};
@@ -70,8 +70,7 @@ impl Placement {
         Ok(layout)
     }
 
-    /// The addresses of the proxy network. They are translated where the machine allows a tracer, unless the descriptor has
-    /// `steps = false` and nothing else needs one. Other networks have real addresses.
+    /// The addresses of the proxy network. They are translated where the machine allows a tracer. Other networks have real addresses.
     ///
     /// # Errors
     /// If the system needs translated addresses, and cannot have them.
@@ -80,13 +79,20 @@ impl Placement {
         system: &System,
         layout: &[NodeInfo],
         uses_udp: bool,
-        has_steps: bool,
     ) -> Result<Addressing, Error> {
         let need = Placement::need_for_translation(system, layout, uses_udp);
-        if self.backend() != Backend::Proxy || system.steps == Some(false) && !has_steps && need.is_none() {
+        if self.backend() != Backend::Proxy {
             return Ok(Addressing::Real);
         }
-        match (crate::probe::tracer().ok, need) {
+        let tracer = if crate::procfs::has_own_numbers() {
+            crate::probe::tracer().ok
+        } else {
+            Err(Missing::new(
+                "/proc belongs to another PID namespace",
+                "mount a new /proc",
+            ))
+        };
+        match (tracer, need) {
             (Ok(_), _) if system.node.is_on_localhost => Ok(Addressing::Localhost),
             (Ok(_), _) => Ok(Addressing::Translated),
             (Err(_), None) => Ok(Addressing::Real),
@@ -242,7 +248,7 @@ impl Site {
             }
             reaper::require()?;
             return Ok(Box::new(|spec, network| {
-                Ok(Box::new(Unsandboxed::new(spec, network.router(spec.node))?))
+                Ok(Box::new(Unsandboxed::new(spec, network)?))
             }));
         }
         let prepare = |scope| Mechanism::prepare().map(|mechanism| (Arc::new(mechanism), scope));

@@ -14,10 +14,12 @@ pub const TIME: Classes = 1;
 pub const RANDOMNESS: Classes = 2;
 /// The call may open or change a file, or reach another program without the network; see `tracer::file_calls`.
 pub const FILES: Classes = 4;
-/// The call takes or returns an IP address; see `tracer::addresses`.
+/// The call takes or returns an IP address, an interface or the host name; see `tracer::translation`.
 pub const NETWORK: Classes = 8;
 /// The call changes the whole machine, is obsolete, or is missing from the table. It fails with `ENOSYS`, and the run names it.
 pub const UNSUPPORTED: Classes = 16;
+/// The call takes a path, which may lead into a private directory; see `tracer::paths`.
+pub const PATHS: Classes = 32;
 
 /// A call that this processor lacks has a number from here on, so that its name is still a distinct pattern.
 const ABSENT: u32 = 1024;

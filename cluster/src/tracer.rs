@@ -9,7 +9,7 @@
 //!
 //! Read next: `handler` for a stop, `syscalls` and `calls` for the system calls that cause one, `page` for the state that the harness
 //! shares, `redirect` and `kernel::arch` for the changes to a program, `translate` for timed waits, `emulation` for a clock
-//! that stands still, `file_calls` and `caller` for the calls that name a file, `addresses` for the proxy network.
+//! that stands still, `file_calls` and `caller` for the calls that name a file, `translation` for nodes without namespaces.
 
 mod addresses;
 mod buffer;
@@ -25,6 +25,7 @@ mod handler;
 mod links;
 mod new_programs;
 pub mod page;
+pub mod paths;
 mod processes;
 mod random;
 mod redirect;
@@ -34,14 +35,14 @@ pub mod sources;
 mod table;
 pub mod timeouts;
 mod translate;
+mod translation;
 
 pub use descriptors::can_copy_descriptors;
 pub use redirect::Redirection;
+pub use translation::Translation;
 
-use crate::kernel::trace::{self, Tracee, Tracing};
-use crate::network::Router;
+use crate::kernel::trace::{self, Tracee, Tracing, Watcher};
 use crate::{kernel, procfs};
-use addresses::Addresses;
 use calls::Call;
 use clock_calls::ClockCalls;
 use emulation::Emulation;
@@ -100,7 +101,7 @@ impl Tracer {
         redirection: &Redirection,
         calls: &[Call],
         emulation: Option<Emulation>,
-        router: Option<Router>,
+        translation: Translation,
     ) -> io::Result<Tracer> {
         let mut tracer = Tracer::spawn(
             &format!("clock of {node}"),
@@ -108,35 +109,35 @@ impl Tracer {
             Some(redirection),
             calls,
             emulation,
-            router,
+            translation,
         )?;
         tracer.use_page(page)?;
         Ok(tracer)
     }
 
     /// Starts a tracer that changes no clock, and only reports the calls that change files.
-    pub fn start_observer(reports: &UnixStream, router: Option<Router>) -> io::Result<Tracer> {
+    pub fn start_observer(reports: &UnixStream, translation: Translation) -> io::Result<Tracer> {
         let mut tracer = Tracer::spawn(
             "observer of files",
             &abstract_socket()?,
             None,
             &calls::calls_when_observed(),
             None,
-            router,
+            translation,
         )?;
         tracer.report_to(reports)?;
         Ok(tracer)
     }
 
-    /// Starts a tracer that only translates addresses. With a router, the other tracers do that too.
-    pub fn start_translator(router: Router) -> io::Result<Tracer> {
+    /// Starts a tracer that only translates. The other tracers do that too.
+    pub fn start_translator(translation: Translation) -> io::Result<Tracer> {
         Tracer::spawn(
             "translator of addresses",
             &abstract_socket()?,
             None,
             &[],
             None,
-            Some(router),
+            translation,
         )
     }
 
@@ -146,26 +147,19 @@ impl Tracer {
         redirection: Option<&Redirection>,
         calls: &[Call],
         mut emulation: Option<Emulation>,
-        router: Option<Router>,
+        translation: Translation,
     ) -> io::Result<Tracer> {
-        let stops = Vec::from_iter(
-            calls::network_calls()
-                .filter(|_| router.is_some())
-                .chain(calls.to_vec()),
-        );
+        let stops = [&translation.calls(), calls].concat();
+        let router = translation.router.clone();
         let tracing = Tracing {
-            socket: socket.clone(),
-            filter: seccomp::filter(&stops).into(),
             traps_counter: emulation.is_some(),
-            has_one_processor: false,
-            pid_per_mille: None,
-            descriptor: None,
-            mounts: None,
+            ..Tracing::new(Watcher::Tracer(socket.clone()), seccomp::filter(&stops))
         };
         let (title, arguments) = (format!("harness: {title}"), procfs::own_arguments());
-        let mut handler = StopHandler::new(router.clone().map(Addresses::new));
+        let mut handler = StopHandler::new(translation);
         let (lifeline, tracer_end) = trace::request_channel()?;
         let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
+            kernel::forbid_allocation();
             if let Some(arguments) = arguments {
                 kernel::set_title(arguments, title.as_bytes());
             }
@@ -237,7 +231,9 @@ impl Drop for Tracer {
         // These fail only if the tracer is gone already.
         let _ = kill(self.pid, Signal::SIGKILL);
         let _ = waitpid(self.pid, None);
-        let _ = self.tracing.socket.as_pathname().map(std::fs::remove_file);
+        if let Watcher::Tracer(socket) = &self.tracing.watcher {
+            let _ = socket.as_pathname().map(std::fs::remove_file);
+        }
     }
 }
 

@@ -21,6 +21,7 @@ mod missing_rules;
 mod operations;
 mod operator;
 mod oracle;
+mod private_views;
 mod report;
 mod script;
 mod session;
@@ -40,6 +41,7 @@ use cluster::{Capabilities, Need, Placement, Site, StartError};
 use descriptor::{NodeInfo, ServedBy, System};
 use missing_rules::MissingRules;
 use operations::Rating;
+use private_views::PrivateViews;
 use report::{Evidence, format_duration};
 use session::{Session, Workload};
 use std::cell::Cell;
@@ -76,6 +78,7 @@ pub struct Target {
     layout: Vec<NodeInfo>,
     addressing: Cell<Addressing>,
     needs_translation: bool,
+    views: PrivateViews,
     workloads: Vec<Workload>,
     /// Errors for the descriptor's unusable workloads.
     invalid_workloads: Vec<String>,
@@ -164,8 +167,12 @@ impl Target {
         };
         let layout = placement.check(&system, &nodes)?;
         let uses_udp = workloads.iter().any(|it| it.operations.use_udp());
+        let has_only_private_files =
+            system.node.image.is_some() || systems::BUILT_IN.iter().any(|it| it.name == name);
         Ok(Target {
-            addressing: Cell::new(placement.addressing(&system, &layout, uses_udp, false)?),
+            // Clock faults do not reach the nodes in a view.
+            views: PrivateViews::new(!has_only_private_files && !options.devices.contains(&Device::Clock)),
+            addressing: Cell::new(placement.addressing(&system, &layout, uses_udp)?),
             needs_translation: Placement::need_for_translation(&system, &layout, uses_udp).is_some(),
             system,
             nodes,
@@ -218,6 +225,25 @@ fn allows_stale_reads(consistency: Consistency) -> bool {
 /// # Errors
 /// If the environment of the nodes cannot be set up. Failed checks are reported instead.
 pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<()> {
+    let failure = tokio::select! {
+        error = target.views.failure() => Some(error),
+        result = check_once(target, report, dir, site) => match target.views.take_failure() {
+            None => result.map(|()| None)?,
+            failure => failure,
+        },
+    };
+    if let Some(error) = failure {
+        report.begin_again();
+        report.note(&format!(
+            "the checks begin again on your real files, because {error}"
+        ));
+        Box::pin(check_once(target, report, &dir.join("real-files"), site)).await?;
+    }
+    target.views.report_real_changes(report);
+    Ok(())
+}
+
+async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<()> {
     for error in &target.invalid_workloads {
         report.fail(error, &Evidence::default());
     }

@@ -115,10 +115,9 @@ impl Plan {
                 .extend(plan.unstepped.clone().map(stepping::Unstepped::note));
         }
         plan.placement.check(&plan.system, &plan.nodes)?;
-        let (uses_udp, has_steps) = (plan.operations.use_udp(), plan.stepping.is_some());
         plan.addressing = plan
             .placement
-            .addressing(&plan.system, &plan.layout, uses_udp, has_steps)?;
+            .addressing(&plan.system, &plan.layout, plan.operations.use_udp())?;
         match plan.placement.known_limits() {
             Some(limits) => plan.restricted_to(limits),
             None => Ok(plan),

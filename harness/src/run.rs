@@ -81,6 +81,7 @@ async fn record(
         files.update_schedule(&timed.schedule);
         executed = testbed.run_load_and_faults(plan, &timed).await?;
         context.site.check_connections()?;
+        testbed.check_guards()?;
         // 6. Save the faults as they happened.
         files.update_schedule(&executed.schedule);
         // 7. Resume or restart every node.
@@ -89,6 +90,7 @@ async fn record(
         testbed.recover(plan).await;
         // 9. Read every object through every node.
         testbed.run_final_ops(plan).await;
+        testbed.check_guards()?;
     }
     // 10. Look for gaps in the descriptor while the nodes still run.
     let (server_messages, observations) = (testbed.server_messages(), testbed.observe(plan).await);

@@ -24,12 +24,13 @@ pub struct Selection {
 
 /// A fault or an option that the machines or the network do not support.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{subject} is not supported {scope}: {reason}; {}", .remedies.join(", or "))]
+#[error("{subject} is not supported {scope}: {reason}; {remedy}{}", .alternative.map_or(String::new(), |it| format!(", or {it}")))]
 pub struct Unsupported {
     subject: String,
     scope: &'static str,
     reason: String,
-    remedies: Vec<String>,
+    remedy: String,
+    alternative: Option<&'static str>,
 }
 
 impl Unsupported {
@@ -41,13 +42,18 @@ impl Unsupported {
         reason: &str,
         remedy: &str,
     ) -> Unsupported {
-        let remedies = std::iter::once(remedy).chain(capabilities.alternative());
         Unsupported {
             subject: subject.to_string(),
             scope: capabilities.scope(),
             reason: reason.to_owned(),
-            remedies: remedies.map(str::to_owned).collect(),
+            remedy: remedy.to_owned(),
+            alternative: capabilities.alternative(),
         }
+    }
+
+    /// Drops the suggestion of another network, for a machine that has none.
+    pub fn omit_alternative(&mut self) {
+        self.alternative = None;
     }
 }
 
@@ -101,6 +107,11 @@ impl Selection {
         Err(Unsupported::new(fault, capabilities, reason, &remedy))
     }
 
+    /// Whether any form of a kind is available.
+    pub fn has(&self, kind: &str) -> bool {
+        self.available.iter().any(|package| package.kind() == kind)
+    }
+
     /// The unavailable faults, grouped by reason: `kill and terminate (there is no command to restart the service)`.
     pub fn describe_unavailable(&self) -> String {
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
@@ -113,18 +124,6 @@ impl Selection {
         let describe = |(reason, faults): &(&str, Vec<&str>)| format!("{} ({reason})", listed(faults, "and"));
         listed(&groups.iter().map(describe).collect::<Vec<_>>(), "and")
     }
-}
-
-/// Checks that all default forms of a fault kind are available.
-///
-/// # Errors
-/// Names the first unavailable form.
-///
-/// # Panics
-/// If there is no such kind.
-pub fn check_kind(kind: &str, capabilities: &dyn Capabilities) -> Result<(), Unsupported> {
-    let packages = crate::parse(kind).expect("the name of a kind is a valid list");
-    select(&packages, capabilities).check(capabilities, |_| false)
 }
 
 /// Checks that every fault of a schedule is available.
@@ -309,7 +308,7 @@ mod tests {
         let list = HostList::parse("attach = { port = 7000 }\n[[host]]\nname = \"db1\"").unwrap();
         let attached = Placement::Hosts(list).known_limits().unwrap();
         let mut refused = history::fault::KINDS.to_vec();
-        refused.retain(|kind| check_kind(kind, attached).is_err());
+        refused.retain(|kind| !select(&parse(kind).unwrap(), attached).unavailable.is_empty());
         assert_eq!(refused, ["disk", "clock", "member", "upgrade"]);
 
         let selection = select(&parse("kill:one,member,upgrade").unwrap(), attached);

@@ -20,9 +20,9 @@ use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, StoppedClock, Sto
 use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
-use crate::network::Network;
 use crate::process::ProcessSpec;
 use crate::threads::lock;
+use crate::tracer::Translation;
 use assistance::Assistance;
 use file_times::FileTimes;
 use nix::unistd::Pid;
@@ -62,17 +62,21 @@ pub fn prepare() -> Result<Redirection, Missing> {
 }
 
 /// Creates the stopped clocks of these nodes.
-pub fn create(nodes: &[String], redirection: &Redirection, network: &Network) -> io::Result<Vec<NodeTime>> {
+pub fn create(
+    nodes: Vec<(&str, Translation)>,
+    redirection: &Redirection,
+    in_sandbox: bool,
+) -> io::Result<Vec<NodeTime>> {
     let (time, counter) = (StoppedTime::now(), Counter::measure());
-    let nodes = (0..).zip(nodes).map(|(index, name)| {
+    let nodes = (0..).zip(nodes).map(|(index, (name, translation))| {
         Ok(Node {
             clock: StoppedClock::new(
                 name,
                 redirection,
                 time.shifted(index * PHASE_NS),
                 counter,
-                network.backend().info().needs_sandbox,
-                network.router(name),
+                in_sandbox,
+                translation,
             )?,
             assistance: Assistance::default(),
             starts: 0,
@@ -212,6 +216,10 @@ impl NodeTime {
 
     pub fn wake_pollers(&self) -> io::Result<()> {
         self.all().nodes[self.node].clock.expire(Expiry::Pollers)
+    }
+
+    pub fn has_met_occupied_port(&self) -> bool {
+        self.all().nodes[self.node].clock.has_met_occupied_port()
     }
 
     pub fn unserved_source(&self) -> Option<&'static str> {

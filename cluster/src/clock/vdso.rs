@@ -16,7 +16,7 @@ use crate::kernel::trace::Tracing;
 use crate::threads::lock;
 pub use crate::tracer::Redirection;
 use crate::tracer::page::PageWriter;
-use crate::tracer::{Tracer, calls};
+use crate::tracer::{Tracer, Translation, calls};
 use descriptor::{CommandLine, SharedDirectory};
 use std::io;
 use std::os::unix::net::SocketAddr;
@@ -80,7 +80,7 @@ impl VdsoClock {
                 &redirection,
                 &calls::calls(scope),
                 None,
-                None,
+                Translation::in_sandbox(node),
             )?,
             page: Mutex::new(page),
             directory,

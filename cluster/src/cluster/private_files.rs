@@ -7,7 +7,7 @@ mod file_reports;
 
 use super::node::Node;
 use super::reset::program_files;
-use super::{Cluster, Shared};
+use super::{Cluster, Shared, translations};
 use crate::error::{Context, Error, failure};
 use crate::file_kinds::is_runtime_file;
 use crate::files::{copy_sparse, walk};
@@ -26,7 +26,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct PrivateFiles {
     reports: Arc<FileReports>,
-    /// One for all programs, or one for each endpoint if they translate addresses. The last serves the clients.
+    /// One for all programs, or one for each endpoint if they translate. The last serves the clients.
     observers: Vec<Tracer>,
 }
 
@@ -67,13 +67,12 @@ impl Cluster {
         .map_err(|error| failure!("{error}"))?;
         let data = nodes.iter().map(|node| node.dir.join("data")).collect();
         let reports = Arc::new(FileReports::new(view, Arc::clone(&self.shared.node_files), data));
-        let routers = self
-            .nodes()
-            .iter()
-            .map(|node| self.network().router(node))
-            .filter(Option::is_some);
-        let routers = routers.chain([self.network().router(crate::network::CLIENT)]);
-        let observers = routers.map(|router| Tracer::start_observer(&reports.serve(None)?, router));
+        let translations = translations::of_nodes(nodes)
+            .filter(|it| it.is_needed())
+            .cloned()
+            .chain([translations::of_clients(self.network(), nodes)]);
+        let observers =
+            translations.map(|translation| Tracer::start_observer(&reports.serve(None)?, translation));
         let observers = observers
             .collect::<io::Result<_>>()
             .context("cannot trace the nodes")?;

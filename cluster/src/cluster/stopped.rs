@@ -33,6 +33,7 @@ impl Cluster {
     /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met.
     pub fn stop_clocks(&self) -> Result<StoppedClocks, Error> {
         let mut slots = Vec::new();
+        let mut translations = Vec::new();
         for node in &self.shared.nodes {
             let Some(devices) = node.machine.devices() else {
                 return Err(failure!(
@@ -49,12 +50,17 @@ impl Cluster {
                 ));
             }
             slots.push(slot);
+            translations.push((node.name.as_str(), devices.translation.clone()));
         }
         let redirection =
             stopped::prepare().map_err(|missing| Error::lacking("stop the clocks of the nodes", missing))?;
 
-        let nodes = stopped::create(self.nodes(), &redirection, self.network())
-            .context("cannot stop the clocks of the nodes")?;
+        let nodes = stopped::create(
+            translations,
+            &redirection,
+            self.network().backend().info().needs_sandbox,
+        )
+        .context("cannot stop the clocks of the nodes")?;
         for (node, time) in self.shared.nodes.iter().zip(&nodes) {
             // Only a simulated disk can lose unsynced data.
             if self.shared.spec.disks.is_none() {
@@ -174,6 +180,11 @@ impl StoppedClocks {
     /// The asking thread waits for ever. The result is as old as the last test for idle nodes.
     pub fn unserved_source(&self, node: usize) -> Option<&'static str> {
         self.nodes[node].unserved_source()
+    }
+
+    /// Whether a node on the switch has found a port in use since its last start.
+    pub fn has_met_occupied_port(&self, node: usize) -> bool {
+        self.nodes[node].has_met_occupied_port()
     }
 
     /// The time until the earliest timeout of an idle node, or zero if it is overdue. Timeouts of more than a

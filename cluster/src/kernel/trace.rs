@@ -3,7 +3,7 @@
 //! The caller is `tracer`. [`super::arch`] has all that depends on the processor.
 
 pub use super::arch::Registers;
-pub use super::tracing::Tracing;
+pub use super::tracing::{Tracing, Watcher};
 
 use super::arch;
 use nix::errno::Errno;
@@ -191,6 +191,14 @@ impl Tracee {
         } else {
             Err(Errno::EFAULT)
         }
+    }
+
+    /// Like [`Tracee::write_bytes`], and lets the stack grow. At least a word must be free at the address.
+    pub fn write_scratch(self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+        self.write_bytes(address, bytes).or_else(|_| {
+            self.write(address, 0)?;
+            self.write_bytes(address, bytes)
+        })
     }
 
     /// Writes a word, even into read-only memory.
@@ -381,8 +389,8 @@ pub fn page_bytes() -> u64 {
     unsafe { libc::getauxval(libc::AT_PAGESZ) as u64 }
 }
 
-/// The start of the name of a socket's protocol, such as `TCP`. `path` is an entry of `/proc/PID/fd`.
-pub fn socket_protocol(path: &CStr) -> Result<[u8; 3], Errno> {
+/// The name of a socket's protocol, such as `TCPv6`, padded with zeros. `path` is an entry of `/proc/PID/fd`.
+pub fn socket_protocol(path: &CStr) -> Result<[u8; 32], Errno> {
     let (attribute, mut name) = (c"system.sockprotoname", [0_u8; 32]);
     // SAFETY: both strings end with a zero byte, and the buffer has the given size.
     Errno::result(unsafe {
@@ -393,7 +401,7 @@ pub fn socket_protocol(path: &CStr) -> Result<[u8; 3], Errno> {
             name.len(),
         )
     })?;
-    Ok([name[0], name[1], name[2]])
+    Ok(name)
 }
 
 /// Stores the target of a symbolic link, and returns its length. The wrapper in nix allocates.

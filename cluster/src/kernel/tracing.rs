@@ -1,6 +1,7 @@
 //! How a child process gets traced.
 
 use super::arch;
+use super::notification::Listener;
 use nix::errno::Errno;
 use nix::libc::{self, c_long};
 use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
@@ -16,9 +17,7 @@ use std::sync::Arc;
 /// The steps with which a child process gets traced, between fork and exec.
 #[derive(Debug, Clone)]
 pub struct Tracing {
-    /// The tracer's socket. The tracer seizes each process that connects, and responds with one byte: 0, or
-    /// the number of the error.
-    pub socket: SocketAddr,
+    pub watcher: Watcher,
     /// The seccomp filter that selects the system calls for the tracer.
     pub filter: Arc<[libc::sock_filter]>,
     /// Whether reading the processor's time stamp counter raises SIGSEGV, so that the tracer can serve it. The
@@ -34,7 +33,29 @@ pub struct Tracing {
     pub mounts: Option<Arc<OwnedFd>>,
 }
 
+/// Who sees the system calls that the filter selects.
+#[derive(Debug, Clone)]
+pub enum Watcher {
+    /// The tracer's socket. The tracer seizes each process that connects, and responds with one byte: 0, or
+    /// the number of the error.
+    Tracer(SocketAddr),
+    /// The channel that takes the [`Listener`] of each process.
+    Guard(Arc<UnixStream>),
+}
+
 impl Tracing {
+    pub fn new(watcher: Watcher, filter: Vec<libc::sock_filter>) -> Tracing {
+        Tracing {
+            watcher,
+            filter: filter.into(),
+            traps_counter: false,
+            has_one_processor: false,
+            pid_per_mille: None,
+            descriptor: None,
+            mounts: None,
+        }
+    }
+
     /// Makes the command's process a tracee. Call it before [`super::isolate`], because the socket is not
     /// visible in a node's mount namespace.
     pub fn apply_to(&self, command: &mut Command) {
@@ -45,7 +66,9 @@ impl Tracing {
             .unwrap_or_default()
             .to_owned();
         options.push(":detect_leaks=0");
-        command.env("LSAN_OPTIONS", options);
+        if matches!(self.watcher, Watcher::Tracer(_)) {
+            command.env("LSAN_OPTIONS", options);
+        }
         if let Some(mounts) = &self.mounts {
             super::enter_mounts(command, Arc::clone(mounts));
         }
@@ -55,29 +78,19 @@ impl Tracing {
     }
 
     fn enter(&self) -> io::Result<()> {
+        let socket = match &self.watcher {
+            Watcher::Tracer(socket) => socket,
+            Watcher::Guard(channel) => return Ok(Listener::of_new_filter(&self.filter)?.pass_to(channel)?),
+        };
         // With Yama, only an ancestor may trace this process otherwise.
         allow_tracer(libc::PR_SET_PTRACER_ANY);
         let mut response = [0];
-        UnixStream::connect_addr(&self.socket)?.read_exact(&mut response)?;
+        UnixStream::connect_addr(socket)?.read_exact(&mut response)?;
         allow_tracer(0);
         if response != [0] {
             return Err(io::Error::from_raw_os_error(response[0].into()));
         }
-        let program = libc::sock_fprog {
-            len: self.filter.len() as u16,
-            filter: self.filter.as_ptr().cast_mut(),
-        };
-        // Without this flag, kernels before 5.16 slow the program down with mitigations against Spectre.
-        let flags = libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-        let mode = libc::SECCOMP_SET_MODE_FILTER as c_long;
-        // SAFETY: the program points to `len` instructions, which the kernel only reads.
-        let add =
-            || Errno::result(unsafe { libc::syscall(libc::SYS_seccomp, mode, flags, &raw const program) });
-        match add() {
-            // Outside the sandbox, an ordinary user must first give up the effect of setuid programs.
-            Err(Errno::EACCES) => nix::sys::prctl::set_no_new_privs().and_then(|()| add()),
-            added => added,
-        }?;
+        add_filter(&self.filter, 0)?;
         if self.traps_counter {
             arch::trap_counter_before_exec()?;
             // Some containers refuse this. A replay then has other addresses.
@@ -102,6 +115,24 @@ impl Tracing {
             };
         }
         Ok(())
+    }
+}
+
+/// Adds a seccomp filter to the calling thread.
+pub(super) fn add_filter(filter: &[libc::sock_filter], flags: libc::c_ulong) -> Result<c_long, Errno> {
+    let program = libc::sock_fprog {
+        len: filter.len() as u16,
+        filter: filter.as_ptr().cast_mut(),
+    };
+    // Without this flag, kernels before 5.16 slow the program down with mitigations against Spectre.
+    let flags = flags | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    let mode = libc::SECCOMP_SET_MODE_FILTER as c_long;
+    // SAFETY: the program points to `len` instructions, which the kernel only reads.
+    let add = || Errno::result(unsafe { libc::syscall(libc::SYS_seccomp, mode, flags, &raw const program) });
+    match add() {
+        // Outside the sandbox, an ordinary user must first give up the effect of setuid programs.
+        Err(Errno::EACCES) => nix::sys::prctl::set_no_new_privs().and_then(|()| add()),
+        added => added,
     }
 }
 

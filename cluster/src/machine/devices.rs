@@ -5,11 +5,10 @@ use crate::clock::stopped::NodeTime;
 use crate::clock::{Clock, ClockReading, ClockScope, Mechanism, ResumedClock, is_exempt};
 use crate::error::Error;
 use crate::kernel::trace::Tracing;
-use crate::network::Router;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
 use crate::threads::lock;
-use crate::tracer::Tracer;
+use crate::tracer::{Tracer, Translation};
 use descriptor::CommandLine;
 use disk::{
     Aim, Breakpoint, Disk, DiskFaultCounters, DiskFaultId, DiskStep, LossPolicy, Lost, Progress, Side,
@@ -163,8 +162,8 @@ pub struct Devices {
     pub resumed: Mutex<Option<ResumedClock>>,
     /// In a private view, traces the programs that have neither of these two clocks.
     pub observer: Mutex<Option<Tracing>>,
-    /// Set if the network needs translated addresses.
-    pub router: Option<Router>,
+    /// The work that all tracers of the node have in common.
+    pub translation: Translation,
     /// Traces the programs that have no other tracer. It starts with the first of them.
     pub translator: Mutex<Option<Tracer>>,
 }
@@ -185,7 +184,10 @@ impl Devices {
         let in_image = spec.recipe.image.is_some();
         let clock = clocks.map(|(mechanism, scope)| Clock::new(spec.node, &mechanism, scope, in_image));
         let clock = clock.transpose()?;
+        let translation = Some(Translation::in_sandbox(spec.node))
+            .filter(|it| it.is_needed() && crate::probe::tracer().ok.is_ok());
         Ok(Devices {
+            translation: translation.unwrap_or_default(),
             disk,
             clock,
             ..Devices::default()
@@ -229,18 +231,18 @@ impl Devices {
         let tracing = match (stopped, &mut *lock(&self.resumed)) {
             (Some(stopped), _) => stopped.prepare_start(spec, shared_memory)?,
             (None, Some(resumed)) if !is_exempt(spec.command) => {
-                Some(resumed.tracing(spec.node, shared_memory, self.router.clone())?)
+                Some(resumed.tracing(spec.node, shared_memory, self.translation.clone())?)
             }
             (None, _) => None,
         };
         let ordinary = || self.clock.as_ref()?.tracing(spec.command).cloned();
         let tracing = tracing.or_else(|| lock(&self.observer).clone()).or_else(ordinary);
-        let (None, Some(router)) = (&tracing, &self.router) else {
+        if tracing.is_some() || !self.translation.is_needed() {
             return Ok(tracing);
-        };
+        }
         let mut translator = lock(&self.translator);
         if translator.is_none() {
-            *translator = Some(Tracer::start_translator(router.clone())?);
+            *translator = Some(Tracer::start_translator(self.translation.clone())?);
         }
         Ok(translator.as_ref().map(|tracer| tracer.tracing.clone()))
     }

@@ -1,8 +1,12 @@
 //! A node that runs programs installed on this machine.
 //!
-//! In the sandbox, namespaces give the node private process IDs, shared memory and `/tmp`. Without the
-//! sandbox, the node only gets a private temporary directory, and its processes are identified by a marker in
-//! their environment.
+//! In the sandbox, namespaces give the node private process IDs, shared memory and `/tmp`. `unsandboxed` is for
+//! machines without namespaces.
+
+pub mod guard;
+mod unsandboxed;
+
+pub use unsandboxed::Unsandboxed;
 
 use super::devices::Devices;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
@@ -11,14 +15,11 @@ use crate::clock::Mechanism;
 use crate::error::{Context, Error, Missing, failure};
 use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
-use crate::network::Router;
 use crate::probe::{self, Capability};
-use crate::process::reaper::{self, TemporaryDirectory};
-use crate::process::{self, OnExit, Process, ProcessScope, ProcessSpec};
+use crate::process::{self, OnExit, Process, ProcessSpec};
 use crate::sandbox::{self, Files, HostName, Namespaces, Needs, SandboxError};
 use crate::threads::lock;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, host_files};
-use nix::unistd::geteuid;
 use std::cell::OnceCell;
 use std::io;
 use std::os::fd::OwnedFd;
@@ -48,21 +49,13 @@ pub struct Local {
 impl Local {
     pub fn new(spec: &MachineSpec<'_>, sandboxed: Sandboxed) -> Result<Local, Error> {
         let paths = spec.local_paths()?;
-        let mut texts = vec![spec.dir.to_string_lossy().into_owned(), paths.harness.clone()];
-        texts.extend(Some(paths.descriptor.clone()).filter(|dir| !dir.is_empty()));
         Ok(Local {
             node: spec.node.to_owned(),
             number: spec.number,
             node_count: spec.node_count,
             devices: Devices::new(spec, sandboxed.clocks)?,
             network: sandboxed.network,
-            needs: Needs {
-                texts,
-                directory: PathBuf::from(&paths.descriptor),
-                has_user: spec.recipe.user.is_some(),
-                host_name: None,
-                view: None,
-            },
+            needs: initial_needs(spec, &paths),
             paths,
             namespaces: Mutex::default(),
             user: None,
@@ -99,13 +92,7 @@ impl Machine for Local {
         variables: &NodeVariables<'_>,
         commands: &[&CommandLine],
     ) -> Result<(), Error> {
-        self.needs.host_name = Some(HostName {
-            name: self.node.clone(),
-            files: host_files(&self.node, variables.hosts, &recipe.aliases),
-        });
-        self.needs
-            .texts
-            .extend(commands.iter().flat_map(|command| words(command)));
+        complete_needs(&mut self.needs, recipe, variables, commands);
         self.user = recipe.user.as_deref().map(maps_of_user).transpose()?;
         self.use_view(None)
     }
@@ -138,17 +125,7 @@ impl Machine for Local {
     }
 
     fn explain_exit(&self, output: &[String]) -> Option<String> {
-        let path = sandbox::hidden_path(output, &self.needs)?;
-        let dir = if path.starts_with(TMP) {
-            TMP
-        } else {
-            sandbox::SHARED_MEMORY
-        };
-        Some(format!(
-            "{} exists on this machine, but each node has its own {dir}; to share the file, name it in `command` or \
-             `env` of the descriptor",
-            path.display()
-        ))
+        explain_hidden_path(output, &self.needs)
     }
 
     fn disk(&self) -> Option<&dyn NodeDisk> {
@@ -168,84 +145,46 @@ impl Machine for Local {
     }
 }
 
-/// A node outside the sandbox. It has no disk that can fail and no clock faults, but its clock can be stopped.
-#[derive(Debug)]
-pub struct Unsandboxed {
-    paths: Paths,
-    scope: ProcessScope,
-    devices: Devices,
-    temporary: TemporaryDirectory,
-    view: Mutex<Option<Arc<OwnedFd>>>,
-}
-
-impl Unsandboxed {
-    pub fn new(spec: &MachineSpec<'_>, router: Option<Router>) -> Result<Unsandboxed, Error> {
-        // If the harness is not root, the nodes are not root either, so `user` can be ignored.
-        if let Some(user) = spec.recipe.user.as_ref().filter(|_| geteuid().is_root()) {
-            return Err(failure!(
-                "cannot run the nodes as {user}: without the sandbox, nodes run as the user who runs the harness, which is \
-                 root; run the harness as an ordinary user, or with --network switch"
-            ));
-        }
-        let reaper = reaper::require()?;
-        Ok(Unsandboxed {
-            paths: spec.local_paths()?,
-            scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
-            devices: Devices {
-                router,
-                ..Devices::default()
-            },
-            view: Mutex::default(),
-            temporary: reaper
-                .temporary_directory(spec.node)
-                .map_err(Error::directory(spec.dir))?,
-        })
+fn initial_needs(spec: &MachineSpec<'_>, paths: &Paths) -> Needs {
+    let mut texts = vec![spec.dir.to_string_lossy().into_owned(), paths.harness.clone()];
+    texts.extend(Some(paths.descriptor.clone()).filter(|dir| !dir.is_empty()));
+    Needs {
+        texts,
+        directory: PathBuf::from(&paths.descriptor),
+        has_user: spec.recipe.user.is_some(),
+        host_name: None,
+        view: None,
     }
 }
 
-impl Machine for Unsandboxed {
-    fn paths(&self) -> &Paths {
-        &self.paths
-    }
+fn complete_needs(
+    needs: &mut Needs,
+    recipe: &NodeRecipe,
+    variables: &NodeVariables<'_>,
+    commands: &[&CommandLine],
+) {
+    let name = variables.node.name.clone();
+    needs.host_name = Some(HostName {
+        files: host_files(&name, variables.hosts, &recipe.aliases),
+        name,
+    });
+    needs
+        .texts
+        .extend(commands.iter().flat_map(|command| words(command)));
+}
 
-    fn write_files(&self, _: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error> {
-        write_files(&self.paths, &files)
-    }
-
-    fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {
-        clear_data(&self.paths)
-    }
-
-    fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
-        let mut tracing = self.devices.tracing(spec, None)?;
-        if let Some(tracing) = &mut tracing {
-            tracing.mounts.clone_from(&lock(&self.view));
-        }
-        Process::start(
-            spec,
-            &self.scope,
-            Some(&self.temporary.0),
-            tracing.as_ref(),
-            on_exit,
-        )
-    }
-
-    fn devices(&self) -> Option<&Devices> {
-        Some(&self.devices)
-    }
-
-    fn use_view(&self, mounts: Option<Arc<OwnedFd>>) -> Result<(), Error> {
-        *lock(&self.view) = mounts;
-        Ok(())
-    }
-
-    fn temporary_dir(&self) -> Option<&Path> {
-        Some(&self.temporary.0)
-    }
-
-    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
-        clear_dir(&self.temporary.0)
-    }
+fn explain_hidden_path(output: &[String], needs: &Needs) -> Option<String> {
+    let path = sandbox::hidden_path(output, needs)?;
+    let dir = if path.starts_with(TMP) {
+        TMP
+    } else {
+        sandbox::SHARED_MEMORY
+    };
+    Some(format!(
+        "{} exists on this machine, but each node has its own {dir}; to share the file, name it in `command` or \
+             `env` of the descriptor",
+        path.display()
+    ))
 }
 
 fn write_files(paths: &Paths, files: &[(PathBuf, String)]) -> Result<(), Error> {

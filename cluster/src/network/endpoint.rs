@@ -79,7 +79,8 @@ impl Endpoint {
     }
 }
 
-/// Whether a program without SO_REUSEADDR could not listen on one of these TCP ports in a network namespace.
+/// Frees the ports of closed connections in a network namespace. Returns whether a program without SO_REUSEADDR still could
+/// not listen on one of these TCP ports.
 pub fn has_occupied_port(namespace: &OwnedFd, ports: &[u16]) -> bool {
     let try_bind = |port: &u16| {
         let socket = socket(
@@ -91,10 +92,15 @@ pub fn has_occupied_port(namespace: &OwnedFd, ports: &[u16]) -> bool {
         bind(socket.as_raw_fd(), &SockaddrIn::new(0, 0, 0, 0, *port))
     };
     let check = || {
-        setns(namespace, CloneFlags::CLONE_NEWNET).is_ok()
-            && ports
-                .iter()
-                .any(|port| try_bind(port) == Err(nix::errno::Errno::EADDRINUSE))
+        if setns(namespace, CloneFlags::CLONE_NEWNET).is_err() {
+            return false;
+        }
+        if let Err(why) = super::time_wait::end_all() {
+            tracing::debug!("cannot end the connections in TIME_WAIT: {why}");
+        }
+        ports
+            .iter()
+            .any(|port| try_bind(port) == Err(nix::errno::Errno::EADDRINUSE))
     };
     std::thread::scope(|scope| scope.spawn(check).join()).unwrap_or(false)
 }

@@ -9,7 +9,6 @@ use std::time::Instant;
 
 /// The environment variable for the temporary directory.
 const TEMPORARY: &str = "TMPDIR";
-const JAVA_OPTIONS: &str = "JAVA_TOOL_OPTIONS";
 
 /// The only variables that a node inherits from the harness, so that a run does not depend on the shell that
 /// started it. Maelstrom nodes inherit everything except [`OWN_VARIABLES`], as they do under Maelstrom.
@@ -64,7 +63,7 @@ impl ProcessSpec<'_> {
     }
 
     /// Builds the command, without setting its standard streams.
-    pub(super) fn to_command(&self, temporary: Option<&Path>, is_traced: bool) -> std::process::Command {
+    pub(super) fn to_command(&self, temporary: Option<&Path>) -> std::process::Command {
         let mut command = std::process::Command::new(&self.command.argv[0]);
         command
             .args(&self.command.argv[1..])
@@ -84,11 +83,6 @@ impl ProcessSpec<'_> {
             && !self.command.env.contains_key(TEMPORARY)
         {
             command.env(TEMPORARY, dir);
-            // The JVM ignores that variable, and would write to the machine's /tmp.
-            let is_set = command.get_envs().any(|(name, _)| name == JAVA_OPTIONS) || self.messages.is_some();
-            if is_traced && dir != Path::new("/tmp") && !is_set {
-                command.env(JAVA_OPTIONS, format!("-Djava.io.tmpdir=\"{}\"", dir.display()));
-            }
         }
         command
     }

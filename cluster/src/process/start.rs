@@ -40,7 +40,7 @@ impl Process {
         };
         let terminal = spec.has_terminal.then(|| stdout.try_clone()).transpose()?;
         let (stderr, stderr_end) = io::pipe()?;
-        let mut command = spec.to_command(temporary, tracing.is_some());
+        let mut command = spec.to_command(temporary);
         if let Some(tracing) = tracing {
             tracing.apply_to(&mut command);
             if let (ProcessScope::Namespaces(namespaces), Some(place)) = (scope, tracing.pid_per_mille) {

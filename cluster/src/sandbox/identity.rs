@@ -11,10 +11,12 @@
 //! namespace, which needs no privileges either. For the file system, they remain the user who runs the
 //! harness.
 
-use crate::kernel::UserMaps;
+use crate::kernel::{self, UserMaps};
+use nix::sched::{CloneFlags, setns};
+use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, getegid, geteuid};
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::process::Command;
 
 /// The user and group of this process, and the IDs that it can map.
@@ -38,6 +40,25 @@ impl Identity {
             all_users: identity_map(&fs::read_to_string("/proc/self/uid_map")?),
             all_groups: identity_map(&fs::read_to_string("/proc/self/gid_map")?),
         })
+    }
+
+    /// Moves this process into a new user namespace. A child creates it, because only a process outside can map several IDs.
+    ///
+    /// # Errors
+    /// If the machine refuses the namespace. This process is then unchanged.
+    pub fn enter_new_namespace(&self) -> io::Result<()> {
+        let (mut end, lifeline) = io::pipe()?;
+        let Some(child) = kernel::clone_process(CloneFlags::CLONE_NEWUSER)? else {
+            drop(lifeline);
+            let _ = end.read_exact(&mut [0]);
+            kernel::exit_now(0)
+        };
+        let namespace = self
+            .map_into(child, Ids::Own)
+            .and_then(|()| fs::File::open(format!("/proc/{child}/ns/user")));
+        drop(lifeline);
+        waitpid(child, None)?;
+        Ok(setns(namespace?, CloneFlags::CLONE_NEWUSER)?)
     }
 
     /// Writes the ID maps of a process that was just cloned into a new user namespace.

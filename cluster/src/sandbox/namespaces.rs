@@ -283,9 +283,9 @@ fn build(
 /// Gives the calling thread a UTS namespace with this host name, and returns the namespace.
 fn set_host_name(own: &OwnedFd, name: &str) -> io::Result<Arc<OwnedFd>> {
     unshare(CloneFlags::CLONE_NEWUTS)?;
-    // Podman refuses this call. The node then has the name of the container, and the names of all nodes still resolve.
+    // Podman refuses this call. A tracer then shows the name.
     if let Err(error) = sethostname(name) {
-        tracing::debug!("{name} keeps the host name of the machine: {error}");
+        tracing::debug!("cannot set the host name of {name}: {error}");
     }
     Ok(Arc::new(namespace(own, "uts")?))
 }

@@ -82,6 +82,23 @@ pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
     Ok(open(&shared, flags, Mode::empty())?)
 }
 
+/// The directories that [`mount_private`] would hide, each with its needed entries.
+pub fn private_directories(needs: &Needs) -> Vec<(PathBuf, BTreeSet<OsString>)> {
+    let temporary = [TEMPORARY, SHARED_MEMORY].into_iter().filter_map(|name| {
+        let path = fs::canonicalize(name).ok()?;
+        let entries = needed_entries(&path, name, needs);
+        Some((path, entries))
+    });
+    let services = if geteuid().is_root() {
+        service_directories(needs)
+    } else {
+        Vec::new()
+    };
+    temporary
+        .chain(services.into_iter().map(|path| (path, BTreeSet::new())))
+        .collect()
+}
+
 /// Unmounts everything that [`mount_private`] mounted, discarding its contents.
 ///
 /// # Errors
@@ -148,7 +165,7 @@ fn copy_or_bind(from: &Path, to: &Path) -> io::Result<()> {
         // Sockets and pipes belong to processes outside the node.
         return Ok(());
     }
-    if is_program(&found) || found.len() > COPY_BYTES_MAX {
+    if !is_copied(&found) {
         File::create(to)?;
         return bind(from, to);
     }
@@ -158,8 +175,9 @@ fn copy_or_bind(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn is_program(found: &Metadata) -> bool {
-    found.permissions().mode() & 0o111 != 0
+/// Whether a node gets its own copy of a needed entry.
+pub fn is_copied(found: &Metadata) -> bool {
+    found.is_file() && found.permissions().mode() & 0o111 == 0 && found.len() <= COPY_BYTES_MAX
 }
 
 pub fn bind(from: &Path, to: &Path) -> io::Result<()> {

@@ -2,54 +2,81 @@
 //!
 //! An address of the program may be constant or shared, so the kernel gets a copy below the stack pointer. Addresses in
 //! results are changed in place. As on the switch, IPv6 sockets reach only IPv4 addresses.
+//!
+//! Read next: `binding` for local addresses, `results` and `interfaces` for what a program sees.
 
+mod binding;
 mod channel;
+mod interfaces;
+mod results;
 mod socket_address;
+mod sockets;
 
 pub use channel::serve;
 
-use super::descriptors::in_proc;
+use super::calls::{Call, Format};
 use super::emulation::Handled;
 use super::table::{insert, table, take};
-use crate::kernel::trace::{self, Registers, Tracee};
+use crate::kernel::trace::{Registers, Tracee};
+use crate::limit::Limit;
 use crate::network::Router;
-use crate::syscalls::sys;
+use crate::syscalls::{self, NETWORK, sys};
+use binding::Stage;
 use channel::Purpose;
 use nix::errno::Errno;
 use nix::libc;
-use nix::sys::stat::stat;
 use socket_address::SocketAddress;
+use sockets::Sockets;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::unix::net::UnixStream;
 
 /// `struct msghdr` begins with the pointer to its address. `struct mmsghdr` adds the number of transferred bytes.
-const HEADER_BYTES: usize = 56;
+pub const HEADER_BYTES: usize = 56;
 const ENTRY_BYTES: u64 = 64;
 const ENTRIES_MAX: u64 = 1024;
 
 /// Room for an entry, and then for an address.
 const SCRATCH_BYTES: usize = ENTRY_BYTES as usize + 32;
 
+/// The levels and names of the socket options that involve the real interfaces or addresses.
+const LIMITED_OPTIONS: [(i32, i32, Limit); 7] = [
+    (libc::SOL_IP, libc::IP_ADD_MEMBERSHIP, Limit::Group),
+    (libc::SOL_IP, libc::IP_MULTICAST_IF, Limit::Group),
+    (libc::SOL_IP, libc::MCAST_JOIN_GROUP, Limit::Group),
+    (libc::SOL_IP, libc::IP_PKTINFO, Limit::InterfaceOption),
+    (libc::SOL_IP, libc::IP_RECVORIGDSTADDR, Limit::InterfaceOption),
+    (libc::SOL_IPV6, libc::IPV6_RECVPKTINFO, Limit::InterfaceOption),
+    (libc::SOL_SOCKET, libc::SO_BINDTODEVICE, Limit::InterfaceOption),
+];
+
+/// The calls with an IP address or an interface.
+pub fn calls() -> impl Iterator<Item = Call> {
+    let equals = |index, value| (index, u32::MAX, value);
+    syscalls::numbers(NETWORK).flat_map(move |number| match number {
+        sys::sendto | sys::recvfrom => vec![Call {
+            argument: 4,
+            format: Format::Pointer,
+            ..Call::work(number, &[])
+        }],
+        sys::ioctl => interfaces::REQUESTS
+            .map(|request| Call::work(number, &[equals(1, request)]))
+            .into(),
+        sys::setsockopt => LIMITED_OPTIONS
+            .map(|(level, name, _)| Call::work(number, &[equals(1, level as u32), equals(2, name as u32)]))
+            .into(),
+        sys::uname => Vec::new(),
+        _ => vec![Call::work(number, &[])],
+    })
+}
+
 pub struct Addresses {
     router: Router,
     /// From [`serve`].
     pub harness: Option<UnixStream>,
-    binds: Vec<(Tracee, Stage)>,
-    /// The inodes of the latest sockets that have sent a datagram, and so have an address.
-    bound: [u64; 64],
-}
-
-/// The calls that bind a socket. The thread repeats its own call between them.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    /// Without a network namespace, TIME_WAIT cannot be turned off, and would keep a node from restarting.
-    SetReuse,
-    Bind,
-    /// A socket for IPv6 only gets an address that no program knows.
-    Hide,
-    /// Before the first datagram of the socket with this inode. The kernel would bind it to 0.0.0.0, where a late reply of
-    /// another cluster could reach it.
-    BindSender(u64),
+    sockets: Sockets,
+    stages: Vec<(Tracee, Stage)>,
+    /// The kernel gets one message of a `sendmmsg` at a time. These threads have sent so many.
+    batches: Vec<(Tracee, u64)>,
 }
 
 impl Addresses {
@@ -58,226 +85,213 @@ impl Addresses {
         Addresses {
             router,
             harness: None,
-            binds: table(),
-            bound: [0; 64],
+            sockets: Sockets::new(),
+            stages: table(),
+            batches: table(),
         }
     }
 
     pub fn forget(&mut self, thread: Tracee) {
-        take(&mut self.binds, |(id, _)| *id == thread);
+        take(&mut self.stages, |(id, _)| *id == thread);
+        take(&mut self.batches, |(id, _)| *id == thread);
+        self.sockets.forget(thread);
+    }
+
+    pub fn note_limit(&self, limit: Limit) {
+        // Fails if the harness has exited.
+        let _ = self.ask(
+            Purpose::Limit,
+            SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, limit as u16),
+        );
+    }
+
+    fn ask(&self, purpose: Purpose, address: SocketAddrV4) -> Result<SocketAddrV4, Errno> {
+        channel::ask(self.harness.as_ref().ok_or(Errno::ENETDOWN)?, purpose, address)
     }
 
     /// `None` if the call is unchanged. After an error, the call must not reach the kernel.
-    pub fn begin_call(&mut self, thread: Tracee, mut registers: Registers) -> Result<Option<Handled>, Errno> {
-        let (arguments, header) = (registers.arguments(), registers.scratch(SCRATCH_BYTES));
-        let copy = header + ENTRY_BYTES;
-        if matches!(
-            registers.call as u32,
-            sys::bind | sys::connect | sys::sendto | sys::sendmsg | sys::sendmmsg
-        ) {
-            // Unlike `write_bytes`, this lets the stack grow.
-            thread.write(header, 0)?;
-        }
-        match registers.call as u32 {
+    pub fn begin_call(&mut self, thread: Tracee, registers: Registers) -> Result<Option<Handled>, Errno> {
+        let [_, second, third, ..] = registers.arguments();
+        let needs_end = match registers.call as u32 {
             // The tracer cannot see the addresses in a ring.
             sys::io_uring_setup => return Err(Errno::ENOSYS),
-            call @ (sys::bind | sys::connect | sys::sendto) => {
-                let index = if call == sys::sendto { 4 } else { 1 };
-                let Some(address) = SocketAddress::read(thread, arguments[index])? else {
-                    return Ok(None);
-                };
-                let real = match call {
-                    sys::bind => match self.stage(thread, arguments[0])? {
-                        Stage::SetReuse => return set_reuse(thread, registers).map(Some),
-                        Stage::Bind | Stage::BindSender(_) => self.route(Purpose::Bind, address)?,
-                        Stage::Hide => SocketAddress::HIDDEN,
-                    },
-                    sys::connect if is_stream(thread, arguments[0])? => {
-                        self.route(Purpose::Stream, address)?
-                    }
-                    _ => self.route(Purpose::Datagram, address)?,
-                };
-                if call == sys::sendto && real != address && self.bind_sender(thread, registers, address)? {
-                    return Ok(Some(Handled::UntilEnd));
+            sys::ioctl if interfaces::REQUESTS.contains(&(second as u32)) => {
+                if interfaces::serve_request(thread, second as u32, third, self.router.interface_ip())? {
+                    return thread.skip_call(registers, 0).map(|()| Some(Handled::Completely));
                 }
-                real.write(thread, copy)?;
-                registers.set_argument(index, copy);
+                false
             }
-            call @ (sys::sendmsg | sys::sendmmsg) => {
-                let mut fields = thread.read_bytes::<HEADER_BYTES>(arguments[1])?;
-                let name = &mut fields.as_chunks_mut().0[0];
-                if let Some(address) = SocketAddress::read(thread, u64::from_ne_bytes(*name))? {
-                    let real = self.route(Purpose::Datagram, address)?;
-                    if real != address && self.bind_sender(thread, registers, address)? {
-                        return Ok(Some(Handled::UntilEnd));
-                    }
-                    real.write(thread, copy)?;
-                    *name = copy.to_ne_bytes();
-                } else if call == sys::sendmsg {
-                    return Ok(None);
-                }
-                thread.write_bytes(header, &fields)?;
-                registers.set_argument(1, header);
-                if call == sys::sendmmsg {
-                    // The call may send fewer messages, and the program then sends the rest.
-                    registers.set_argument(2, u64::from(arguments[2] as u32).min(1));
-                }
+            sys::setsockopt => {
+                let is_set =
+                    |(level, name, _): &&(i32, i32, Limit)| (*level, *name) == (second as i32, third as i32);
+                LIMITED_OPTIONS
+                    .iter()
+                    .filter(is_set)
+                    .for_each(|(.., limit)| self.note_limit(*limit));
+                false
             }
-            _ => {
-                return Ok(result_addresses(thread, &registers, 1)
-                    .next()
-                    .map(|_| Handled::UntilEnd));
-            }
-        }
-        thread.set_registers(registers).map(|()| Some(Handled::UntilEnd))
+            sys::bind => self.translate_argument(thread, registers, 1)? || is_abstract(thread, second),
+            sys::connect => self.translate_argument(thread, registers, 1)?,
+            sys::sendto => self.translate_argument(thread, registers, 4)?,
+            sys::sendmsg if thread.read_bytes(second)? == [0; 8] => false,
+            sys::sendmsg => self.translate_header(thread, registers, second).map(|()| true)?,
+            sys::sendmmsg => return self.begin_batch(thread, registers),
+            _ => results::pointers(thread, &registers, 1).next().is_some(),
+        };
+        Ok(needs_end.then_some(Handled::UntilEnd))
     }
 
-    /// Replaces a call with a `bind`, which fails if the socket has an address. Returns false if that is known.
-    fn bind_sender(
+    /// Returns whether the call has changed.
+    fn translate_argument(
+        &mut self,
+        thread: Tracee,
+        mut registers: Registers,
+        index: usize,
+    ) -> Result<bool, Errno> {
+        let Some(address) = SocketAddress::read(thread, registers.arguments()[index])? else {
+            return Ok(false);
+        };
+        let real = match registers.call as u32 {
+            sys::bind => self.begin_bind(thread, registers, address)?,
+            _ => self.destination(thread, registers, address)?,
+        };
+        if let Some(real) = real {
+            let copy = registers.scratch(SCRATCH_BYTES);
+            real.write(thread, copy)?;
+            registers.set_argument(index, copy);
+            thread.set_registers(registers)?;
+        }
+        Ok(true)
+    }
+
+    /// Lets the call send a copy of the header at `pointer`.
+    fn translate_header(
+        &mut self,
+        thread: Tracee,
+        mut registers: Registers,
+        pointer: u64,
+    ) -> Result<(), Errno> {
+        let header = registers.scratch(SCRATCH_BYTES);
+        let mut fields = thread.read_bytes::<HEADER_BYTES>(pointer)?;
+        let name = &mut fields.as_chunks_mut().0[0];
+        if let Some(address) = SocketAddress::read(thread, u64::from_ne_bytes(*name))? {
+            let Some(real) = self.destination(thread, registers, address)? else {
+                return Ok(());
+            };
+            real.write(thread, header + ENTRY_BYTES)?;
+            *name = (header + ENTRY_BYTES).to_ne_bytes();
+        }
+        thread.write_scratch(header, &fields)?;
+        registers.set_argument(1, header);
+        thread.set_registers(registers)
+    }
+
+    fn begin_batch(&mut self, thread: Tracee, original: Registers) -> Result<Option<Handled>, Errno> {
+        let entry = |index: u64| original.arguments()[1].wrapping_add(index * ENTRY_BYTES);
+        let sent = self.take_sent(thread);
+        if sent == 0 && (0..batch_length(&original)).all(|index| thread.read(entry(index)) == Ok(0)) {
+            return Ok(None);
+        }
+        let mut single = original;
+        single.set_argument(2, 1);
+        match self.translate_header(thread, single, entry(sent)) {
+            Err(_) if sent > 0 => {
+                return thread
+                    .skip_call(original, sent as i64)
+                    .map(|()| Some(Handled::Completely));
+            }
+            translated => translated?,
+        }
+        insert(&mut self.batches, (thread, sent)).ok_or(Errno::ENOMEM)?;
+        Ok(Some(Handled::UntilEnd))
+    }
+
+    fn take_sent(&mut self, thread: Tracee) -> u64 {
+        take(&mut self.batches, |(id, _)| *id == thread).map_or(0, |(_, sent)| sent)
+    }
+
+    /// The real destination of a call. `None` if a `bind` has replaced the call.
+    fn destination(
         &mut self,
         thread: Tracee,
         registers: Registers,
-        destination: SocketAddress,
-    ) -> Result<bool, Errno> {
-        let (socket, copy) = (registers.arguments()[0], registers.scratch(SCRATCH_BYTES));
-        let inode = in_proc(thread, "fd", socket as i32, stat)
-            .map_err(|_| Errno::EBADF)?
-            .st_ino;
-        if self.bound.contains(&inode) {
-            return Ok(false);
+        address: SocketAddress,
+    ) -> Result<Option<SocketAddress>, Errno> {
+        let mut socket = self.sockets.get(thread, registers.arguments()[0])?;
+        let mut shown = address.to_ipv4().ok_or(Errno::EADDRNOTAVAIL)?;
+        if shown.ip().is_unspecified() {
+            shown.set_ip(Ipv4Addr::LOCALHOST);
         }
-        self.route(
-            Purpose::Bind,
-            destination.with(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0)),
-        )?
-        .write(thread, copy)?;
-        self.forget(thread);
-        insert(&mut self.binds, (thread, Stage::BindSender(inode))).ok_or(Errno::ENOMEM)?;
-        thread
-            .set_registers(registers.with_call(sys::bind, &[socket, copy, socket_address::BYTES as u64]))
-            .map(|()| true)
-    }
-
-    fn stage(&mut self, thread: Tracee, socket: u64) -> Result<Stage, Errno> {
-        if let Some((_, stage)) = self.binds.iter().find(|(id, _)| *id == thread) {
-            return Ok(*stage);
+        let real = self.ask(
+            if socket.is_stream {
+                Purpose::Stream
+            } else {
+                Purpose::Datagram
+            },
+            shown,
+        )?;
+        // With TCP Fast Open, sending connects.
+        let connects = socket.is_stream || registers.call as u32 == sys::connect;
+        // A connection of a node to itself passes no proxy, which could choose its source.
+        let is_to_itself = socket.is_stream && *shown.ip() == self.router.interface_ip();
+        if !socket.is_bound && real != shown && (!connects || is_to_itself) {
+            return self.bind_implicitly(thread, registers, socket).map(|()| None);
         }
-        let first = if is_stream(thread, socket)? {
-            Stage::SetReuse
-        } else {
-            Stage::Bind
-        };
-        insert(&mut self.binds, (thread, first))
-            .map(|()| first)
-            .ok_or(Errno::ENOMEM)
-    }
-
-    fn route(&self, purpose: Purpose, address: SocketAddress) -> Result<SocketAddress, Errno> {
-        let (harness, shown) = (
-            self.harness.as_ref().ok_or(Errno::ENETDOWN)?,
-            address.to_ipv4().ok_or(Errno::EADDRNOTAVAIL)?,
-        );
-        Ok(address.with(channel::ask(harness, purpose, shown)?))
+        let source = socket.local.and_then(SocketAddress::to_ipv4).map(|it| *it.ip());
+        if source.is_some_and(|ip| ip.is_loopback() && ip != Ipv4Addr::LOCALHOST) {
+            self.note_limit(Limit::SecondAddress);
+        }
+        if connects {
+            socket.peer = Some(shown);
+            self.sockets.put(socket);
+        }
+        Ok(Some(address.with(real)))
     }
 
     /// Restores the registers after a call that [`Addresses::begin_call`] has taken.
-    pub fn end_call(
-        &mut self,
-        thread: Tracee,
-        mut original: Registers,
-        mut result: i64,
-    ) -> Result<(), Errno> {
-        let pointer = original.arguments()[1];
-        let is_ipv6_wildcard = || {
-            SocketAddress::read(thread, pointer)
-                .is_ok_and(|it| it.is_some_and(SocketAddress::is_ipv6_wildcard))
+    pub fn end_call(&mut self, thread: Tracee, mut original: Registers, result: i64) -> Result<(), Errno> {
+        let result = match (
+            take(&mut self.stages, |(id, _)| *id == thread),
+            original.call as u32,
+        ) {
+            (Some((_, stage)), _) => self.end_stage(thread, &original, stage, result),
+            (None, sys::sendmmsg) => self.end_batch(thread, &original, result),
+            (None, sys::bind) if result == -(Errno::EADDRINUSE as i64) => {
+                self.note_limit(Limit::AbstractSocket);
+                Some(result)
+            }
+            _ => Some(result),
         };
-        let stage = take(&mut self.binds, |(id, _)| *id == thread);
-        let next = match stage.map(|(_, stage)| stage) {
-            Some(Stage::BindSender(inode)) => {
-                self.bound.rotate_right(1);
-                self.bound[0] = inode;
-                original.repeat_call();
-                return thread.set_registers(original);
-            }
-            // A signal handler has come between two stages, so the `bind` begins again.
-            _ if original.call as u32 != sys::bind => None,
-            Some(Stage::SetReuse) => Some(Stage::Bind),
-            Some(Stage::Bind) if result == -(Errno::EINVAL as i64) && is_ipv6_wildcard() => Some(Stage::Hide),
-            // On a machine without IPv6 addresses, nothing can reach the socket anyway.
-            Some(Stage::Hide) if result == -(Errno::EADDRNOTAVAIL as i64) => {
-                result = 0;
-                None
-            }
-            _ => None,
-        };
-        if let Some(stage) = next {
-            insert(&mut self.binds, (thread, stage));
-            original.repeat_call();
-            return thread.set_registers(original);
+        match result {
+            Some(result) => original.result = result as u64,
+            None => original.repeat_call(),
         }
-        thread.set_registers(original.with_result(result as u64))?;
-        if original.call as u32 == sys::sendmmsg && result == 1 {
-            let sent = thread.read_bytes::<4>(original.scratch(SCRATCH_BYTES) + HEADER_BYTES as u64)?;
-            thread.write_bytes(pointer + HEADER_BYTES as u64, &sent)?;
-        }
-        Ok(())
+        thread.set_registers(original)
     }
 
-    /// Replaces the real addresses that a successful call has returned.
-    pub fn translate_results(&self, thread: Tracee, original: &Registers, result: u64) {
-        for pointer in result_addresses(thread, original, result) {
-            let Ok(Some(address)) = SocketAddress::read(thread, pointer) else {
-                continue;
-            };
-            let Some(real) = address.to_ipv4() else { continue };
-            let mut shown = self.router.shown(real);
-            // The kernel gives this address to a socket that connects without a `bind`.
-            if original.call as u32 == sys::getsockname && *real.ip() == Ipv4Addr::LOCALHOST {
-                shown.set_ip(self.router.ip());
-            }
-            if shown != real {
-                // Fails if the thread was killed meanwhile.
-                let _ = address.with(shown).write_start(thread, pointer);
-            }
+    /// Returns the result for the program. `None` if the thread has to repeat its call.
+    fn end_batch(&mut self, thread: Tracee, original: &Registers, result: i64) -> Option<i64> {
+        let earlier = self.take_sent(thread);
+        if result != 1 {
+            return Some(if earlier == 0 { result } else { earlier as i64 });
         }
+        let entry = original.arguments()[1] + earlier * ENTRY_BYTES;
+        let bytes = thread.read_bytes::<4>(original.scratch(SCRATCH_BYTES) + HEADER_BYTES as u64);
+        let copied = bytes.and_then(|bytes| thread.write_bytes(entry + HEADER_BYTES as u64, &bytes));
+        let sent = earlier + 1;
+        let continues = copied.is_ok()
+            && sent < batch_length(original)
+            && insert(&mut self.batches, (thread, sent)).is_some();
+        (!continues).then_some(sent as i64)
     }
 }
 
-/// The pointers at which a call with this result returns addresses.
-fn result_addresses(thread: Tracee, registers: &Registers, result: u64) -> impl Iterator<Item = u64> {
-    let arguments = registers.arguments();
-    let (direct, headers) = match registers.call as u32 {
-        sys::accept | sys::accept4 | sys::getsockname | sys::getpeername => (arguments[1], 0),
-        sys::recvfrom => (arguments[4], 0),
-        sys::recvmsg => (0, 1),
-        sys::recvmmsg => (0, result.min(arguments[2]).min(ENTRIES_MAX)),
-        _ => (0, 0),
-    };
-    let named = (0..headers)
-        .filter_map(move |index| thread.read(arguments[1].wrapping_add(index * ENTRY_BYTES)).ok());
-    named.chain([direct]).filter(|pointer| *pointer != 0)
+fn batch_length(registers: &Registers) -> u64 {
+    u64::from(registers.arguments()[2] as u32).min(ENTRIES_MAX)
 }
 
-fn set_reuse(thread: Tracee, registers: Registers) -> Result<Handled, Errno> {
-    let value = registers.scratch(SCRATCH_BYTES);
-    thread.write(value, 1)?;
-    let arguments = [
-        registers.arguments()[0],
-        libc::SOL_SOCKET as u64,
-        libc::SO_REUSEADDR as u64,
-        value,
-        4,
-    ];
-    thread
-        .set_registers(registers.with_call(sys::setsockopt, &arguments))
-        .map(|()| Handled::UntilEnd)
-}
-
-/// Go listens with Multipath TCP.
-fn is_stream(thread: Tracee, socket: u64) -> Result<bool, Errno> {
-    match in_proc(thread, "fd", socket as i32, trace::socket_protocol) {
-        Err(Errno::ENOENT) => Err(Errno::EBADF),
-        protocol => Ok(matches!(&protocol?, b"TCP" | b"MPT")),
-    }
+/// Whether the address is a Unix socket without a file. All programs of the machine share these names.
+fn is_abstract(thread: Tracee, pointer: u64) -> bool {
+    let [low, high] = (libc::AF_UNIX as u16).to_ne_bytes();
+    thread.read_bytes(pointer) == Ok([low, high, 0])
 }

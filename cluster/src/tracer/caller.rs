@@ -206,3 +206,30 @@ fn is_deleted(target: &Path) -> bool {
 fn is_virtual(path: &Path) -> bool {
     ["/proc", "/sys", "/dev"].iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/dev/shm")
 }
+
+#[cfg(test)]
+pub mod tests {
+    use super::*;
+
+    /// The target of a call of this process.
+    pub fn own_target(path: &Path, effect: Effect) -> (RootDir, Target) {
+        let caller = Caller("/proc/self".into());
+        let root = caller.root().unwrap();
+        let target = caller.find(&root, path, effect).unwrap().unwrap();
+        (root, target)
+    }
+
+    #[test]
+    fn a_way_through_the_files_of_the_kernel_leads_to_the_stored_file() {
+        let file = tempfile::Builder::new().suffix(" (deleted)").tempfile().unwrap();
+        let path = file.path().canonicalize().unwrap();
+        let number = file.as_raw_fd();
+        for way in [
+            format!("/proc/thread-self/fd/{number}"),
+            format!("/proc/self/root{}", path.display()),
+            format!("/sys/..{}", path.display()),
+        ] {
+            assert_eq!(own_target(Path::new(&way), Effect::Modify).1.path, path);
+        }
+    }
+}

@@ -7,7 +7,7 @@ use super::file_calls::CHANGING_IOCTLS;
 use super::page::{self, MONOTONIC, WALL};
 use super::sources::{Report, TimeSource};
 use crate::clock_setting::ClockScope;
-use crate::syscalls::{self, FILES, NETWORK, sys};
+use crate::syscalls::{self, FILES, sys};
 use nix::libc;
 
 /// The representation of a time in a system call.
@@ -90,7 +90,7 @@ pub struct Call {
 }
 
 impl Call {
-    fn work(number: u32, conditions: &[Condition]) -> Call {
+    pub(super) fn work(number: u32, conditions: &[Condition]) -> Call {
         Call {
             number,
             conditions: conditions.to_vec(),
@@ -326,18 +326,6 @@ pub fn calls_when_observed() -> Vec<Call> {
             writing.map(|flag| Call::work(number, &[(flags, flag as u32, flag as u32)]))
         });
     with_file_calls(opens.collect())
-}
-
-/// The calls with an IP address.
-pub fn network_calls() -> impl Iterator<Item = Call> {
-    syscalls::numbers(NETWORK).map(|number| match number {
-        sys::sendto | sys::recvfrom => Call {
-            argument: 4,
-            format: Format::Pointer,
-            ..Call::work(number, &[])
-        },
-        _ => Call::work(number, &[]),
-    })
 }
 
 /// Adds the missing calls of the class [`FILES`], and orders all calls by their numbers.

@@ -16,7 +16,7 @@ use super::processes::{self, Processes};
 use super::random::Random;
 use super::seccomp::Filter;
 use super::signals::Signals;
-use super::sources::{Counter, TimeSource};
+use super::sources::{Counter, Report, TimeSource};
 use super::timeouts::{Expiry, Timeouts, is_timer_call};
 use super::translate::read_time;
 use crate::kernel::trace::{Registers, Tracee};
@@ -189,6 +189,8 @@ impl Emulation {
         }
         match call.meaning {
             Meaning::Work | Meaning::Connect => None,
+            // The call has stopped only for its path.
+            Meaning::Report(Report::Stat | Report::Statx) if self.is_loading => None,
             Meaning::Report(_) => Some(Handled::UntilEnd),
             // With a full queue, the kernel drops a new connection and its data, and relies on the sender to repeat
             // them in true time. The held network repeats nothing, so the queue must not fill up.

@@ -1,14 +1,18 @@
 //! Decides what the tracer does when a thread stops.
 
 use super::addresses::Addresses;
+use super::calls::STAT_CALLS;
 use super::clock_calls::ClockCalls;
 use super::emulation::{Emulation, Handled};
 use super::file_calls::{self, Decision};
 use super::page::PageReader;
+use super::paths::Paths;
 use super::sources::TimeSource;
 use super::table::{insert, table, take};
+use super::translation::{Translation, show_host_name};
 use crate::kernel::trace::{self, Registers, Tracee};
-use crate::syscalls::{self, NETWORK, UNSUPPORTED};
+use crate::limit::Limit;
+use crate::syscalls::{self, NETWORK, PATHS, UNSUPPORTED, sys};
 use nix::errno::Errno;
 use nix::libc;
 use std::os::unix::net::UnixStream;
@@ -22,6 +26,8 @@ pub struct StopHandler<'a> {
     /// Leads to the private view.
     pub reports: Option<UnixStream>,
     pub addresses: Option<Addresses>,
+    paths: Option<Paths>,
+    host_name: Option<String>,
     in_call: Vec<OpenCall>,
 }
 
@@ -30,17 +36,34 @@ struct OpenCall {
     thread: Tracee,
     /// The registers at its start.
     original: Registers,
-    /// Whether the clock has taken the call.
-    is_timed: bool,
+    owner: Option<Owner>,
+    has_new_paths: bool,
+}
+
+/// The part of the tracer that has taken a call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Owner {
+    Clock,
+    Addresses,
+    /// A mapping for long paths has replaced the call.
+    Paths,
+    HostName,
+    /// A `bind` on the switch, where a held connection may occupy the port.
+    Ports,
 }
 
 impl StopHandler<'_> {
     /// The only function that allocates.
-    pub fn new(addresses: Option<Addresses>) -> Self {
+    pub fn new(translation: Translation) -> Self {
         StopHandler {
             clock: None,
             reports: None,
-            addresses,
+            paths: translation
+                .router
+                .is_some()
+                .then(|| Paths::new(translation.paths)),
+            addresses: translation.router.map(Addresses::new),
+            host_name: translation.host_name,
             in_call: table(),
         }
     }
@@ -51,6 +74,7 @@ impl StopHandler<'_> {
         if !libc::WIFSTOPPED(status) {
             self.emulate(|emulation, _| emulation.forget(tracee));
             self.addresses.iter_mut().for_each(|it| it.forget(tracee));
+            self.paths.iter_mut().for_each(|it| it.forget(tracee));
             return Ok(());
         }
         let handled = match (status >> 16, libc::WSTOPSIG(status)) {
@@ -82,12 +106,17 @@ impl StopHandler<'_> {
             }
             (libc::PTRACE_EVENT_EXEC, _) => {
                 let is_stopped = self.emulate(|emulation, _| emulation.note_exec(tracee)).is_some();
-                if !is_stopped
-                    && self.addresses.is_some()
-                    && tracee.registers().is_err_and(|it| it == Errno::ENOEXEC)
-                {
-                    // The filter misses the calls of a 32-bit program, which would therefore leave the network.
-                    return tracee.signal(nix::sys::signal::Signal::SIGKILL);
+                self.paths.iter_mut().for_each(|it| it.forget(tracee));
+                if !is_stopped && tracee.registers().is_err_and(|it| it == Errno::ENOEXEC) {
+                    // The filter misses the calls of a 32-bit program, which would therefore leave the view and the network.
+                    if let Some(view) = &self.reports {
+                        let start = Registers::default().with_call(file_calls::FOREIGN_PROGRAM, &[]);
+                        file_calls::report(view, tracee, &start);
+                        return Ok(());
+                    } else if let Some(addresses) = &self.addresses {
+                        addresses.note_limit(Limit::ForeignProgram);
+                        return tracee.signal(nix::sys::signal::Signal::SIGKILL);
+                    }
                 }
                 // After an error the program has the true time.
                 let redirected = self.clock.as_ref().map(|clock| clock.redirection.begin(tracee));
@@ -122,26 +151,16 @@ impl StopHandler<'_> {
         self.clock.as_mut()?.emulate(act)
     }
 
-    /// Offers a call to the clock, then to the private view, and then to the translation of addresses.
     fn begin_call(&mut self, thread: Tracee, original: Registers) -> Option<Handled> {
-        let timed = self
-            .clock
-            .as_mut()
-            .and_then(|clock| clock.begin_call(thread, original));
-        let call = OpenCall {
+        let mut call = OpenCall {
             thread,
             original,
-            is_timed: timed.is_some(),
+            owner: None,
+            has_new_paths: false,
         };
-        let handled = timed.or_else(|| {
-            self.begin_other_call(thread, original).unwrap_or_else(|error| {
-                Some(
-                    thread
-                        .skip_call(original, -(error as i64))
-                        .map_or(Handled::Held, |()| Handled::Completely),
-                )
-            })
-        })?;
+        let handled = self
+            .offer(&mut call)
+            .unwrap_or_else(|error| Some(self.refuse(&call, error)))?;
         let is_lost = matches!(handled, Handled::UntilEnd) && insert(&mut self.in_call, call).is_none();
         Some(if is_lost {
             Handled::Never(TimeSource::TooManyTimeouts)
@@ -150,48 +169,136 @@ impl StopHandler<'_> {
         })
     }
 
+    /// Lets a call fail without any effect.
+    fn refuse(&self, call: &OpenCall, error: Errno) -> Handled {
+        let limit = match error {
+            Errno::EPERM | Errno::EACCES if !call.thread.is_gone() => Some(Limit::Inaccessible),
+            Errno::ENAMETOOLONG => Some(Limit::LongPath),
+            _ => None,
+        };
+        if let (Some(Limit::Inaccessible), Some(view)) = (limit, &self.reports)
+            && file_calls::report(view, call.thread, &call.original) == Decision::Hold
+        {
+            return Handled::Held;
+        } else if let (Some(limit), Some(addresses)) = (limit, &self.addresses) {
+            addresses.note_limit(limit);
+        }
+        call.thread
+            .skip_call(call.original, -(error as i64))
+            .map_or(Handled::Held, |()| Handled::Completely)
+    }
+
+    /// Offers a call to the clock, to the translation of paths, to the private view, and to the translation of addresses.
     /// The error becomes the result of the call.
-    fn begin_other_call(&mut self, thread: Tracee, registers: Registers) -> Result<Option<Handled>, Errno> {
-        let has_class = |class| syscalls::has_class(registers.call as u32, class);
+    fn offer(&mut self, call: &mut OpenCall) -> Result<Option<Handled>, Errno> {
+        let thread = call.thread;
+        let number = call.original.call as u32;
+        if let (sys::listen, Some(addresses)) = (number, &mut self.addresses)
+            && addresses.bind_listener(thread, call.original)?
+        {
+            call.owner = Some(Owner::Addresses);
+            return Ok(Some(Handled::UntilEnd));
+        }
+        if let Some(timed) = self
+            .clock
+            .as_mut()
+            .and_then(|clock| clock.begin_call(thread, call.original))
+        {
+            call.owner = Some(Owner::Clock);
+            if matches!(timed, Handled::UntilEnd) && STAT_CALLS.iter().any(|(stat, ..)| *stat == number) {
+                self.translate_paths(call)?;
+            }
+            return Ok(Some(timed));
+        }
+        let Some(registers) = self.translate_paths(call)? else {
+            return Ok(Some(Handled::UntilEnd));
+        };
         let decision = self
             .reports
             .as_ref()
             .map(|view| file_calls::report(view, thread, &registers));
         match (decision, &mut self.addresses) {
-            _ if has_class(UNSUPPORTED) => Err(Errno::ENOSYS),
-            (Some(Decision::Deny), _) if registers.call as u32 == syscalls::sys::io_uring_setup => {
-                Err(Errno::ENOSYS)
-            }
+            _ if syscalls::has_class(number, UNSUPPORTED) => Err(Errno::ENOSYS),
+            (Some(Decision::Deny), _) if number == sys::io_uring_setup => Err(Errno::ENOSYS),
             (Some(Decision::Deny), _) => Err(Errno::EROFS),
             (Some(Decision::Hold), _) => Ok(Some(Handled::Held)),
-            (_, Some(addresses)) if has_class(NETWORK) => addresses
-                .begin_call(thread, registers)
-                .inspect_err(|_| addresses.forget(thread)),
+            _ if call.has_new_paths => Ok(Some(Handled::UntilEnd)),
+            _ if number == sys::uname => {
+                call.owner = Some(Owner::HostName);
+                Ok(Some(Handled::UntilEnd))
+            }
+            (_, Some(addresses)) if syscalls::has_class(number, NETWORK) => {
+                call.owner = Some(Owner::Addresses);
+                addresses.begin_call(thread, registers)
+            }
+            _ if number == sys::bind
+                && thread.read_bytes(registers.arguments()[1])? != (libc::AF_UNIX as u16).to_ne_bytes() =>
+            {
+                call.owner = Some(Owner::Ports);
+                Ok(Some(Handled::UntilEnd))
+            }
             _ => Ok(None),
         }
     }
 
-    fn end_call(
-        &mut self,
-        OpenCall {
-            thread,
-            original,
-            is_timed,
-        }: OpenCall,
-    ) -> Option<Handled> {
-        if let Some(addresses) = self
-            .addresses
-            .as_mut()
-            .filter(|_| syscalls::has_class(original.call as u32, NETWORK))
+    /// Returns the registers with which the call will run. `None` if another call has replaced it.
+    fn translate_paths(&mut self, call: &mut OpenCall) -> Result<Option<Registers>, Errno> {
+        let OpenCall { thread, original, .. } = *call;
+        let (Some(paths), true) = (&mut self.paths, syscalls::has_class(original.call as u32, PATHS)) else {
+            return Ok(Some(original));
+        };
+        let needs_change = paths.examine(thread, &original);
+        if needs_change == Ok(false) {
+            return Ok(Some(original));
+        } else if call.owner == Some(Owner::Clock) && thread.registers()?.arguments() != original.arguments()
         {
-            let result = thread.registers().ok()?.result as i64;
-            if result >= 0 {
-                addresses.translate_results(thread, &original, result as u64);
-            }
-            if !is_timed {
-                return addresses.end_call(thread, original, result).ok().and(None);
-            }
+            return Ok(None);
         }
-        self.clock.as_mut()?.end_call(thread, original)
+        let registers = needs_change.and_then(|_| paths.apply(thread, original))?;
+        match registers {
+            Some(_) => call.has_new_paths = true,
+            None => call.owner = Some(Owner::Paths),
+        }
+        Ok(registers)
+    }
+
+    /// The steps fail only if the thread was killed meanwhile.
+    fn end_call(&mut self, call: OpenCall) -> Option<Handled> {
+        let OpenCall { thread, original, .. } = call;
+        let result = || Some(thread.registers().ok()?.result as i64);
+        if call.has_new_paths {
+            thread
+                .set_registers(original.with_result(result()? as u64))
+                .ok()?;
+        }
+        let ended = match call.owner? {
+            Owner::Clock => {
+                if let (Some(addresses), true) = (
+                    &mut self.addresses,
+                    syscalls::has_class(original.call as u32, NETWORK),
+                ) {
+                    let registers = thread.registers().ok()?;
+                    let shown =
+                        addresses.translate_results(thread, &original, registers.result as i64) as u64;
+                    if shown != registers.result {
+                        thread.set_registers(registers.with_result(shown)).ok()?;
+                    }
+                }
+                return self.clock.as_mut()?.end_call(thread, original);
+            }
+            Owner::Addresses => {
+                let addresses = self.addresses.as_mut()?;
+                let shown = addresses.translate_results(thread, &original, result()?);
+                addresses.end_call(thread, original, shown)
+            }
+            Owner::Paths => self.paths.as_mut()?.end_mapping(thread, original, result()?),
+            Owner::Ports if result()? == -(Errno::EADDRINUSE as i64) => {
+                self.emulate(|_, page| page.report_occupied_port()).map(Ok)?
+            }
+            Owner::Ports => Ok(()),
+            Owner::HostName if result()? != 0 => Ok(()),
+            Owner::HostName => show_host_name(thread, original.arguments()[0], self.host_name.as_ref()?),
+        };
+        ended.ok().and(None)
     }
 }

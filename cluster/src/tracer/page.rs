@@ -68,6 +68,7 @@ const SPENT_LIMIT: u64 = 536;
 const SPENT_IN_TRACER: u64 = 544;
 const DEADLINES: u64 = 552;
 const UNSERVED: u64 = 584;
+const HAS_OCCUPIED_PORT: u64 = 592;
 const SEED: u64 = 640;
 const IS_FIRST_START: u64 = 672;
 const PAGE_BYTES: u64 = 4096;
@@ -348,6 +349,11 @@ impl PageWriter {
         }
     }
 
+    /// Whether a program has found a port in use.
+    pub fn has_met_occupied_port(&self) -> bool {
+        read_words(&self.file, HAS_OCCUPIED_PORT) == [1]
+    }
+
     /// Sets the limit of [`Usage::spent_in_vdso_ns`], beyond which a read takes only a nanosecond.
     pub fn limit_reads(&self, limit_ns: i128) -> io::Result<()> {
         write_words(&self.file, SPENT_LIMIT, [limit_ns])
@@ -502,6 +508,11 @@ impl PageReader {
     pub fn report_unserved(&self, source: TimeSource) {
         // Fails only if the node has damaged the page.
         let _ = write_words(&self.0, UNSERVED, [source.code()]);
+    }
+
+    pub fn report_occupied_port(&self) {
+        // Fails only if the node has damaged the page.
+        let _ = write_words(&self.0, HAS_OCCUPIED_PORT, [1]);
     }
 
     pub fn start(&self) -> Option<Start> {

@@ -1,6 +1,6 @@
 //! Compiles the seccomp filters that stop a program at its system calls.
 
-use super::calls::{Call, Meaning, RECEIVING_CALLS, STAT_CALLS};
+use super::calls::{Call, Meaning, RECEIVING_CALLS, STAT_CALLS, calls_when_observed};
 use super::sources::Report;
 use crate::kernel::arch::AUDIT_ARCH;
 use crate::syscalls::{self, FILES, sys};
@@ -80,6 +80,32 @@ pub fn filter(calls: &[Call]) -> Vec<sock_filter> {
     }
     program.push(finish(libc::SECCOMP_RET_ALLOW));
     program
+}
+
+/// A filter that notifies a listener of the calls that may change a file. A program cannot hide its paths: it stays
+/// dumpable, and gets no io_uring.
+pub fn guard_filter() -> Vec<sock_filter> {
+    let mut calls = calls_when_observed();
+    calls.retain(|call| ![sys::ptrace, sys::connect].contains(&call.number));
+    let start = [
+        load(4),
+        compare(AUDIT_ARCH, 0, 7),
+        load(0),
+        compare(sys::io_uring_setup, 0, 1),
+        finish(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
+        compare(sys::prctl, 0, 3),
+        load(16),
+        compare(libc::PR_SET_DUMPABLE as u32, 0, 1),
+        finish(libc::SECCOMP_RET_ERRNO),
+    ];
+    let notify = |it: sock_filter| match (u32::from(it.code), it.k) {
+        (libc::BPF_RET, libc::SECCOMP_RET_TRACE) => finish(libc::SECCOMP_RET_USER_NOTIF),
+        _ => it,
+    };
+    start
+        .into_iter()
+        .chain(filter(&calls).into_iter().map(notify))
+        .collect()
 }
 
 /// Extends a filter, so that `fsync` and `fdatasync` succeed at once, even for an invalid descriptor. Only a simulated disk

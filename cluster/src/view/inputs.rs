@@ -62,7 +62,7 @@ impl Inputs {
         if self.inotify.is_none() {
             self.inotify = Inotify::init(InitFlags::IN_NONBLOCK | InitFlags::IN_CLOEXEC).ok();
         }
-        let file = caller.root()?.open(path, OFlag::O_PATH)?;
+        let file = caller.root().ok()?.open(path, OFlag::O_PATH).ok()?;
         let first_read = AddWatchFlags::IN_ACCESS | AddWatchFlags::IN_ONESHOT;
         let watch = self
             .inotify

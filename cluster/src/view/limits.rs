@@ -162,3 +162,51 @@ fn is_bound(socket: &Path) -> Option<bool> {
 pub fn is_system_service(path: &Path) -> bool {
     SYSTEM_SERVICES.iter().any(|dir| path.starts_with(dir))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tracer::caller::tests::own_target;
+    use std::os::unix::net::UnixListener;
+
+    #[test]
+    fn only_a_pipe_and_a_socket_with_a_program_are_channels() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name| dir.path().join(name);
+        let _listener = UnixListener::bind(path("served")).unwrap();
+        nix::sys::stat::mknod(&path("stale"), nix::sys::stat::SFlag::S_IFSOCK, Mode::S_IRWXU, 0).unwrap();
+        nix::unistd::mkfifo(&path("pipe"), Mode::S_IRWXU).unwrap();
+        for (name, effect, expected) in [
+            ("served", Effect::Connect, true),
+            ("served", Effect::Remove, false),
+            ("stale", Effect::Connect, false),
+            ("missing", Effect::Connect, false),
+            ("pipe", Effect::Read, true),
+            ("pipe", Effect::Remove, false),
+        ] {
+            assert_eq!(
+                is_channel(&own_target(&path(name), effect).1),
+                expected,
+                "{name} {effect:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_change_is_permitted_unless_it_will_certainly_fail() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("read-only");
+        open(&path, OFlag::O_CREAT | OFlag::O_CLOEXEC, Mode::S_IRUSR).unwrap();
+        let write = Effect::Open(libc::O_WRONLY);
+        for (effect, expected) in [
+            (write, geteuid().is_root()),
+            (Effect::Modify, true),
+            (Effect::Remove, true),
+        ] {
+            assert_eq!(is_permitted(&own_target(&path, effect).1), expected, "{effect:?}");
+        }
+        let (_, vanished) = own_target(&path, write);
+        drop(dir);
+        assert!(is_permitted(&vanished));
+    }
+}

@@ -33,8 +33,8 @@ pub fn doctor(options: &DoctorOptions) -> Result<ExitCode> {
     }
 
     let mut capabilities = cluster::probe::capabilities()?;
-    capabilities.push(cluster::probe::clocks()?);
     if has_required(&capabilities) {
+        capabilities.push(cluster::probe::clocks()?);
         capabilities.push(cluster::probe::localhost()?);
     }
     capabilities.push(cluster::probe::tracer());
@@ -83,7 +83,8 @@ fn describe(capabilities: &[Capability], proxies: &Capability) -> String {
     text += "\nFaults:\n";
     for kind in &nemesis::package::KINDS {
         let (kind, summary) = (kind.name, kind.summary);
-        let supported = nemesis::availability::check_kind(kind, decision.backend.info());
+        let packages = nemesis::parse(kind).expect("the name of a kind is a valid list");
+        let selection = nemesis::availability::select(&packages, decision.backend.info());
         let need = NEEDS
             .iter()
             .find(|(fault, _)| *fault == kind)
@@ -93,11 +94,14 @@ fn describe(capabilities: &[Capability], proxies: &Capability) -> String {
                 .iter()
                 .any(|capability| capability.name == name && capability.ok.is_ok())
         };
-        text += &match (supported, need) {
+        text += &match (selection.available.first(), need) {
             _ if !can_run => format!("✗ {kind}: tests cannot run on this machine, see above\n"),
-            (Err(error), _) => format!("{OPTIONAL} {kind}: {error}\n"),
-            (Ok(()), Some(name)) if !has(name) => format!("{OPTIONAL} {kind}: needs {name}, see above\n"),
-            (Ok(()), _) => format!("✓ {kind}: {summary}\n"),
+            (None, _) => format!("{OPTIONAL} {kind}: needs the switch, see above\n"),
+            (_, Some(name)) if !has(name) => format!("{OPTIONAL} {kind}: needs {name}, see above\n"),
+            (Some(forms), _) if !selection.unavailable.is_empty() => {
+                format!("✓ {kind}: as timed faults, only {forms}\n")
+            }
+            _ => format!("✓ {kind}: {summary}\n"),
         };
     }
     text
@@ -144,9 +148,9 @@ mod tests {
         let text = super::describe(&none, &proxies(false));
         assert!(text.contains("✗ kill: tests cannot run"), "{text}");
         let text = describe(&none);
-        assert!(text.contains("✓ network: proxy, because it is missing"), "{text}");
+        assert!(text.contains("✓ network: proxy ("), "{text}");
         assert!(
-            text.contains("✓ kill: ") && text.contains("– disk: disk is not supported"),
+            text.contains("✓ kill: ") && text.contains("– disk: needs the switch"),
             "{text}"
         );
     }

@@ -54,11 +54,16 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
     let confirmed = plan(config, &options, &network)
         .and_then(|it| confirmation::confirm(&it.0, options.yes).map(|()| it));
     let code = match confirmed {
-        Err(error) => {
+        Err(mut error) => {
+            if let (Some(unsupported), Some(_)) = (error.downcast_mut::<Unsupported>(), &network.fallback) {
+                unsupported.omit_alternative();
+            }
             let code = refuse(error_text(&error));
             // The error may name limits of a network backend that the user did not choose.
-            if network.fallback.is_some() && (error.is::<Unsupported>() || error.is::<cluster::Error>()) {
-                eprintln!("{}", crate::ui::wrapped(&network.to_string(), 2));
+            if let Some(explanation) = network.explanation()
+                && (error.is::<Unsupported>() || error.is::<cluster::Error>())
+            {
+                eprintln!("{}", crate::ui::wrapped(&explanation, 2));
             }
             return Ok(code);
         }
@@ -192,7 +197,9 @@ fn failed(error: &anyhow::Error) -> u8 {
 fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
     log::install(options.logging_json, options.verbose);
     let events = Events::begin(options.format);
-    site::prepare_private_view(plan, site);
+    if plan.stepping.is_some() {
+        site::prepare_private_view(site);
+    }
     let workers = Workers::clone_process(plan, site, options.jobs, events.epoch());
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()

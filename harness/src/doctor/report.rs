@@ -163,6 +163,14 @@ impl Report {
         }
     }
 
+    /// Forgets the checks so far.
+    pub fn begin_again(&mut self) {
+        *self = Report {
+            is_silent: self.is_silent,
+            ..Report::new(self.color)
+        };
+    }
+
     pub fn into_first_hint(self) -> Option<String> {
         self.first_hint
     }

@@ -70,7 +70,7 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let recorder = Recorder::of_side_run(&plan, &dir.join("history.jsonl"), testbed.epoch);
     let recorder = recorder.context("cannot record the operations")?;
-    tokio::runtime::Handle::current().block_on(testbed.cluster.stop_all());
+    tokio::runtime::Handle::current().block_on(testbed.cluster.end_private_view())?;
     testbed
         .cluster
         .begin_private_view(None, crate::process::resources::available_memory())?;

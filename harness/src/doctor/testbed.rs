@@ -64,7 +64,8 @@ pub async fn choose_addressing(
         )?;
         let started = testbed.cluster.start_all().await;
         testbed.cluster.stop_all().await;
-        anyhow::Ok(started.is_ok())
+        // The checks will name the file that a guard has protected.
+        anyhow::Ok(started.is_ok() || testbed.cluster.check_guards().is_err())
     };
     if target.addressing.get() == Addressing::Real
         || target.needs_translation
@@ -110,6 +111,8 @@ impl Testbed {
             site: site.clone(),
             addressing: target.addressing.get(),
         })?;
+        target.views.cover(&cluster, target.addressing.get())?;
+        crate::run::setup::site::warn_if_unguarded(site, target.addressing.get());
         let failover = system.failover.map_or(Duration::ZERO, |failover| failover.0);
         Ok(Testbed {
             exits: cluster.exits(),
@@ -169,7 +172,25 @@ impl Testbed {
         cluster::log::last_output(&logs, LOG_LINES)
     }
 
+    /// Reports what the nodes cannot do without namespaces.
+    fn report_limits(&self, report: &mut Report) {
+        if let Err(error) = self.cluster.check_guards()
+            && report.is_first(error.to_string())
+        {
+            report.fail(&error.to_string(), &Evidence::default());
+        }
+        if let Some(limit) = self.cluster.limit()
+            && report.is_first("limit".to_owned())
+        {
+            report.warn(
+                &format!("{limit}, which works only with namespaces"),
+                &Evidence::default(),
+            );
+        }
+    }
+
     pub fn report_exits(&mut self, report: &mut Report) {
+        self.report_limits(report);
         while let Ok(exit) = self.exits.try_recv() {
             let line = format!("{} exited unexpectedly: {}", exit.node, exit.status);
             report.fail(&line, &Evidence::default().log("log", &exit.stderr));
@@ -185,6 +206,7 @@ impl Testbed {
         expectation: &str,
         result: &Result<Started, StartError>,
     ) {
+        self.report_limits(report);
         let error = match result {
             Ok(started) => {
                 let took = format_duration(started.took);

@@ -26,22 +26,24 @@ impl Decision {
         };
         Decision { backend, fallback }
     }
+
+    /// Why this machine lacks the switch, and how to get it.
+    pub fn explanation(&self) -> Option<String> {
+        let missing = self.fallback.as_ref()?;
+        Some(format!(
+            "network: proxy, because {}; for the switch: {}",
+            missing.reason, missing.fix
+        ))
+    }
 }
 
 impl fmt::Display for Decision {
-    /// `network: proxy, because /dev/net/tun is missing (..); it supports no loss, ..; fix: ..`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "network: {}", self.backend)?;
-        if let Some(missing) = &self.fallback {
-            write!(f, ", because {}", missing.reason)?;
-        }
-        if let Some(limits) = self.backend.info().limits {
-            write!(f, "; it supports {limits}")?;
-        }
-        match &self.fallback {
-            Some(missing) => write!(f, "; fix: {}", missing.fix),
-            None => Ok(()),
-        }
+        self.backend
+            .info()
+            .limits
+            .map_or(Ok(()), |limits| write!(f, " ({limits})"))
     }
 }
 
@@ -75,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decision_prints_its_reason_and_limits_in_one_line() {
+    fn a_decision_is_one_short_line_and_has_its_reason_on_request() {
         let decision = Decision {
             backend: Backend::Proxy,
             fallback: Some(Missing {
@@ -84,12 +86,11 @@ mod tests {
             }),
         };
         let line = decision.to_string();
-        assert!(
-            line.starts_with("network: proxy, because /dev/net/tun is missing; it supports no loss"),
-            "{line}"
+        assert!(line.starts_with("network: proxy (") && line.len() <= 80, "{line}");
+        assert_eq!(
+            decision.explanation().unwrap(),
+            "network: proxy, because /dev/net/tun is missing; for the switch: `sudo modprobe tun`"
         );
-        assert!(line.ends_with("; fix: `sudo modprobe tun`"), "{line}");
-        assert!(!line.contains('\n'));
     }
 
     #[test]

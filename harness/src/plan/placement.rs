@@ -76,8 +76,9 @@ impl FaultChoice {
         capabilities: &dyn Capabilities,
     ) -> Result<Option<String>, Unsupported> {
         let selection = availability::select(&nemesis.packages, capabilities);
+        let takes_any_form = nemesis.has_plain_packet() && selection.has("packet");
         selection.check(capabilities, |fault| {
-            self != FaultChoice::Named && fault != "upgrade"
+            self != FaultChoice::Named && fault != "upgrade" || takes_any_form && fault.starts_with("packet:")
         })?;
         if selection.unavailable.is_empty() {
             return Ok(None);
@@ -87,7 +88,8 @@ impl FaultChoice {
         Ok(match self {
             FaultChoice::Default => Some(format!("the default faults leave out {omitted}")),
             FaultChoice::All => Some(format!("--nemesis all leaves out {omitted}")),
-            FaultChoice::Named | FaultChoice::Schedule => None,
+            FaultChoice::Named => Some(format!("`packet` leaves out {omitted}")),
+            FaultChoice::Schedule => None,
         })
     }
 }

@@ -85,9 +85,14 @@ impl Testbed {
         context: &RunContext<'_>,
     ) -> Result<(Testbed, Option<Plan>)> {
         let mut testbed = Testbed::create(plan, files, context)?;
-        let Err(error) = testbed.start(plan).await else {
+        let started = testbed.start(plan).await;
+        testbed.check_guards()?;
+        let Err(mut error) = started else {
             return Ok((testbed, None));
         };
+        if let Some(limit) = testbed.cluster.limit() {
+            error = error.context(format!("{limit}, which works only with namespaces"));
+        }
         let Some(fallback) = plan
             .with_real_addresses()
             .filter(|_| !context.interrupt.is_requested())
@@ -98,11 +103,18 @@ impl Testbed {
         let Ok(mut testbed) = Testbed::create(&fallback, files, context) else {
             return Err(error);
         };
-        testbed.start(&fallback).await.map_err(|_| error)?;
+        let started = testbed.start(&fallback).await;
+        testbed.check_guards()?;
+        started.map_err(|_| error)?;
         log::println(
-            "note: the nodes start only without the tracer; `steps = false` in the descriptor saves the first try",
+            "note: the nodes start only without the tracer, so they share the machine's /tmp and host name",
         );
         Ok((testbed, Some(fallback)))
+    }
+
+    /// See [`Cluster::check_guards`].
+    pub fn check_guards(&self) -> Result<()> {
+        Ok(self.cluster.check_guards()?)
     }
 
     /// Removes all that a failed start has left, except for the logs.
@@ -144,6 +156,7 @@ impl Testbed {
             events.epoch(),
             plan.clocks(),
         )?);
+        crate::run::setup::site::warn_if_unguarded(site, plan.addressing);
         let controls = Controls::default();
         let mut tasks = vec![
             record_exits(&cluster, &recorder),
@@ -343,10 +356,14 @@ impl Testbed {
         .await
     }
 
-    /// Records which nodes wrote output that is not a message, and ends the background tasks.
+    /// Records which nodes wrote output that is not a message or have met a limit, and ends the background tasks.
     fn end_recording(&self) {
         for (node, problem) in self.cluster.network().invalid_output() {
             self.recorder.note(Note::InvalidOutput { node, problem });
+        }
+        if let Some(limit) = self.cluster.limit() {
+            self.recorder
+                .note_extension(results::document::MACHINE_LIMIT_NOTE, &limit);
         }
         // Without this phase, the history would look as if the final operations had been cut off.
         self.recorder.enter(Phase::TearDown);

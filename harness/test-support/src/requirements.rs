@@ -90,6 +90,7 @@ requirements! {
     PYTHON: "Python", Program("python3"), Debian("python3");
     SQLITE: "sqlite3", Program("sqlite3"), Debian("sqlite3");
     SSHD: "sshd", File("/usr/sbin/sshd"), Debian("openssh-server");
+    PODMAN: "Podman", Program("podman"), Debian("podman runc");
     STRACE: "strace", Program("strace"), Debian("strace");
     UIDMAP: "newuidmap", Program("newuidmap"), Debian("uidmap");
 

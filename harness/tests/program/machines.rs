@@ -2,6 +2,7 @@
 
 mod attached;
 pub mod containers;
+mod engine;
 mod hosts;
 mod images;
 mod kubernetes;
@@ -9,3 +10,5 @@ mod limits;
 mod proxy;
 mod reaper;
 mod registries;
+mod same_network;
+mod users_files;

@@ -130,6 +130,7 @@ impl Results {
         let failed = failed_rules(&rules, strictness);
         results.advice = AdviceRow::all(&results, history, coverage, &failed);
         results.failure = results.failure_of(&failed);
+        results.apply_machine_limit(history);
         results.files.extend(proof.iter().map(named_file));
         results.redact(redaction);
         results

@@ -2,9 +2,8 @@
 
 use super::stopped::{SCOPE, create_page, page_path};
 use crate::kernel::trace::Tracing;
-use crate::network::Router;
 use crate::tracer::page::{self, MONOTONIC, PageWriter, StoppedTime};
-use crate::tracer::{self, Tracer};
+use crate::tracer::{self, Tracer, Translation};
 use crate::tracer::{Redirection, calls};
 use std::io;
 use std::os::fd::AsRawFd;
@@ -32,7 +31,7 @@ impl ResumedClock {
         &mut self,
         node: &str,
         shared_memory: Option<&Path>,
-        router: Option<Router>,
+        translation: Translation,
     ) -> io::Result<Tracing> {
         if let Some((tracer, _)) = &self.running {
             return Ok(tracer.tracing.clone());
@@ -44,7 +43,15 @@ impl ResumedClock {
             .map_err(io::Error::other)?
             .with_page(&page_path(descriptor));
         let (socket, calls) = (tracer::abstract_socket()?, calls::calls(SCOPE));
-        let mut tracer = Tracer::start(node, page.file(), &socket, &redirection, &calls, None, router)?;
+        let mut tracer = Tracer::start(
+            node,
+            page.file(),
+            &socket,
+            &redirection,
+            &calls,
+            None,
+            translation,
+        )?;
         tracer.tracing.descriptor = descriptor;
         Ok(self.running.insert((tracer, page)).0.tracing.clone())
     }

@@ -7,14 +7,13 @@
 use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
 use crate::kernel::trace::Tracing;
-use crate::network::Router;
 use crate::sandbox::SHARED_MEMORY;
 use crate::tracer::emulation::Emulation;
 use crate::tracer::page::PageWriter;
 pub use crate::tracer::page::{Mark, Seed, Start, StoppedTime, Usage};
 pub use crate::tracer::sources::Counter;
 pub use crate::tracer::timeouts::Expiry;
-use crate::tracer::{self, Tracer};
+use crate::tracer::{self, Tracer, Translation};
 use crate::tracer::{Redirection, calls};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::Pid;
@@ -34,8 +33,15 @@ const READ_BUDGET_NS: i128 = 50_000_000;
 pub fn prepare() -> Result<Redirection, Error> {
     let redirection = Redirection::new()?.without_getrandom();
     let time = StoppedTime::now();
-    let trial = StoppedClock::new("a trial", &redirection, time, Counter::measure(), false, None)
-        .context("cannot start a tracer")?;
+    let trial = StoppedClock::new(
+        "a trial",
+        &redirection,
+        time,
+        Counter::measure(),
+        false,
+        Translation::default(),
+    )
+    .context("cannot start a tracer")?;
     let sample = super::sample(trial.tracing()).context("cannot trace a program")?;
     if !(0..trial.page.usage().spent_ns).contains(&(sample.shown_ns - time.start_wall_ns())) {
         return Err(failure!("a traced program does not see a stopped clock"));
@@ -84,7 +90,7 @@ impl StoppedClock {
         time: StoppedTime,
         counter: Counter,
         in_sandbox: bool,
-        router: Option<Router>,
+        translation: Translation,
     ) -> io::Result<StoppedClock> {
         let mut page = create_page(None)?;
         page.stop_at(&time)?;
@@ -100,7 +106,7 @@ impl StoppedClock {
             &redirection,
             &calls,
             emulation,
-            router,
+            translation,
         )?;
         tracer.tracing.descriptor = descriptor;
         Ok(StoppedClock { tracer, page, time })
@@ -149,6 +155,10 @@ impl StoppedClock {
             now_ns: self.time.advanced_ns + usage.spent_ns,
             usage,
         }
+    }
+
+    pub fn has_met_occupied_port(&self) -> bool {
+        self.page.has_met_occupied_port()
     }
 
     pub fn renew_budget(&self, usage: &Usage) -> io::Result<()> {

@@ -6,6 +6,7 @@ use super::super::queue::Link;
 use super::entrances::Route;
 use super::flow::Flow;
 use super::routes::Routes;
+use crate::limit::Limit;
 use mio::net::TcpStream;
 use nix::sys::socket::{setsockopt, sockopt};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -160,17 +161,27 @@ fn write(stream: &mut TcpStream, is_writable: &mut bool, bytes: &[u8]) -> io::Re
     }
 }
 
-/// Starts connecting to the target of a route.
+/// Starts connecting to the target of a route, from the real port of the dialer if that is free.
 ///
 /// # Errors
 /// When the kernel refuses the connection immediately.
-pub fn dial(routes: &Routes, route: Route) -> io::Result<TcpStream> {
+pub fn dial(routes: &Routes, route: Route, dialer_port: u16) -> io::Result<TcpStream> {
+    dial_from(routes, route, dialer_port).or_else(|why| {
+        let is_taken = matches!(why.kind(), ErrorKind::AddrInUse | ErrorKind::AddrNotAvailable);
+        if is_taken && routes.is_listed(dialer_port) {
+            routes.note_limit(route.link.from, Limit::SourcePort);
+        }
+        dial_from(routes, route, 0)
+    })
+}
+
+fn dial_from(routes: &Routes, route: Route, port: u16) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM.nonblocking(), Some(Protocol::TCP))?;
     // Defer the choice of the local port until the destination is known, which makes more ports available.
     setsockopt(&socket, sockopt::IpBindAddressNoPort, &true)?;
     // An entrance may need the same port later.
     socket.set_reuse_address(true)?;
-    socket.bind(&SocketAddrV4::new(routes.source(route.link, route.target), 0).into())?;
+    socket.bind(&SocketAddrV4::new(routes.source(route.link, route.target), port).into())?;
     socket.set_tcp_nodelay(true)?;
     match socket.connect(&route.target.into()) {
         Err(why) if why.raw_os_error() != Some(nix::libc::EINPROGRESS) => Err(why),

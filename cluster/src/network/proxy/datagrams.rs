@@ -5,11 +5,12 @@ use super::super::packet;
 use super::super::queue::Link;
 use super::Proxies;
 use super::entrances::Entrance;
-use super::routes::Routes;
+use super::routes::{Addressing, Routes};
+use crate::limit::Limit;
 use etherparse::PacketBuilder;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, SockaddrIn, recv, recvfrom};
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::AsRawFd;
 use std::time::Instant;
 
@@ -34,6 +35,10 @@ impl Proxies {
                 .write(&mut packet, &self.read_buffer[..bytes])
                 .expect("the datagram has come in a packet");
             match &mut self.held {
+                // A datagram of a node to itself comes from the address to which it goes.
+                _ if link.from == link.to && self.routes.addressing == Addressing::Translated => {
+                    send_from(Some(*entrance.route.entrance.ip()), &self.routes, link, &packet);
+                }
                 Some(held) if held.takes(link) => held.enter(link, packet),
                 _ if link.from == link.to => drop(send(&self.routes, link, &packet)),
                 _ => self
@@ -48,10 +53,18 @@ impl Proxies {
 
 /// `None` if no socket has taken the datagram.
 pub fn send(routes: &Routes, link: Link, packet: &[u8]) -> Option<()> {
+    send_from(None, routes, link, packet)
+}
+
+fn send_from(source: Option<Ipv4Addr>, routes: &Routes, link: Link, packet: &[u8]) -> Option<()> {
     let (headers, ips) = (Headers::parse(packet), packet::addresses(packet)?);
     let ends = [(ips.0, headers.ports?.0), (ips.1, headers.ports?.1)];
     let [sender, target] = ends.map(|(ip, port)| SocketAddrV4::new(ip, routes.swap_port(port)));
-    let socket = routes.return_entrance(link, sender, target).ok()?.socket;
+    let socket = routes
+        .return_entrance(link, sender, source.unwrap_or(routes.source(link, target)))
+        .inspect_err(|_| routes.note_limit(link.from, Limit::Resources))
+        .ok()?
+        .socket;
     let sent = socket.send_to(&packet[headers.payload], &target.into());
     // On the loopback interface, the error for a closed port arrives during the call.
     let errors = std::iter::from_fn(|| recv(socket.as_raw_fd(), &mut [], MsgFlags::MSG_ERRQUEUE).ok());

@@ -192,16 +192,17 @@ impl Proxies {
                 .accept4(nix::libc::SOCK_CLOEXEC | nix::libc::SOCK_NONBLOCK)
             {
                 Ok((socket, from)) => {
+                    let port = from.as_socket().map_or(0, |it| it.port());
                     let socket = ProgramSocket::new(TcpStream::from_std(socket.into()));
                     // Fails if the program has already exited, which the first read detects.
                     let _ = socket.stream.set_nodelay(true);
                     match &mut self.held {
                         Some(held) if held.takes(route.link) => {
-                            if let Err(why) = held.accept(route, socket, self.poll.registry()) {
+                            if let Err(why) = held.accept(route, port, socket, self.poll.registry()) {
                                 tracing::warn!("closed a connection to endpoint {endpoint}: {why}");
                             }
                         }
-                        _ => self.connect(route, from.as_socket().map_or(0, |it| it.port()), socket),
+                        _ => self.connect(route, port, socket),
                     }
                     self.handle_outbox();
                 }

@@ -40,6 +40,7 @@ pub struct HeldSockets {
 
 struct End {
     route: Route,
+    dialer_port: u16,
     /// `None` until the program is dialled.
     socket: Option<ProgramSocket>,
     /// The next sequence numbers.
@@ -78,7 +79,13 @@ impl HeldSockets {
     }
 
     /// Takes a connection that an entrance has accepted.
-    pub fn accept(&mut self, route: Route, mut socket: ProgramSocket, registry: &Registry) -> io::Result<()> {
+    pub fn accept(
+        &mut self,
+        route: Route,
+        dialer_port: u16,
+        mut socket: ProgramSocket,
+        registry: &Registry,
+    ) -> io::Result<()> {
         let mut ids = (1..=EndId::MAX / 2).map(|step| self.last_dialer.wrapping_add(2 * step));
         let free = ids.find(|id| self.ends.range(*id..=id + 1).next().is_none());
         let id = free.ok_or(ErrorKind::QuotaExceeded)?;
@@ -89,6 +96,7 @@ impl HeldSockets {
                 id,
                 End {
                     route,
+                    dialer_port,
                     socket,
                     sent: 0,
                     received: 0,
@@ -163,7 +171,7 @@ impl HeldSockets {
             }
             Control::None | Control::Fin => {
                 if end.socket.is_none() {
-                    let socket = ProgramSocket::new(dial(&self.routes, end.route)?);
+                    let socket = ProgramSocket::new(dial(&self.routes, end.route, end.dialer_port)?);
                     register(id, end.socket.insert(socket), registry)?;
                 }
                 end.arrived.extend(segment.payload);

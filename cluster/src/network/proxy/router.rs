@@ -7,7 +7,8 @@ use super::super::headers::Protocol;
 use super::super::queue::Link;
 use super::super::{EndpointId, names};
 use super::entrances::{Route, bind};
-use super::routes::{Addressing, Routes};
+use super::routes::{Addressing, FIRST_EPHEMERAL_PORT, Routes};
+use crate::limit::Limit;
 use crate::listening;
 use crate::threads::lock;
 use nix::errno::Errno;
@@ -16,7 +17,6 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 const DNS_PORT: u16 = 53;
 
 /// One endpoint's view of a proxy network with translated addresses.
@@ -32,6 +32,20 @@ impl Router {
         self.shown_ip(Some(self.endpoint))
     }
 
+    /// The address of this endpoint's `eth0`, also on a shared localhost.
+    pub(crate) fn interface_ip(&self) -> Ipv4Addr {
+        names::address(self.endpoint, self.routes.block.client())
+    }
+
+    pub(crate) fn note_limit(&self, limit: Limit) {
+        self.routes.note_limit(self.endpoint, limit);
+    }
+
+    /// The first limit that any endpoint has met.
+    pub(crate) fn first_limit(&self) -> Option<(EndpointId, Limit)> {
+        self.routes.limit.get().copied()
+    }
+
     fn shown_ip(&self, endpoint: Option<EndpointId>) -> Ipv4Addr {
         let endpoint = endpoint.filter(|_| !self.shares_localhost());
         endpoint.map_or(Ipv4Addr::LOCALHOST, |it| {
@@ -43,16 +57,22 @@ impl Router {
         self.routes.addressing == Addressing::Localhost
     }
 
-    /// The address that programs see in place of a real address. Neither allocates nor locks.
+    /// The address that programs see in place of a real address.
     pub(crate) fn shown(&self, real: SocketAddrV4) -> SocketAddrV4 {
+        self.shown_with_port(real, self.routes.swap_port(real.port()))
+    }
+
+    /// Like [`Router::shown`], for a tracer. `None` if that would need a lock.
+    pub(crate) fn try_shown(&self, real: SocketAddrV4) -> Option<SocketAddrV4> {
+        Some(self.shown_with_port(real, self.routes.try_shown_port(real.port())?))
+    }
+
+    fn shown_with_port(&self, real: SocketAddrV4, port: u16) -> SocketAddrV4 {
         let block = &self.routes.block;
         if !block.contains(*real.ip()) {
             return real;
         }
-        SocketAddrV4::new(
-            self.shown_ip(block.endpoint_at(*real.ip())),
-            self.routes.swap_port(real.port()),
-        )
+        SocketAddrV4::new(self.shown_ip(block.endpoint_at(*real.ip())), port)
     }
 
     /// The real address that a socket of this endpoint is bound to.
@@ -71,7 +91,7 @@ impl Router {
         } else {
             return Err(Errno::EADDRNOTAVAIL);
         };
-        Ok(SocketAddrV4::new(real, self.routes.swap_port(address.port())))
+        Ok(SocketAddrV4::new(real, self.routes.usable_port(address.port())))
     }
 
     /// The real destination of a connection or a datagram from this endpoint.
@@ -98,9 +118,17 @@ impl Router {
             return Ok(entrance);
         }
         let found = match receiver.or_else(|| self.routes.owner(port).filter(|_| self.shares_localhost())) {
-            // A held datagram may find a socket that does not exist yet.
-            Some(to) => Some((to, SocketAddrV4::new(block.own(to), port)))
-                .filter(|(_, target)| protocol == Protocol::Udp || self.listens(*target)),
+            Some(to) => {
+                Some((to, SocketAddrV4::new(block.own(to), port))).filter(|(_, target)| match protocol {
+                    Protocol::Tcp => self.listens(*target),
+                    // A held datagram may find a socket that does not exist yet.
+                    Protocol::Udp => {
+                        to != self.endpoint
+                            || self.routes.is_listed(port)
+                            || listening::udp_addresses().contains(target)
+                    }
+                })
+            }
             None => self.find_on_localhost(protocol, port),
         };
         let may_be_outside = receiver.is_none() && !self.shares_localhost() && !self.routes.is_listed(port);
@@ -111,9 +139,7 @@ impl Router {
                 entrance,
                 target,
             }),
-            None if may_be_outside && (protocol == Protocol::Udp || bind(protocol, address).is_err()) => {
-                self.leave(protocol, address)
-            }
+            None if may_be_outside && is_served_outside(protocol, address) => self.leave(protocol, address),
             None => Ok(self.nowhere(protocol)),
         }
     }
@@ -166,8 +192,16 @@ impl Router {
     /// A listener on 0.0.0.0 belongs to another program, and does not count.
     fn listens(&self, real: SocketAddrV4) -> bool {
         let is_used = |ip| {
-            bind(Protocol::Tcp, SocketAddrV4::new(ip, real.port()))
-                .is_err_and(|it| it.kind() == ErrorKind::AddrInUse)
+            let error = bind(Protocol::Tcp, SocketAddrV4::new(ip, real.port()))
+                .err()
+                .map(|it| it.kind());
+            if !matches!(
+                error,
+                None | Some(ErrorKind::AddrInUse | ErrorKind::PermissionDenied)
+            ) {
+                self.note_limit(Limit::Resources);
+            }
+            error == Some(ErrorKind::AddrInUse)
         };
         is_used(*real.ip()) && !is_used(self.routes.block.unused())
     }
@@ -189,11 +223,14 @@ impl Router {
             Err(error) if matches!(error.kind(), ErrorKind::AddrInUse | ErrorKind::PermissionDenied) => {
                 Ok(self.nowhere(route.protocol))
             }
-            Err(error) => Err(Errno::try_from(error).unwrap_or(Errno::EIO)),
+            Err(error) => {
+                self.note_limit(Limit::Resources);
+                Err(Errno::try_from(error).unwrap_or(Errno::EIO))
+            }
         }
     }
 
-    /// Refuses connections, and discards datagrams.
+    /// A closed port.
     fn nowhere(&self, protocol: Protocol) -> SocketAddrV4 {
         match protocol {
             Protocol::Tcp => SocketAddrV4::new(self.routes.block.unused(), 0),
@@ -212,6 +249,10 @@ impl Router {
             lock(&self.routes.escape).get_or_insert((self.endpoint, address));
         }
         if is_group {
+            self.note_limit(Limit::Group);
+            Ok(self.nowhere(protocol))
+        } else if is_held && address.ip().is_loopback() {
+            // As on the switch, where each node has its own localhost.
             Ok(self.nowhere(protocol))
         } else if is_held || self.shares_localhost() {
             Err(Errno::ENETUNREACH)
@@ -225,6 +266,17 @@ impl protocols::connector::Route for Router {
     fn real_address(&self, address: SocketAddr) -> io::Result<SocketAddr> {
         let address = listening::to_ipv4(address).ok_or(Errno::EADDRNOTAVAIL)?;
         Ok(self.connect(Protocol::Tcp, address)?.into())
+    }
+}
+
+/// Whether another program of this machine has a socket at a local address.
+fn is_served_outside(protocol: Protocol, address: SocketAddrV4) -> bool {
+    match protocol {
+        // Reading the table of TCP takes milliseconds, but a privileged port cannot be tried.
+        Protocol::Tcp => bind(protocol, address).is_err_and(|it| {
+            it.kind() == ErrorKind::AddrInUse || listening::is_served(address, listening::TCP)
+        }),
+        Protocol::Udp => listening::is_served(address, listening::UDP),
     }
 }
 

@@ -9,16 +9,20 @@ use super::super::queue::Link;
 use super::entrances::{Entrance, Entrances, Route, bind, local_address};
 use super::loopback::Block;
 use crate::error::{Context, Error, failure};
+use crate::limit::Limit;
 use crate::threads::lock;
 use socket2::Socket;
 use std::collections::BTreeSet;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, OnceLock};
 
+pub const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 /// The real ports of translated addresses follow Linux's ephemeral ports.
 const FIRST_REAL_PORT: u16 = 61_000;
+/// The real ports for unlisted ports that a program could not bind on this machine.
+const SPARE_PORTS: std::ops::Range<u16> = 63_000..64_000;
 
 /// The addresses that programs see on the proxy network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,10 +44,14 @@ pub struct Routes {
     pub is_held: AtomicBool,
     /// The first attempt to reach a program outside the network, while messages were held.
     pub escape: Mutex<Option<(EndpointId, SocketAddrV4)>>,
-    /// Discards the datagrams without a receiver.
+    /// The first limit that a program has met.
+    pub limit: OnceLock<(EndpointId, Limit)>,
+    /// Refuses the datagrams without a receiver.
     pub sink: SocketAddrV4,
     _sink: Socket,
     ports: Vec<ListedPort>,
+    /// Unlisted ports, each with one of the [`SPARE_PORTS`].
+    moved_ports: Mutex<Vec<[u16; 2]>>,
 }
 
 #[derive(Debug)]
@@ -87,12 +95,16 @@ impl Routes {
         let sink = bind(Protocol::Udp, SocketAddrV4::new(block.unused(), 0))
             .and_then(|socket| Ok((local_address(&socket)?, socket)));
         let (sink, _sink) = sink.context("cannot start the proxies")?;
+        // For all other senders, the port of a connected socket is closed.
+        _sink.connect(&sink.into()).context("cannot start the proxies")?;
         Ok(Routes {
             block,
             addressing,
             entrances: Mutex::new(entrances),
             is_held: AtomicBool::new(false),
             escape: Mutex::default(),
+            limit: OnceLock::new(),
+            moved_ports: Mutex::default(),
             sink,
             _sink,
             ports: ports.collect(),
@@ -101,11 +113,44 @@ impl Routes {
 
     /// Turns the port that programs see into the real port, and the other way round.
     pub fn swap_port(&self, port: u16) -> u16 {
-        match self.ports.iter().find(|it| it.shown == port || it.real == port) {
-            Some(listed) if listed.shown == port => listed.real,
-            Some(listed) => listed.shown,
-            None => port,
+        self.swap_listed_port(port)
+            .or_else(|| {
+                lock(&self.moved_ports)
+                    .iter()
+                    .find_map(|pair| other_of(*pair, port))
+            })
+            .unwrap_or(port)
+    }
+
+    /// Like [`Routes::swap_port`], for a real port. `None` if that would need a lock.
+    pub fn try_shown_port(&self, real: u16) -> Option<u16> {
+        self.swap_listed_port(real)
+            .or((!SPARE_PORTS.contains(&real)).then_some(real))
+    }
+
+    fn swap_listed_port(&self, port: u16) -> Option<u16> {
+        self.ports
+            .iter()
+            .find_map(|it| other_of([it.shown, it.real], port))
+    }
+
+    /// Like [`Routes::swap_port`]. A port that is privileged, or that another program has on 0.0.0.0, first gets a spare port.
+    pub fn usable_port(&self, port: u16) -> u16 {
+        let mut moved = lock(&self.moved_ports);
+        let is_unchanged =
+            |port: u16| self.swap_listed_port(port).is_none() && !moved.as_flattened().contains(&port);
+        if port != 0 && is_unchanged(port) && is_used_everywhere(port) {
+            let spare = SPARE_PORTS
+                .clone()
+                .find(|spare| is_unchanged(*spare) && !is_used_everywhere(*spare));
+            moved.extend(spare.map(|spare| [port, spare]));
         }
+        drop(moved);
+        self.swap_port(port)
+    }
+
+    pub fn note_limit(&self, endpoint: EndpointId, limit: Limit) {
+        self.limit.get_or_init(|| (endpoint, limit));
     }
 
     pub fn is_listed(&self, real_port: u16) -> bool {
@@ -159,9 +204,9 @@ impl Routes {
         &self,
         link: Link,
         sender: SocketAddrV4,
-        target: SocketAddrV4,
+        source: Ipv4Addr,
     ) -> io::Result<Entrance> {
-        let entrance = SocketAddrV4::new(self.source(link, target), sender.port());
+        let entrance = SocketAddrV4::new(source, sender.port());
         let mut route = Route {
             protocol: Protocol::Udp,
             link: link.opposite(),
@@ -169,20 +214,29 @@ impl Routes {
             target: sender,
         };
         let mut entrances = lock(&self.entrances);
-        if let Some(known) = entrances.find(|it| Route { entrance, ..it.route } == route) {
+        if let Some(known) =
+            entrances.find(|it| Route { entrance, ..it.route } == route && *it.route.entrance.ip() == source)
+        {
             return Ok(known.clone());
         }
         entrances
             .open(route, !self.is_listed(sender.port()))
             .or_else(|_| {
                 // On a shared localhost, the sockets of two endpoints can have the same port.
+                if self.swap_port(sender.port()) < FIRST_EPHEMERAL_PORT {
+                    self.note_limit(link.from, Limit::SourcePort);
+                }
                 route.entrance.set_port(0);
                 entrances.open(route, true)
             })
     }
 }
 
-/// Whether a program has bound a port on 0.0.0.0.
+fn other_of(pair: [u16; 2], port: u16) -> Option<u16> {
+    Some(pair[1 - pair.iter().position(|it| *it == port)?])
+}
+
+/// Whether a program has bound a port on 0.0.0.0, or the port is privileged.
 fn is_used_everywhere(port: u16) -> bool {
     let [.., high, low] = std::process::id().to_be_bytes();
     let address = SocketAddrV4::new(Ipv4Addr::new(127, 255, high, low), port);

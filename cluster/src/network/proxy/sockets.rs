@@ -20,7 +20,7 @@ impl Proxies {
         let route = connection.route;
         connection.stage = Stage::Dialling;
         let token = super::event_loop::token(id, DIALLED);
-        let started = dial(&self.routes, route).and_then(|mut stream| {
+        let started = dial(&self.routes, route, connection.ports[DIALER]).and_then(|mut stream| {
             let interest = Interest::READABLE | Interest::WRITABLE;
             self.poll.registry().register(&mut stream, token, interest)?;
             Ok(stream)

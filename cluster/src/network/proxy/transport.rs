@@ -20,9 +20,7 @@ pub static INFO: BackendInfo = BackendInfo {
     alternative: Some("use --network switch"),
     obstacle,
     check: |_, _| Ok(()),
-    limits: Some(
-        "no loss, duplication, reordering or caught corruption as timed faults, no clock and disk faults",
-    ),
+    limits: Some("no disk or clock faults, and fewer packet faults"),
     needs_sandbox: false,
     has_connections: true,
     misses_unlisted_ports: false,

@@ -3,6 +3,7 @@
 //! A message has one byte and an address. The byte is the [`Purpose`] of a request, or the error number of a response.
 
 use crate::kernel::trace::request_channel;
+use crate::limit::Limit;
 use crate::network::{Protocol, Router};
 use nix::errno::Errno;
 use std::io::{self, Read, Write};
@@ -14,6 +15,10 @@ pub enum Purpose {
     Bind,
     Stream,
     Datagram,
+    /// The address is real, and the response is what programs see.
+    Show,
+    /// The port is a [`Limit`] that a program has met.
+    Limit,
 }
 
 /// Returns a socket for [`ask`]. A thread responds until the socket is closed.
@@ -26,7 +31,14 @@ pub fn serve(router: Router) -> io::Result<UnixStream> {
                 let real = match purpose {
                     _ if purpose == Purpose::Bind as u8 => router.bind(address),
                     _ if purpose == Purpose::Stream as u8 => router.connect(Protocol::Tcp, address),
-                    _ => router.connect(Protocol::Udp, address),
+                    _ if purpose == Purpose::Datagram as u8 => router.connect(Protocol::Udp, address),
+                    _ if purpose == Purpose::Show as u8 => Ok(router.shown(address)),
+                    _ => {
+                        Limit::from_number(address.port())
+                            .into_iter()
+                            .for_each(|limit| router.note_limit(limit));
+                        Ok(address)
+                    }
                 };
                 // If the tracer has exited, the next read ends the loop.
                 let _ = send(

@@ -44,17 +44,33 @@ impl SocketAddress {
             .then(|| SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, self.0.port())))
     }
 
-    /// Another address for the same kind of socket.
-    pub fn with(self, address: SocketAddrV4) -> SocketAddress {
-        SocketAddress(if self.0.is_ipv4() {
-            address.into()
-        } else {
-            (address.ip().to_ipv6_mapped(), address.port()).into()
+    pub fn new(address: SocketAddrV4, is_ipv6: bool) -> SocketAddress {
+        SocketAddress(match *address.ip() {
+            _ if !is_ipv6 => address.into(),
+            Ipv4Addr::UNSPECIFIED => (Ipv6Addr::UNSPECIFIED, address.port()).into(),
+            ip => (ip.to_ipv6_mapped(), address.port()).into(),
         })
     }
 
+    /// Another address for the same kind of socket.
+    pub fn with(self, address: SocketAddrV4) -> SocketAddress {
+        SocketAddress::new(address, self.0.is_ipv6())
+    }
+
+    pub fn is_hidden(self) -> bool {
+        self.0.ip() == SocketAddress::HIDDEN.0.ip()
+    }
+
+    /// Replaces the port 0.
+    pub fn or_port_of(mut self, other: SocketAddress) -> SocketAddress {
+        if self.0.port() == 0 {
+            self.0.set_port(other.0.port());
+        }
+        self
+    }
+
     pub fn write(self, thread: Tracee, pointer: u64) -> Result<(), Errno> {
-        thread.write_bytes(pointer, &self.to_bytes())
+        thread.write_scratch(pointer, &self.to_bytes())
     }
 
     /// Writes only the bytes that [`SocketAddress::read`] reads.

@@ -58,11 +58,25 @@ impl Nemesis {
         self.text.trim() == "all"
     }
 
-    /// The value that would parse as these packages, with the same roles.
+    /// Whether the value has `packet` without forms, which means the forms that the network has.
+    pub fn has_plain_packet(&self) -> bool {
+        self.is_all() || self.text.split([',', '@']).any(|item| item.trim() == "packet")
+    }
+
+    /// The value that means these packages, with the same roles.
     pub fn with_packages(&self, packages: Vec<Package>) -> Nemesis {
-        let name = |package: &Package| match self.roles.get(package.kind()) {
-            Some(role) => format!("{package}@{role}"),
-            None => package.to_string(),
+        let name = |package: &Package| {
+            // Stepped rounds have further forms, which a repetition of the run needs too.
+            let is_plain = package.kind() == "packet" && self.has_plain_packet();
+            let name = if is_plain {
+                "packet".to_owned()
+            } else {
+                package.to_string()
+            };
+            match self.roles.get(package.kind()) {
+                Some(role) => format!("{name}@{role}"),
+                None => name,
+            }
         };
         let names: Vec<String> = packages.iter().map(name).collect();
         let text = if names.is_empty() {

@@ -3,7 +3,8 @@
 use crate::plan::Plan;
 use crate::process::{self, error_text, exit, terminal};
 use anyhow::{Result, anyhow};
-use cluster::{Side, Site, sandbox};
+use cluster::network::Addressing;
+use cluster::{Backend, Side, Site, sandbox};
 use descriptor::NodeRecipe;
 
 /// Opens the site of a plan. Must be called before the process starts a thread.
@@ -16,12 +17,12 @@ pub fn open(plan: &Plan) -> Result<Site> {
 
 /// Gives a run without the sandbox the mount namespace that a private view of the files needs, if the machine allows that.
 /// Must be called before the process starts a thread.
-pub fn prepare_private_view(plan: &Plan, site: &Site) {
+pub fn prepare_private_view(site: &Site) {
     // A machine may allow a user namespace and then refuse its IDs, which would leave this process without a user. The first
     // two probes are for the namespaces and their mounts.
     let has_namespaces =
         || cluster::probe::required().is_ok_and(|all| all.iter().take(2).all(|it| it.ok.is_ok()));
-    if plan.stepping.is_some() && !site.backend().info().needs_sandbox && has_namespaces() {
+    if !site.backend().info().needs_sandbox && has_namespaces() {
         // The view names the obstacle if a node needs it.
         let _ = sandbox::separate_mounts();
     }
@@ -51,4 +52,14 @@ pub fn enter(
     };
     terminal::restore();
     Ok(code)
+}
+
+/// Warns if nothing keeps nodes with these addresses from the user's files in `/tmp`.
+pub fn warn_if_unguarded(site: &Site, addressing: Addressing) {
+    if site.backend() == Backend::Proxy && addressing == Addressing::Real && !cluster::probe::has_guard() {
+        crate::ui::log::println_once(
+            "warning: the nodes can change your files in /tmp and /dev/shm, because they run without namespaces, a tracer \
+             and seccomp notifications",
+        );
+    }
 }

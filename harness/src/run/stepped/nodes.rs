@@ -309,10 +309,7 @@ impl<'a> Nodes<'a> {
         };
         let text = error.to_string();
         // A held connection of the last process can occupy a port, also one that the descriptor does not list.
-        let is_blocked = ["address already in use", "eaddrinuse"]
-            .iter()
-            .any(|it| text.to_lowercase().contains(it))
-            || text.contains("in use") && cluster.has_occupied_port(node);
+        let is_blocked = self.clocks.has_met_occupied_port(node);
         if matches!(error, StartError::Exited { .. }) && !is_blocked {
             let may_need_peers = self.network.has_sent(node);
             if !may_need_peers || self.exits_despite_peers(node)? {

@@ -25,7 +25,25 @@ pub fn prepared() -> Place {
     place
 }
 
-fn command(place: &Place, machine: &str, script: &str) -> Command {
+/// Like [`prepared`], with a built copy of each subject.
+pub fn with_subjects() -> Place {
+    require(&[GO, JAVA, GRPC]);
+    let place = prepared();
+    let builds = format!(
+        "cp -r {ROOT}/harness/tests/subjects/* .; mkdir -p c/build multipaxos/build; export GOCACHE={GO_CACHE}
+        cc -o c/build/paxos c/paxos.c; cc -o multipaxos/build/multipaxos multipaxos/multipaxos.c
+        go build -o go/build/paxos go/paxos.go; (cd raft; go build -o build/raft .)
+        javac -XDstringConcat=inline -d java/build java/Paxos.java"
+    );
+    shell(&place, &builds);
+    place
+}
+
+/// Machines for [`expect`]: a real Podman, and one with the devices of the manual.
+pub const ENGINE: &str = "open ./podman.sh ''";
+pub const ENGINE_WITH_DEVICES: &str = "open ./podman.sh '--device /dev/net/tun --device /dev/fuse'";
+
+pub fn command(place: &Place, machine: &str, script: &str) -> Command {
     let hand_over = "find . ! -uid 65534 -exec chown -h 65534:65534 {} +";
     let mut command = place.shell(&format!(
         "{hand_over}; exec env PATH=/usr/bin:/bin HOME=$PWD ./restrict {machine} {script}"
@@ -104,10 +122,10 @@ fn runs_on_the_same_ports_reach_neither_each_other_nor_the_users_cluster() {
 
 #[test]
 #[ignore = "needs root, namespaces, Python"]
-fn addresses_timeouts_and_random_bytes_are_the_same_as_on_the_switch() {
+fn timeouts_and_random_bytes_are_the_same_as_on_the_switch() {
     let place = prepared();
     let test = probed(&place) + " --schedule one-step.json --evidence off";
-    place.write("probe", "calls 10.0.0.1");
+    place.write("probe", "calls");
     let [on_switch, in_docker] = ["open", "docker"].map(|machine| {
         let text = expect(&place, machine, 0, &test);
         assert!(text.contains("uses the system call 999"), "{text}");
@@ -133,7 +151,9 @@ fn no_call_changes_a_real_file_without_an_overlay() {
         &place,
         &format!("echo old >mine; chown 65534:65534 mine; {status}"),
     );
-    for call in ["setxattr", "fchmod", "futimens", "lchown", "reopen", "hidden"] {
+    for call in [
+        "setxattr", "fchmod", "futimens", "lchown", "reopen", "proc", "dev", "chain", "hidden",
+    ] {
         place.write("probe", &format!("{call} mine"));
         let text = expect(&place, "docker", 255, &test);
         let reason = if call == "hidden" {
@@ -240,14 +260,7 @@ fn nothing_outlives_a_sigkill_in_docker() {
 #[test]
 #[ignore = "needs root, namespaces, Python, Go, Java, grpcio"]
 fn soak_bugs_in_each_language_are_found_in_docker() {
-    require(&[GO, JAVA, GRPC]);
-    let place = prepared();
-    let builds = format!(
-        "for name in c go java grpc; do cp -r {ROOT}/harness/tests/subjects/$name .; mkdir -p $name/build; done
-        cc -o c/build/paxos c/paxos.c; GOCACHE={GO_CACHE} go build -o go/build/paxos go/paxos.go
-        javac -XDstringConcat=inline -d java/build java/Paxos.java"
-    );
-    shell(&place, &builds);
+    let place = with_subjects();
     for subject in ["c", "go", "java", "grpc"] {
         let test = format!("./harness test {subject}/paxos.toml --nemesis partition");
         expect(&place, "docker", 1, &format!("{test} {BUG} {SEARCH}"));

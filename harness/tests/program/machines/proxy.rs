@@ -37,7 +37,7 @@ fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
     let text = out(&output);
     assert_eq!(output.status.code(), Some(0), "{text}{}", err(&output));
     assert!(
-        err(&output).contains("network: proxy; it supports no loss"),
+        err(&output).contains("network: proxy (no disk"),
         "{}",
         err(&output)
     );
@@ -152,7 +152,7 @@ fn nemesis_all_is_limited_to_proxy_capabilities() {
     let options: Value = serde_json::from_str(&place.read("options.json")).unwrap();
     assert_eq!(
         options["options"]["nemesis"],
-        "partition,kill,pause,packet:delay+rate+stutter+hold+reset,terminate,client-pause,client-kill"
+        "partition,kill,pause,packet,terminate,client-pause,client-kill"
     );
 }
 
@@ -163,7 +163,7 @@ fn unsupported_faults_are_refused_with_the_supported_ones() {
     refused(
         &place,
         &["--nemesis", "kill,packet,disk"],
-        &["packet:loss is not supported", rest],
+        &["disk is not supported", rest],
     );
     refused(
         &place,
@@ -269,13 +269,14 @@ fn without_namespaces_the_proxy_is_used_with_a_reason() {
         let output = without(&place, removal, &arguments);
         let text = err(&output);
         assert_eq!(output.status.code(), Some(0), "{}{text}", out(&output));
-        let line = text
-            .lines()
-            .find(|line| line.starts_with("network: proxy, because"));
-        let line = line.unwrap_or_else(|| panic!("{text}"));
         assert!(
-            line.contains(errors) && line.contains("it supports no loss"),
-            "{line}"
+            text.starts_with("network: proxy (") && !text.contains(errors),
+            "{text}"
+        );
+        let refusal = err(&without(&place, removal, &["test", "--nemesis", "disk"]));
+        assert!(
+            refusal.contains(errors) && !refusal.contains("--network switch"),
+            "{refusal}"
         );
         let results: Value = place.results();
         assert_eq!(results["run"]["environment"]["network"], "proxy");

@@ -11,30 +11,6 @@ import time
 LIBC = ctypes.CDLL(None)
 
 
-def addresses(own: str) -> None:
-    for family, prefix in (socket.AF_INET, ""), (socket.AF_INET6, "::ffff:"):
-        address = (prefix + own, 4321)
-        with socket.socket(family) as refused:
-            assert refused.connect_ex(address) != 0
-        # The second pass binds a port that has a closed connection, without SO_REUSEADDR.
-        with socket.socket(family) as server, socket.socket(family) as client:
-            server.bind(("", 4321))
-            server.listen()
-            client.connect(address)
-            with server.accept()[0] as accepted:
-                assert accepted.getsockname()[:2] == client.getpeername()[:2] == address
-                assert client.getsockname()[0] == address[0]
-        with socket.socket(family, socket.SOCK_DGRAM) as server, socket.socket(family, socket.SOCK_DGRAM) as client:
-            server.bind(address)
-            client.sendmsg([b"request"], [], 0, address)
-            data, sender = server.recvfrom(100)
-            assert (data, sender[:2]) == (b"request", (address[0], client.getsockname()[1]))
-            server.sendto(b"reply", sender)
-            assert client.recvmsg(100)[3][:2] == address
-    with socket.create_server(("", 4322)), socket.create_server(("::", 4322), family=socket.AF_INET6):
-        socket.create_connection(("localhost", 4322)).close()
-
-
 def timeout(length: float) -> None:
     first, _second = socket.socketpair()
     first.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, int(length * 1e6)))
@@ -56,13 +32,20 @@ def change(call: str, path: str) -> None:
         os.lchown(path, os.getuid(), -1)
     elif call == "reopen":
         os.open(f"/proc/self/fd/{file}", os.O_WRONLY | os.O_TRUNC)
+    elif call == "proc":
+        os.unlink(f"/proc/self/cwd/{path}")
+    elif call == "dev":
+        os.unlink(f"/dev/..{os.path.abspath(path)}")
+    elif call == "chain":
+        for number in range(20):
+            os.symlink(os.path.abspath(path), path := f"/tmp/link{number}")
+        os.truncate(path, 0)
     elif call == "hidden":
         LIBC.prctl(4, 0, 0, 0, 0)  # PR_SET_DUMPABLE
         os.unlink(path)
 
 
 if sys.argv[1] == "calls":
-    addresses(sys.argv[2])
     timeout(0.1)
     assert LIBC.syscall(999) == -1
     with open("/dev/urandom", "rb") as device:

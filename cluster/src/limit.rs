@@ -1,0 +1,79 @@
+//! The remaining differences between a node without namespaces and a machine of its own.
+//!
+//! A node that meets a limit gets a result that no kernel would give it, so no finding of its run is certain.
+
+use std::fmt;
+
+/// What a node has done. The text can follow the node's name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Limit {
+    Group,
+    SecondAddress,
+    SourcePort,
+    InterfaceOption,
+    AbstractSocket,
+    LongPath,
+    ForeignProgram,
+    Inaccessible,
+    Resources,
+    SharedFile,
+}
+
+/// The limits in their order.
+const LIMITS: [(Limit, &str); 10] = [
+    (Limit::Group, "uses broadcast or multicast"),
+    (
+        Limit::SecondAddress,
+        "tells several of its own addresses apart, such as 127.0.0.1 and 127.0.0.2",
+    ),
+    (
+        Limit::SourcePort,
+        "connects from a fixed port that its peer cannot be shown",
+    ),
+    (
+        Limit::InterfaceOption,
+        "ties a socket to an interface, or asks for the destinations of datagrams",
+    ),
+    (
+        Limit::AbstractSocket,
+        "binds an abstract Unix socket that another program has",
+    ),
+    (
+        Limit::LongPath,
+        "has a path that is too long for its private /tmp",
+    ),
+    (Limit::ForeignProgram, "starts a 32-bit program"),
+    (Limit::Inaccessible, "hides its memory from the tracer"),
+    (Limit::Resources, "needs a socket that the proxy could not open"),
+    (
+        Limit::SharedFile,
+        "writes the same file in /tmp or /dev/shm as another node",
+    ),
+];
+
+impl Limit {
+    /// The inverse of `as u16`.
+    pub fn from_number(number: u16) -> Option<Limit> {
+        Some(LIMITS.get(usize::from(number))?.0)
+    }
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(LIMITS[*self as usize].1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_each_limit() {
+        let manual = include_str!("../../docs/reference/faults.md");
+        for (limit, text) in LIMITS {
+            assert_eq!(Limit::from_number(limit as u16), Some(limit));
+            assert!(manual.contains(text), "{text}");
+        }
+    }
+}

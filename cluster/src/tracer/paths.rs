@@ -1,0 +1,167 @@
+//! Translates the paths in system calls, so that a node without namespaces has a private `/tmp`, `/dev/shm` and `/etc/hosts`.
+//!
+//! Reads are translated too, and from the first call on. Otherwise a node would begin with the state of the user's own
+//! cluster. The kernel gets a copy of each new path, because the program's path may be constant or shared.
+//!
+//! Read next: `arguments` for the calls, `map` for the new paths.
+
+mod arguments;
+mod map;
+
+pub use arguments::calls;
+pub use map::{PathMap, Replacement};
+
+use super::addresses::HEADER_BYTES;
+use super::buffer::{self, Buffer};
+use super::table::{insert, table, take};
+use crate::kernel::trace::{Registers, Tracee};
+use crate::syscalls::sys;
+use nix::errno::Errno;
+use nix::libc;
+
+/// Go keeps only about 800 bytes free below its stack pointer. Longer copies go to a mapping.
+const STACK_BYTES_MAX: usize = 320;
+const FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
+const SOCKET_PATH_BYTES: usize = 108;
+
+pub struct Paths {
+    map: PathMap,
+    /// The mapping of each thread that has had a long path.
+    mappings: Vec<(Tracee, u64)>,
+    /// The new arguments of the current call, one after another.
+    copies: Buffer,
+    /// The index of each new argument, and its place in `copies`.
+    places: [Option<(usize, usize)>; 2],
+}
+
+impl Paths {
+    /// The only function that allocates.
+    pub fn new(map: PathMap) -> Paths {
+        Paths {
+            map,
+            mappings: table(),
+            copies: Buffer::EMPTY,
+            places: [None; 2],
+        }
+    }
+
+    /// Call this after an exit or an exec.
+    pub fn forget(&mut self, thread: Tracee) {
+        take(&mut self.mappings, |(id, _)| *id == thread);
+    }
+
+    /// Returns whether the call needs [`Paths::apply`]. After an error, the call must not reach the kernel.
+    pub fn examine(&mut self, thread: Tracee, registers: &Registers) -> Result<bool, Errno> {
+        let number = registers.call as u32;
+        let arguments = registers.arguments();
+        self.places = [None; 2];
+        self.copies.end_at(0);
+        match number {
+            sys::bind | sys::connect => {
+                return self.examine_socket(thread, number, arguments[1], arguments[2]);
+            }
+            sys::sendto => return self.examine_socket(thread, number, arguments[4], arguments[5]),
+            sys::sendmsg => {
+                let header = thread.read_bytes::<16>(arguments[1])?;
+                let [name, length] = [0, 1].map(|field| u64::from_ne_bytes(header.as_chunks().0[field]));
+                return self.examine_socket(thread, number, name, length);
+            }
+            _ if self.map.replacements.is_empty() => return Ok(false),
+            _ => {}
+        }
+        let mut path = Buffer::EMPTY;
+        for (argument, place) in arguments::of_call(thread, number, &arguments)
+            .iter()
+            .zip(&mut self.places)
+        {
+            let Some(argument) = argument.filter(|it| arguments[it.index] != 0) else {
+                continue;
+            };
+            path.read_string(thread, arguments[argument.index], buffer::CAPACITY)?;
+            // Older C libraries use this directory only if it is in memory.
+            let asks_for_memory = number == sys::statfs && matches!(&*path, b"/dev/shm" | b"/dev/shm/");
+            if !asks_for_memory
+                && self
+                    .map
+                    .translate(thread, argument.directory, &mut path, argument.follows_link)?
+            {
+                *place = Some((argument.index, self.copies.len()));
+                self.copies.push(path.as_c_str().to_bytes_with_nul())?;
+            }
+        }
+        Ok(!self.copies.is_empty())
+    }
+
+    fn examine_socket(
+        &mut self,
+        thread: Tracee,
+        number: u32,
+        pointer: u64,
+        length: u64,
+    ) -> Result<bool, Errno> {
+        let path_bytes = (length as u32 as usize).saturating_sub(FAMILY.len());
+        if pointer == 0 || path_bytes == 0 || thread.read_bytes(pointer)? != FAMILY {
+            return Ok(false);
+        }
+        let mut path = Buffer::EMPTY;
+        path.read_string(
+            thread,
+            pointer + FAMILY.len() as u64,
+            path_bytes.min(SOCKET_PATH_BYTES),
+        )?;
+        let is_new = match number {
+            sys::bind => self.map.translate(thread, libc::AT_FDCWD, &mut path, false)?,
+            _ => self.map.find_socket(thread, &mut path)?,
+        };
+        if is_new && path.len() > SOCKET_PATH_BYTES {
+            return Err(Errno::ENAMETOOLONG);
+        }
+        self.copies.set(&[&FAMILY, &path]).map(|()| is_new)
+    }
+
+    /// Gives the call its new paths, and returns its registers. `None` if the thread first has to map memory for them.
+    pub fn apply(&mut self, thread: Tracee, mut registers: Registers) -> Result<Option<Registers>, Errno> {
+        let length = self.copies.len();
+        let start = if length <= STACK_BYTES_MAX {
+            registers.scratch(length.max(8))
+        } else if let Some((_, mapping)) = self.mappings.iter().find(|(id, _)| *id == thread) {
+            *mapping
+        } else {
+            let access = (libc::PROT_READ | libc::PROT_WRITE) as u64;
+            let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS) as u64;
+            let arguments = [0, buffer::CAPACITY as u64, access, flags, u64::MAX, 0];
+            return thread
+                .set_registers(registers.with_call(sys::mmap, &arguments))
+                .map(|()| None);
+        };
+        thread.write_scratch(start, &self.copies)?;
+        match registers.call as u32 {
+            number @ (sys::bind | sys::connect | sys::sendto) => {
+                let index = if number == sys::sendto { 4 } else { 1 };
+                registers.set_argument(index, start);
+                registers.set_argument(index + 1, length as u64);
+            }
+            sys::sendmsg => {
+                let mut header = thread.read_bytes::<HEADER_BYTES>(registers.arguments()[1])?;
+                header[..16].copy_from_slice([start, length as u64].map(u64::to_ne_bytes).as_flattened());
+                thread.write_scratch(start - HEADER_BYTES as u64, &header)?;
+                registers.set_argument(1, start - HEADER_BYTES as u64);
+            }
+            _ => {
+                for (index, offset) in self.places.into_iter().flatten() {
+                    registers.set_argument(index, start + offset as u64);
+                }
+            }
+        }
+        thread.set_registers(registers).map(|()| Some(registers))
+    }
+
+    /// Lets the thread repeat the call that has needed a mapping.
+    pub fn end_mapping(&mut self, thread: Tracee, mut original: Registers, result: i64) -> Result<(), Errno> {
+        if result < 0 || insert(&mut self.mappings, (thread, result as u64)).is_none() {
+            return thread.set_registers(original.with_result(-(Errno::ENOMEM as i64) as u64));
+        }
+        original.repeat_call();
+        thread.set_registers(original)
+    }
+}

@@ -1,0 +1,92 @@
+//! Where the system calls of the class [`PATHS`] have their paths.
+
+use super::super::calls::Call;
+use crate::kernel::trace::Tracee;
+use crate::syscalls::{self, NETWORK, PATHS, sys};
+use nix::libc;
+
+#[derive(Clone, Copy)]
+pub struct PathArgument {
+    pub index: usize,
+    /// The descriptor at which a relative path begins, or `AT_FDCWD`.
+    pub directory: i32,
+    /// Whether the call follows a symbolic link at the end of the path.
+    pub follows_link: bool,
+}
+
+/// The calls that stop only for their paths. `fstat` is a `newfstatat` or a `statx` without a path, and does not stop.
+pub fn calls() -> impl Iterator<Item = Call> {
+    let numbers = syscalls::numbers(PATHS).filter(|number| !syscalls::has_class(*number, NETWORK));
+    numbers.map(|number| match number {
+        sys::newfstatat => Call::work(number, &[(3, libc::AT_EMPTY_PATH as u32, 0)]),
+        sys::statx => Call::work(number, &[(2, libc::AT_EMPTY_PATH as u32, 0)]),
+        _ => Call::work(number, &[]),
+    })
+}
+
+/// The paths of a call, except in the addresses of sockets.
+pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
+    let plain = |index, follows_link| {
+        Some(PathArgument {
+            index,
+            directory: libc::AT_FDCWD,
+            follows_link,
+        })
+    };
+    let at = |index: usize, follows_link| {
+        Some(PathArgument {
+            index,
+            directory: arguments[index - 1] as i32,
+            follows_link,
+        })
+    };
+    let has = |index: usize, flag: i32| arguments[index] as i32 & flag != 0;
+    let at_with_flags = |index| at(1, !has(index, libc::AT_SYMLINK_NOFOLLOW));
+    let open_follows = |flags: u64| flags as i32 & (libc::O_NOFOLLOW | libc::O_EXCL) == 0;
+    let only = match number {
+        sys::rename | sys::link => return [plain(0, false), plain(1, false)],
+        sys::renameat | sys::renameat2 => return [at(1, false), at(3, false)],
+        sys::linkat => return [at(1, has(4, libc::AT_SYMLINK_FOLLOW)), at(3, false)],
+        sys::open => plain(0, open_follows(arguments[1])),
+        sys::openat => at(1, open_follows(arguments[2])),
+        sys::openat2 => at(1, open_follows(thread.read(arguments[2]).unwrap_or(0))),
+        sys::creat | sys::stat | sys::statfs | sys::access | sys::execve | sys::chdir | sys::chroot => {
+            plain(0, true)
+        }
+        sys::truncate | sys::chmod | sys::chown | sys::utime | sys::utimes => plain(0, true),
+        sys::setxattr | sys::getxattr | sys::listxattr | sys::removexattr => plain(0, true),
+        sys::lstat | sys::mkdir | sys::mknod | sys::rmdir | sys::unlink | sys::readlink => plain(0, false),
+        sys::lchown | sys::lsetxattr | sys::lgetxattr | sys::llistxattr | sys::lremovexattr => {
+            plain(0, false)
+        }
+        sys::symlink => plain(1, false),
+        sys::symlinkat => at(2, false),
+        sys::inotify_add_watch => plain(1, !has(2, libc::IN_DONT_FOLLOW as i32)),
+        sys::mkdirat | sys::mknodat | sys::unlinkat | sys::readlinkat => at(1, false),
+        sys::faccessat | sys::fchmodat | sys::futimesat => at(1, true),
+        sys::name_to_handle_at => at(1, has(4, libc::AT_SYMLINK_FOLLOW)),
+        sys::newfstatat if has(3, libc::AT_EMPTY_PATH) => None,
+        sys::statx | sys::setxattrat | sys::getxattrat | sys::listxattrat | sys::removexattrat => {
+            at_with_flags(2)
+        }
+        sys::newfstatat | sys::faccessat2 | sys::fchmodat2 | sys::utimensat => at_with_flags(3),
+        sys::fchownat | sys::execveat | sys::file_getattr | sys::file_setattr => at_with_flags(4),
+        _ => None,
+    };
+    [only, None]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exactly_the_calls_of_the_class_have_paths() {
+        let thread = Tracee::new(nix::unistd::Pid::this());
+        let known = (0..1000).filter(|number| of_call(thread, *number, &[0; 6])[0].is_some());
+        assert_eq!(
+            Vec::from_iter(known),
+            Vec::from_iter(calls().map(|call| call.number))
+        );
+    }
+}

@@ -1,0 +1,135 @@
+//! The proxy network behaves like the kernel's, or else the run says so.
+
+use super::containers::{expect, prepared};
+use crate::stepped::resets::{shell, system};
+use std::collections::BTreeSet;
+
+pub const STEPPED: &str = "--schedule one-step.json --evidence off";
+pub const TIMED: &str = "--steps off --nemesis none --op-limit 5 --evidence off";
+
+#[test]
+fn the_probes_have_each_network_call() {
+    let table = include_str!("../../../../cluster/src/syscalls/sys.rs").lines();
+    let rows = table.filter(|row| row.starts_with(' ') && row.contains("NETWORK"));
+    let calls = rows.filter_map(|row| row.split_whitespace().next());
+    let missing = calls.filter(|call| !include_str!("containers/sockets.py").contains(call));
+    // This call fails, as in most containers.
+    assert_eq!(Vec::from_iter(missing), ["io_uring_setup"]);
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn all_network_calls_have_the_same_results_on_both_networks() {
+    let place = prepared();
+    for (arguments, is_on_localhost) in [
+        ("10.0.0.1 10.0.0.2 6002", false),
+        ("127.0.0.1 127.0.0.1 6002", true),
+    ] {
+        let mut test = system(
+            &place,
+            &format!("python3 -S sockets.py $NODE {arguments}; cd $DATA"),
+            "",
+        );
+        if is_on_localhost {
+            let wrapper = r#"s|^command = \[|&"sh", "-e", "{dir}/node.sh", "{dir}", "{node}", "{data}", |"#;
+            shell(
+                &place,
+                &format!(r#"sed -i '{wrapper}; /^ports/s/]/, "600{{index}}"]/' paxos.toml"#),
+            );
+            test = "test paxos.toml".to_owned();
+        }
+        let results = |machine, mode| {
+            expect(&place, machine, 0, &format!("./harness {test} {mode}"));
+            assert!(
+                !place.read("history.jsonl").contains("machine-limit"),
+                "{}",
+                place.results()["remarks"]
+            );
+            let log = place.read("nodes/n1/stdout.log");
+            BTreeSet::from_iter(
+                log.lines()
+                    .filter_map(|line| Some(line.split_once("probe ")?.1.to_owned())),
+            )
+        };
+        let kernel = results("open", TIMED);
+        assert!(
+            kernel.iter().any(|line| line.starts_with("peer -> (")),
+            "{kernel:#?}"
+        );
+        for (machine, mode) in [("docker", TIMED), ("docker", STEPPED), ("open", STEPPED)] {
+            let differences = &kernel ^ &results(machine, mode);
+            assert!(differences.is_empty(), "{machine} {mode}: {differences:#?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn each_node_has_its_host_name_on_the_switch_in_podman() {
+    let place = prepared();
+    let test = system(&place, "test $(uname -n) = $NODE", "");
+    for mode in [STEPPED, TIMED, &TIMED.replace("none", "clock")] {
+        expect(
+            &place,
+            "podman-manual",
+            0,
+            &format!("./harness {test} {mode} --network switch"),
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
+    let place = prepared();
+    let program = shell(&place, "cat paxos.py");
+    for (statements, limit) in [
+        (
+            "a.bind(('127.0.0.1', 99)); b.bind(('127.0.0.2', 99))",
+            "its own addresses",
+        ),
+        ("a.setsockopt(socket.SOL_IP, 8, 1)", "destinations of datagrams"),
+        (
+            "a.setsockopt(socket.SOL_IP, socket.IP_MULTICAST_IF, bytes(4))",
+            "multicast",
+        ),
+        ("unix.bind(b'\\0lock')", "abstract Unix socket"),
+        ("unix.bind('/tmp/' + 'a' * 100)", "too long"),
+    ] {
+        let sockets = "a, b, unix = socket.socket(), socket.socket(), socket.socket(socket.AF_UNIX)";
+        place.write(
+            "paxos.py",
+            &format!("import socket\n{sockets}\ntry: {statements}\nexcept OSError: pass\n{program}"),
+        );
+        let text = expect(
+            &place,
+            "docker",
+            0,
+            &format!("./harness test paxos.toml {STEPPED}"),
+        );
+        assert!(text.contains(limit), "{text}");
+    }
+    let test =
+        "./harness test paxos.toml --set bug=accept-below-promise --schedule accept-below-promise.json";
+    expect(&place, "open", 1, test);
+    for command in [&format!("{test} --unknown pass-weak"), "./harness check latest"] {
+        let text = expect(&place, "docker", 2, command);
+        assert!(
+            text.contains("works only with namespaces") && text.contains("would be INVALID"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn closed_connections_do_not_block_a_restart_in_a_container() {
+    let place = prepared();
+    let script = "from socket import *
+server = socket(); server.bind(('', 4321)); server.listen()
+client = create_connection((gethostname(), 4321)); server.accept()[0].close(); client.recv(1)";
+    place.write("serve.py", script);
+    // The nodes start once before the round, and again in it.
+    let test = system(&place, "python3 -S serve.py", "");
+    expect(&place, "docker-manual", 0, &format!("./harness {test} {STEPPED}"));
+}

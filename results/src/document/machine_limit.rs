@@ -1,0 +1,39 @@
+//! A run in which a node has done something that works only with namespaces. The harness has then invented a result, which
+//! must not be the ground of a finding.
+
+use super::verdict::reason;
+use super::{Failure, Outcome, Results};
+use crate::text::visible;
+use history::History;
+
+/// The kind of the note, and the code of the reason. The value is a phrase such as `n1 uses broadcast or multicast`.
+pub const MACHINE_LIMIT_NOTE: &str = "machine-limit";
+
+impl Results {
+    /// Turns a finding into a suspicion, and names the limit below any other verdict.
+    pub(super) fn apply_machine_limit(&mut self, history: &History) {
+        let mut notes = history.extension_notes().iter();
+        let Some(limit) = notes
+            .find(|it| it.kind == MACHINE_LIMIT_NOTE)
+            .and_then(|it| it.value::<String>().ok())
+        else {
+            return;
+        };
+        let limit = format!("{}, which works only with namespaces", visible(&limit, 200));
+        if self.verdict != Outcome::Invalid && self.failure().is_none() {
+            return self.remarks.push(format!("{limit}."));
+        }
+        let detail = vec![
+            format!("{limit}."),
+            format!("The verdict would be {}: {}", self.label(), self.reason.sentence),
+            "Repeat the run on the switch; `harness doctor` shows what this machine needs for that."
+                .to_owned(),
+        ];
+        let sentence = format!("The harness may have caused a failure: {limit}.");
+        self.reason = reason("evidence", MACHINE_LIMIT_NOTE, sentence, detail);
+        self.verdict = Outcome::Unknown;
+        self.exit_code = self.verdict.exit_code();
+        self.failure = Some(Failure::Suspected);
+        self.advice.clear();
+    }
+}
