@@ -17,10 +17,13 @@ pub(crate) enum Limit {
     Inaccessible,
     Resources,
     SharedFile,
+    Interpreter,
+    OneInterface,
+    RawOrUrgent,
 }
 
 /// The limits in their order.
-const LIMITS: [(Limit, &str); 10] = [
+const LIMITS: [(Limit, &str); 13] = [
     (Limit::Group, "uses broadcast or multicast"),
     (
         Limit::SecondAddress,
@@ -49,6 +52,12 @@ const LIMITS: [(Limit, &str); 10] = [
         Limit::SharedFile,
         "writes the same file in /tmp or /dev/shm as another node",
     ),
+    (
+        Limit::Interpreter,
+        "starts a script whose interpreter is in its private /tmp",
+    ),
+    (Limit::OneInterface, "asks netlink for a single interface"),
+    (Limit::RawOrUrgent, "sends ICMP, raw packets or urgent TCP data"),
 ];
 
 impl Limit {

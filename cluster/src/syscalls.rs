@@ -18,7 +18,7 @@ pub const FILES: Classes = 4;
 pub const NETWORK: Classes = 8;
 /// The call changes the whole machine, is obsolete, or is missing from the table. It fails with `ENOSYS`, and the run names it.
 pub const UNSUPPORTED: Classes = 16;
-/// The call takes a path, which may lead into a private directory; see `tracer::paths`.
+/// The call takes or returns a path, which may lead into a private directory; see `tracer::paths`.
 pub const PATHS: Classes = 32;
 
 /// A call that this processor lacks has a number from here on, so that its name is still a distinct pattern.

@@ -95,7 +95,7 @@ table! {
     truncate                  76   45  FILES | PATHS;
     ftruncate                 77   46  HARMLESS;
     getdents                  78    -  HARMLESS;
-    getcwd                    79   17  HARMLESS;
+    getcwd                    79   17  PATHS;
     chdir                     80   49  PATHS;
     fchdir                    81   50  HARMLESS;
     rename                    82    -  FILES | PATHS;

@@ -52,21 +52,26 @@ const LIMITED_OPTIONS: [(i32, i32, Limit); 7] = [
 /// The calls with an IP address or an interface.
 pub fn calls() -> impl Iterator<Item = Call> {
     let equals = |index, value| (index, u32::MAX, value);
-    syscalls::numbers(NETWORK).flat_map(move |number| match number {
-        sys::sendto | sys::recvfrom => vec![Call {
-            argument: 4,
-            format: Format::Pointer,
-            ..Call::work(number, &[])
-        }],
-        sys::ioctl => interfaces::REQUESTS
-            .map(|request| Call::work(number, &[equals(1, request)]))
-            .into(),
-        sys::setsockopt => LIMITED_OPTIONS
-            .map(|(level, name, _)| Call::work(number, &[equals(1, level as u32), equals(2, name as u32)]))
-            .into(),
-        sys::uname => Vec::new(),
-        _ => vec![Call::work(number, &[])],
-    })
+    let urgent = Call::work(sys::sendto, &[(3, libc::MSG_OOB as u32, libc::MSG_OOB as u32)]);
+    syscalls::numbers(NETWORK)
+        .flat_map(move |number| match number {
+            sys::sendto | sys::recvfrom => vec![Call {
+                argument: 4,
+                format: Format::Pointer,
+                ..Call::work(number, &[])
+            }],
+            sys::ioctl => interfaces::REQUESTS
+                .map(|request| Call::work(number, &[equals(1, request)]))
+                .into(),
+            sys::setsockopt => LIMITED_OPTIONS
+                .map(|(level, name, _)| {
+                    Call::work(number, &[equals(1, level as u32), equals(2, name as u32)])
+                })
+                .into(),
+            sys::uname => Vec::new(),
+            _ => vec![Call::work(number, &[])],
+        })
+        .chain([urgent])
 }
 
 pub struct Addresses {
@@ -111,7 +116,7 @@ impl Addresses {
 
     /// `None` if the call is unchanged. After an error, the call must not reach the kernel.
     pub fn begin_call(&mut self, thread: Tracee, registers: Registers) -> Result<Option<Handled>, Errno> {
-        let [_, second, third, ..] = registers.arguments();
+        let [_, second, third, fourth, ..] = registers.arguments();
         let needs_end = match registers.call as u32 {
             // The tracer cannot see the addresses in a ring.
             sys::io_uring_setup => return Err(Errno::ENOSYS),
@@ -122,16 +127,23 @@ impl Addresses {
                 false
             }
             sys::setsockopt => {
-                let is_set =
-                    |(level, name, _): &&(i32, i32, Limit)| (*level, *name) == (second as i32, third as i32);
-                LIMITED_OPTIONS
+                let option = LIMITED_OPTIONS
                     .iter()
-                    .filter(is_set)
-                    .for_each(|(.., limit)| self.note_limit(*limit));
+                    .find(|(level, name, _)| (*level, *name) == (second as i32, third as i32));
+                // Java turns one of these off for every socket.
+                if let Some((.., limit)) = option
+                    && thread.read_bytes(fourth) != Ok([0])
+                {
+                    self.note_limit(*limit);
+                }
                 false
             }
             sys::bind => self.translate_argument(thread, registers, 1)? || is_abstract(thread, second),
             sys::connect => self.translate_argument(thread, registers, 1)?,
+            sys::sendto if fourth as i32 & libc::MSG_OOB != 0 => {
+                self.note_limit(Limit::RawOrUrgent);
+                self.translate_argument(thread, registers, 4)?
+            }
             sys::sendto => self.translate_argument(thread, registers, 4)?,
             sys::sendmsg if thread.read_bytes(second)? == [0; 8] => false,
             sys::sendmsg => self.translate_header(thread, registers, second).map(|()| true)?,
@@ -149,6 +161,9 @@ impl Addresses {
         index: usize,
     ) -> Result<bool, Errno> {
         let Some(address) = SocketAddress::read(thread, registers.arguments()[index])? else {
+            if registers.call as u32 == sys::connect {
+                self.sockets.disconnect(thread, registers.arguments()[0])?;
+            }
             return Ok(false);
         };
         let real = match registers.call as u32 {
@@ -222,7 +237,10 @@ impl Addresses {
         if shown.ip().is_unspecified() {
             shown.set_ip(Ipv4Addr::LOCALHOST);
         }
-        let real = self.ask(
+        if socket.is_raw {
+            self.note_limit(Limit::RawOrUrgent);
+        }
+        let mut real = self.ask(
             if socket.is_stream {
                 Purpose::Stream
             } else {
@@ -230,6 +248,14 @@ impl Addresses {
             },
             shown,
         )?;
+        // A listener on the node's address has the same real address as one on 0.0.0.0. The port 0 is always closed.
+        let outer = SocketAddrV4::new(self.router.interface_ip(), shown.port());
+        if shown.ip().is_loopback()
+            && self.sockets.rivals(socket, shown.port()).any(|it| it == outer)
+            && self.ask(Purpose::Bind, outer) == Ok(real)
+        {
+            real.set_port(0);
+        }
         // With TCP Fast Open, sending connects.
         let connects = socket.is_stream || registers.call as u32 == sys::connect;
         // A connection of a node to itself passes no proxy, which could choose its source.

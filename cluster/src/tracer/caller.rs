@@ -110,7 +110,7 @@ impl Caller {
         let path = if !is_virtual(path) && links::is_resolved(root.0.as_fd(), resolved.as_c_str()) {
             path
         } else {
-            links::resolve(&mut resolved, effect.follows_link(), |part, target| {
+            links::resolve(&mut resolved, effect.follows_last_link(), |part, target| {
                 self.read_link(root, part, target)
             })?;
             as_path(&resolved)

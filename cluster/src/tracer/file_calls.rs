@@ -86,7 +86,7 @@ fn decode(call: &Report) -> Result<Request, Errno> {
     })
 }
 
-const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
+pub const WRITING_FLAGS: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 
 fn open(name: Name, flags: i32) -> Request {
     match flags & WRITING_FLAGS {
@@ -161,7 +161,7 @@ fn names_no_state(thread: Tracee, address: u64) -> bool {
         return false;
     };
     path == "."
-        || ["/usr/lib", "/lib/", "/sys/", "/proc/", "/etc/"]
+        || ["/sys/", "/proc/", "/etc/"]
             .iter()
             .any(|start| path.starts_with(start))
         || [".pyc", ".so", ".class"].iter().any(|end| path.ends_with(end))
@@ -236,6 +236,13 @@ impl Effect {
             self,
             Effect::Read | Effect::Connect | Effect::Open(_) | Effect::Modify
         )
+    }
+
+    /// Like [`Effect::follows_link`], unless the flags make the call fail at a link.
+    pub fn follows_last_link(self) -> bool {
+        self.follows_link()
+            && !self.opens_with(libc::O_NOFOLLOW)
+            && !self.opens_with(libc::O_CREAT | libc::O_EXCL)
     }
 
     pub fn modifies(self) -> bool {

@@ -1,18 +1,17 @@
 //! Decides what the tracer does when a thread stops.
 
 use super::addresses::Addresses;
-use super::calls::STAT_CALLS;
 use super::clock_calls::ClockCalls;
 use super::emulation::{Emulation, Handled};
 use super::file_calls::{self, Decision};
 use super::page::PageReader;
-use super::paths::Paths;
+use super::paths::{self, Paths};
 use super::sources::TimeSource;
 use super::table::{insert, table, take};
 use super::translation::{Translation, show_host_name};
 use crate::kernel::trace::{self, Registers, Tracee};
 use crate::limit::Limit;
-use crate::syscalls::{self, NETWORK, PATHS, UNSUPPORTED, sys};
+use crate::syscalls::{self, FILES, NETWORK, PATHS, UNSUPPORTED, sys};
 use nix::errno::Errno;
 use nix::libc;
 use std::os::unix::net::UnixStream;
@@ -47,7 +46,8 @@ enum Owner {
     Addresses,
     /// A mapping for long paths has replaced the call.
     Paths,
-    HostName,
+    /// `uname` or `getcwd`.
+    Names,
     /// A `bind` on the switch, where a held connection may occupy the port.
     Ports,
 }
@@ -173,6 +173,7 @@ impl StopHandler<'_> {
     fn refuse(&self, call: &OpenCall, error: Errno) -> Handled {
         let limit = match error {
             Errno::EPERM | Errno::EACCES if !call.thread.is_gone() => Some(Limit::Inaccessible),
+            paths::PRIVATE_INTERPRETER => Some(Limit::Interpreter),
             Errno::ENAMETOOLONG => Some(Limit::LongPath),
             _ => None,
         };
@@ -193,6 +194,11 @@ impl StopHandler<'_> {
     fn offer(&mut self, call: &mut OpenCall) -> Result<Option<Handled>, Errno> {
         let thread = call.thread;
         let number = call.original.call as u32;
+        let reads_library = paths::reads_library(thread, &call.original);
+        // The clock needs the first `openat` of a program, but a library has no time from this run.
+        if reads_library && number != sys::openat {
+            return Ok(None);
+        }
         if let (sys::listen, Some(addresses)) = (number, &mut self.addresses)
             && addresses.bind_listener(thread, call.original)?
         {
@@ -205,10 +211,13 @@ impl StopHandler<'_> {
             .and_then(|clock| clock.begin_call(thread, call.original))
         {
             call.owner = Some(Owner::Clock);
-            if matches!(timed, Handled::UntilEnd) && STAT_CALLS.iter().any(|(stat, ..)| *stat == number) {
+            // The clock only corrects the result of a `stat`.
+            if matches!(timed, Handled::UntilEnd) && !syscalls::has_class(number, FILES) {
                 self.translate_paths(call)?;
             }
             return Ok(Some(timed));
+        } else if reads_library {
+            return Ok(None);
         }
         let Some(registers) = self.translate_paths(call)? else {
             return Ok(Some(Handled::UntilEnd));
@@ -223,8 +232,8 @@ impl StopHandler<'_> {
             (Some(Decision::Deny), _) => Err(Errno::EROFS),
             (Some(Decision::Hold), _) => Ok(Some(Handled::Held)),
             _ if call.has_new_paths => Ok(Some(Handled::UntilEnd)),
-            _ if number == sys::uname => {
-                call.owner = Some(Owner::HostName);
+            _ if matches!(number, sys::uname | sys::getcwd) => {
+                call.owner = Some(Owner::Names);
                 Ok(Some(Handled::UntilEnd))
             }
             (_, Some(addresses)) if syscalls::has_class(number, NETWORK) => {
@@ -296,8 +305,11 @@ impl StopHandler<'_> {
                 self.emulate(|_, page| page.report_occupied_port()).map(Ok)?
             }
             Owner::Ports => Ok(()),
-            Owner::HostName if result()? != 0 => Ok(()),
-            Owner::HostName => show_host_name(thread, original.arguments()[0], self.host_name.as_ref()?),
+            Owner::Names if result()? < 0 => Ok(()),
+            Owner::Names if original.call as u32 == sys::getcwd => {
+                self.paths.as_ref()?.show_directory(thread, original)
+            }
+            Owner::Names => show_host_name(thread, original.arguments()[0], self.host_name.as_ref()?),
         };
         ended.ok().and(None)
     }

@@ -8,7 +8,7 @@
 mod arguments;
 mod map;
 
-pub use arguments::calls;
+pub use arguments::{calls, reads_library};
 pub use map::{PathMap, Replacement};
 
 use super::addresses::HEADER_BYTES;
@@ -23,6 +23,9 @@ use nix::libc;
 const STACK_BYTES_MAX: usize = 320;
 const FAMILY: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
 const SOCKET_PATH_BYTES: usize = 108;
+
+/// The error for a script whose interpreter the kernel would seek among the machine's files.
+pub const PRIVATE_INTERPRETER: Errno = Errno::ELIBACC;
 
 pub struct Paths {
     map: PathMap,
@@ -57,6 +60,7 @@ impl Paths {
         self.places = [None; 2];
         self.copies.end_at(0);
         match number {
+            sys::newfstatat if arguments[3] as i32 & libc::AT_EMPTY_PATH != 0 => return Ok(false),
             sys::bind | sys::connect => {
                 return self.examine_socket(thread, number, arguments[1], arguments[2]);
             }
@@ -69,7 +73,6 @@ impl Paths {
             _ if self.map.replacements.is_empty() => return Ok(false),
             _ => {}
         }
-        let mut path = Buffer::EMPTY;
         for (argument, place) in arguments::of_call(thread, number, &arguments)
             .iter()
             .zip(&mut self.places)
@@ -77,14 +80,27 @@ impl Paths {
             let Some(argument) = argument.filter(|it| arguments[it.index] != 0) else {
                 continue;
             };
+            let mut path = Buffer::EMPTY;
             path.read_string(thread, arguments[argument.index], buffer::CAPACITY)?;
             // Older C libraries use this directory only if it is in memory.
             let asks_for_memory = number == sys::statfs && matches!(&*path, b"/dev/shm" | b"/dev/shm/");
-            if !asks_for_memory
+            let is_new = !asks_for_memory
                 && self
                     .map
-                    .translate(thread, argument.directory, &mut path, argument.follows_link)?
-            {
+                    .translate(thread, argument.directory, &mut path, argument.follows_link)?;
+            match number {
+                // As for a mount point. Programs remove the empty parents of their directories.
+                sys::rmdir | sys::unlink | sys::unlinkat | sys::rename | sys::renameat | sys::renameat2
+                    if self.map.is_top(&path) =>
+                {
+                    return Err(Errno::EBUSY);
+                }
+                sys::execve if self.map.has_private_interpreter(thread, &path) => {
+                    return Err(PRIVATE_INTERPRETER);
+                }
+                _ => {}
+            }
+            if is_new {
                 *place = Some((argument.index, self.copies.len()));
                 self.copies.push(path.as_c_str().to_bytes_with_nul())?;
             }
@@ -154,6 +170,24 @@ impl Paths {
             }
         }
         thread.set_registers(registers).map(|()| Some(registers))
+    }
+
+    /// Corrects the result of a successful `getcwd`.
+    pub fn show_directory(&self, thread: Tracee, original: Registers) -> Result<(), Errno> {
+        let [pointer, capacity, ..] = original.arguments();
+        let mut real = Buffer::EMPTY;
+        real.read_string(thread, pointer, buffer::CAPACITY)?;
+        let Some(parts) = self.map.shown(&real) else {
+            return Ok(());
+        };
+        let mut shown = Buffer::EMPTY;
+        shown.set(&parts)?;
+        let bytes = shown.as_c_str().to_bytes_with_nul();
+        if bytes.len() as u64 > capacity {
+            return Err(Errno::ERANGE);
+        }
+        thread.write_bytes(pointer, bytes)?;
+        thread.set_registers(original.with_result(bytes.len() as u64))
     }
 
     /// Lets the thread repeat the call that has needed a mapping.

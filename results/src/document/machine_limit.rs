@@ -23,13 +23,15 @@ impl Results {
         if self.verdict != Outcome::Invalid && self.failure().is_none() {
             return self.remarks.push(format!("{limit}."));
         }
+        let sentence = format!(
+            "The verdict would be {}, but the harness may be the cause: {limit}.",
+            self.label()
+        );
         let detail = vec![
-            format!("{limit}."),
-            format!("The verdict would be {}: {}", self.label(), self.reason.sentence),
+            self.reason.sentence.clone(),
             "Repeat the run on the switch; `harness doctor` shows what this machine needs for that."
                 .to_owned(),
         ];
-        let sentence = format!("The harness may have caused a failure: {limit}.");
         self.reason = reason("evidence", MACHINE_LIMIT_NOTE, sentence, detail);
         self.verdict = Outcome::Unknown;
         self.exit_code = self.verdict.exit_code();

@@ -122,6 +122,8 @@ impl State {
             Ok(None) => return true,
             // A runtime does without a file that it cannot write.
             Ok(Some(path)) if is_runtime_file(&path) => return false,
+            // Programs remove the empty parents of their directories, until that fails.
+            Ok(Some(path)) if self.directories.iter().any(|it| it.shown == path) => return false,
             Ok(Some(path)) => visible(&path.to_string_lossy(), 160),
             Err(_) if report.thread.is_gone() => return false,
             Err(error) => format!("an unknown file ({error})"),

@@ -171,6 +171,21 @@ pub fn replace_list(thread: Tracee, received: &Received, is_listing: &mut bool, 
     (length <= received.capacity && thread.write_bytes(received.pointer, &messages).is_ok()).then_some(length)
 }
 
+/// Whether the messages describe one real interface, or say that it does not exist.
+pub fn is_about_one_interface(thread: Tracee, received: &Received) -> bool {
+    thread
+        .read_bytes::<{ HEADER_BYTES + 4 }>(received.pointer)
+        .is_ok_and(|first| match u16::from_ne_bytes([first[4], first[5]]) {
+            // A notification answers no request, and a generic message begins with a command.
+            libc::RTM_NEWLINK => {
+                i32::from(first[6]) & libc::NLM_F_MULTI == 0
+                    && first[8..12] != [0; 4]
+                    && first[HEADER_BYTES] == 0
+            }
+            kind => i32::from(kind) == libc::NLMSG_ERROR && first.ends_with(&(-libc::ENODEV).to_ne_bytes()),
+        })
+}
+
 fn ends_list(thread: Tracee, received: &Received) -> Option<bool> {
     let mut offset = 0;
     while offset < received.length {

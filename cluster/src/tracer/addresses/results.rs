@@ -122,6 +122,9 @@ impl Addresses {
         if length == 0 {
             return None;
         }
+        if interfaces::is_about_one_interface(thread, &received) {
+            self.note_limit(crate::limit::Limit::OneInterface);
+        }
         let length = interfaces::replace_list(
             thread,
             &received,

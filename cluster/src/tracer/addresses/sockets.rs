@@ -23,6 +23,7 @@ pub struct Socket {
     inode: u64,
     pub is_stream: bool,
     pub is_ipv6: bool,
+    pub is_raw: bool,
     /// False if that is not known.
     pub is_bound: bool,
     /// The address from the program's `bind`.
@@ -64,6 +65,7 @@ impl Sockets {
         Ok(Socket {
             inode,
             is_stream: name.starts_with(b"TCP"),
+            is_raw: name.starts_with(b"RAW") || name.starts_with(b"PING"),
             is_ipv6: name[3..].starts_with(b"v6"),
             ..Socket::default()
         })
@@ -72,6 +74,16 @@ impl Sockets {
     pub fn put(&mut self, socket: Socket) {
         self.slots.resize(SLOTS, Default::default());
         self.slots[socket.inode as usize % SLOTS][usize::from(socket.local.is_none())] = socket;
+    }
+
+    pub fn disconnect(&mut self, thread: Tracee, descriptor: u64) -> Result<(), Errno> {
+        let mut socket = self.get(thread, descriptor)?;
+        if socket.peer.take().is_some() {
+            // The kernel releases a port that it has chosen.
+            socket.is_bound = socket.local.is_some();
+            self.put(socket);
+        }
+        Ok(())
     }
 
     /// Call this when a thread has exited, because another program may get its ID.

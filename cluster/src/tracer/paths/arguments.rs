@@ -1,7 +1,8 @@
 //! Where the system calls of the class [`PATHS`] have their paths.
 
 use super::super::calls::Call;
-use crate::kernel::trace::Tracee;
+use super::super::file_calls::{Effect, WRITING_FLAGS};
+use crate::kernel::trace::{Registers, Tracee};
 use crate::syscalls::{self, NETWORK, PATHS, sys};
 use nix::libc;
 
@@ -24,6 +25,23 @@ pub fn calls() -> impl Iterator<Item = Call> {
     })
 }
 
+/// Whether a call only reads or examines an installed library. Runtimes do that hundreds of times while they load.
+pub fn reads_library(thread: Tracee, registers: &Registers) -> bool {
+    let [_, path, third, fourth, ..] = registers.arguments();
+    let only_reads = match registers.call as u32 {
+        sys::newfstatat => fourth as i32 & libc::AT_EMPTY_PATH == 0,
+        sys::openat => third as i32 & WRITING_FLAGS == 0,
+        _ => false,
+    };
+    let word = |offset| thread.read(path.wrapping_add(offset)).unwrap_or(0).to_ne_bytes();
+    only_reads
+        && match &word(0) {
+            b"/usr/lib" | [b'/', b'l', b'i', b'b', b'/', ..] => true,
+            b"/usr/loc" => word(8).starts_with(b"al/lib/"),
+            _ => false,
+        }
+}
+
 /// The paths of a call, except in the addresses of sockets.
 pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
     let plain = |index, follows_link| {
@@ -42,7 +60,7 @@ pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<Pat
     };
     let has = |index: usize, flag: i32| arguments[index] as i32 & flag != 0;
     let at_with_flags = |index| at(1, !has(index, libc::AT_SYMLINK_NOFOLLOW));
-    let open_follows = |flags: u64| flags as i32 & (libc::O_NOFOLLOW | libc::O_EXCL) == 0;
+    let open_follows = |flags: u64| Effect::Open(flags as i32).follows_last_link();
     let only = match number {
         sys::rename | sys::link => return [plain(0, false), plain(1, false)],
         sys::renameat | sys::renameat2 => return [at(1, false), at(3, false)],
@@ -65,7 +83,6 @@ pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<Pat
         sys::mkdirat | sys::mknodat | sys::unlinkat | sys::readlinkat => at(1, false),
         sys::faccessat | sys::fchmodat | sys::futimesat => at(1, true),
         sys::name_to_handle_at => at(1, has(4, libc::AT_SYMLINK_FOLLOW)),
-        sys::newfstatat if has(3, libc::AT_EMPTY_PATH) => None,
         sys::statx | sys::setxattrat | sys::getxattrat | sys::listxattrat | sys::removexattrat => {
             at_with_flags(2)
         }
@@ -86,7 +103,11 @@ mod tests {
         let known = (0..1000).filter(|number| of_call(thread, *number, &[0; 6])[0].is_some());
         assert_eq!(
             Vec::from_iter(known),
-            Vec::from_iter(calls().map(|call| call.number))
+            Vec::from_iter(
+                calls()
+                    .map(|call| call.number)
+                    .filter(|number| *number != sys::getcwd)
+            )
         );
     }
 }

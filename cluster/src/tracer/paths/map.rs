@@ -5,9 +5,10 @@ use super::super::descriptors::in_proc;
 use super::super::links::{self, below};
 use crate::kernel::trace::Tracee;
 use nix::errno::Errno;
-use nix::fcntl::AT_FDCWD;
+use nix::fcntl::{AT_FDCWD, OFlag, open};
 use nix::libc;
-use nix::unistd::{AccessFlags, access};
+use nix::sys::stat::Mode;
+use nix::unistd::{AccessFlags, access, read};
 use std::ffi::OsString;
 use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
@@ -50,6 +51,45 @@ impl PathMap {
         None
     }
 
+    /// The two parts of the path that the node knows for a real path in a private directory.
+    pub fn shown<'a>(&'a self, real: &'a [u8]) -> Option<[&'a [u8]; 2]> {
+        self.replacements
+            .iter()
+            .find_map(|it| Some([bytes(&it.shown), below(real, bytes(&it.real))?]))
+    }
+
+    /// Whether a real path is a private directory itself.
+    pub fn is_top(&self, real: &[u8]) -> bool {
+        matches!(self.shown(real), Some([_, b"" | b"/"]))
+    }
+
+    /// Whether a program begins with `#!` and a private path.
+    pub fn has_private_interpreter(&self, thread: Tracee, program: &Buffer) -> bool {
+        let mut start = [0; 256];
+        let mut read_start = || {
+            let mut path = Buffer::EMPTY;
+            if !program.starts_with(b"/") {
+                read_own_link(thread, b"/cwd", &mut path)?;
+                path.push(b"/")?;
+            }
+            path.push(program)?;
+            read(
+                open(
+                    path.as_c_str(),
+                    OFlag::O_RDONLY | OFlag::O_NONBLOCK,
+                    Mode::empty(),
+                )?,
+                &mut start,
+            )
+        };
+        read_start().is_ok() && start.starts_with(b"#!") && {
+            let mut words = start[2..].trim_ascii_start().split(u8::is_ascii_whitespace);
+            words
+                .next()
+                .is_some_and(|interpreter| self.find(interpreter).is_some())
+        }
+    }
+
     /// Replaces the path of a thread, if the kernel would otherwise find another file. Returns whether it has.
     pub fn translate(
         &self,
@@ -58,9 +98,7 @@ impl PathMap {
         path: &mut Buffer,
         follows_link: bool,
     ) -> Result<bool, Errno> {
-        // Runtimes examine hundreds of these files while they load.
-        let is_library = path.starts_with(b"/usr/lib") || path.starts_with(b"/lib/");
-        if path.is_empty() || is_library && memchr::memmem::find(path, b"/..").is_none() {
+        if path.is_empty() {
             return Ok(false);
         }
         let mut absolute = Buffer::EMPTY;
@@ -83,10 +121,7 @@ impl PathMap {
         let start = absolute.len();
         absolute.push(path)?;
         // A relative path can lead from a private directory to a shared entry, or up.
-        let private_start = self
-            .replacements
-            .iter()
-            .find(|it| below(&absolute[..start], bytes(&it.real)).is_some());
+        let private_start = if start == 0 { None } else { self.shown(&absolute) };
         if private_start.is_none()
             && self.find(&absolute).is_none()
             && links::is_resolved(AT_FDCWD, absolute.as_c_str())
@@ -95,7 +130,7 @@ impl PathMap {
         }
         let mut shown = Buffer::EMPTY;
         match private_start {
-            Some(it) => shown.set(&[bytes(&it.shown), &absolute[bytes(&it.real).len()..]])?,
+            Some(parts) => shown.set(&parts)?,
             None => shown.push(&absolute)?,
         }
         let has_private_part = self.resolve(thread, &mut shown, follows_link)? || private_start.is_some();

@@ -90,8 +90,13 @@ fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
         ),
         ("a.setsockopt(socket.SOL_IP, 8, 1)", "destinations of datagrams"),
         (
-            "a.setsockopt(socket.SOL_IP, socket.IP_MULTICAST_IF, bytes(4))",
+            "a.setsockopt(socket.SOL_IP, socket.IP_MULTICAST_IF, bytes([127, 0, 0, 1]))",
             "multicast",
+        ),
+        ("a.send(b'!', socket.MSG_OOB)", "urgent TCP data"),
+        (
+            "import os; open('s', 'w').write('#!/tmp/python -S'); os.execv('s', ['s'])",
+            "interpreter",
         ),
         ("unix.bind(b'\\0lock')", "abstract Unix socket"),
         ("unix.bind('/tmp/' + 'a' * 100)", "too long"),

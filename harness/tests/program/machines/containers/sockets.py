@@ -104,6 +104,14 @@ def listen_without_bind(family: int, host: str) -> object:
     return server.getsockname()[0], name.raw[4:]
 
 
+def disconnect() -> object:
+    client = new(SOCK_DGRAM, AF_INET6)
+    client.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 0)
+    client.bind(("", next(PORTS)))
+    client.connect(address(AF_INET6, OWN, 9))
+    return LIBC.connect(client.fileno(), bytes(28), 28), client.getsockname()
+
+
 def fast_open() -> object:
     client, port = new(), next(PORTS)
     client.setblocking(True)
@@ -163,13 +171,14 @@ def show(probe: Callable[..., object], *arguments: object) -> None:
 def main() -> None:
     local = "127.0.0.1"
     for family, hosts in product((AF_INET, AF_INET6), (("", OWN), ("", local), (OWN, OWN), (local, local))):
-        # The port has closed connections, and no socket has SO_REUSEADDR.
-        show(stream, family, *hosts, 4321)
+        # The port has closed connections, and no socket has SO_REUSEADDR. On a shared localhost, closing takes a moment.
+        show(stream, family, *hosts, next(PORTS) if local == OWN else 4321)
         show(datagram, family, *hosts, False)
         show(datagram, family, *hosts, True)
         show(listen_without_bind, family, hosts[1])
     show(stream, AF_INET, "", OWN, 80)
-    show(stream, AF_INET, local, OWN, 4322)
+    show(stream, AF_INET, local, OWN, next(PORTS))
+    show(stream, AF_INET, OWN, local, next(PORTS))
     for kind in SOCK_STREAM, SOCK_DGRAM:
         for host, port in product((local, OWN), (8125, 514)):
             show(closed_port, kind, host, port)
@@ -179,7 +188,7 @@ def main() -> None:
             show(two_binds, kind, (OWN, OWN), option, next(PORTS))
     show(foreign_address, AF_INET, "10.0.0.2")
     show(foreign_address, AF_INET6, "::1")
-    for probe in batch, only_ipv6, fast_open, names, interfaces, peer:
+    for probe in batch, only_ipv6, disconnect, fast_open, names, interfaces, peer:
         show(probe)
 
 

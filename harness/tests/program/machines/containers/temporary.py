@@ -3,6 +3,7 @@
 The file `name` names a directory that the user has in both. The link `shortcut` leads to the one in /tmp.
 """
 
+import contextlib
 import multiprocessing
 import os
 import shutil
@@ -15,6 +16,9 @@ PROJECT = Path.cwd()
 
 for top in Path("/dev/shm", NAME), Path("/tmp", NAME):
     assert not top.exists() and NAME not in os.listdir(top.parent)
+    top.mkdir()
+    os.removedirs(top)
+    top.mkdir()
     deep = top.joinpath("a" * 200, "b" * 200)
     deep.mkdir(parents=True)
     (deep / "new").write_text("long")
@@ -28,7 +32,12 @@ for path in "shortcut/state", os.path.relpath(state), top / "link", f"//tmp/../{
     Path(path).write_text(str(path))
     assert state.read_text() == str(path)
 
+(top / "dangling").symlink_to(f"{top}.none")
+with contextlib.suppress(FileExistsError):
+    (top / "dangling").touch(exist_ok=False)
+
 os.chdir("/tmp")
+assert os.getcwd() == "/tmp"
 Path(NAME, "state").write_text("#!/bin/sh")
 state.chmod(0o700)
 subprocess.run(state, check=True)
