@@ -35,7 +35,7 @@ mod values;
 pub use bench::{BenchFormat, BenchOptions, BenchSystem, DieWithParentOptions};
 pub use bench_checker::{BenchCommand, CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
 pub use campaign::{CampaignFormat, CampaignOptions};
-pub use check::{CheckOptions, ModelArgs};
+pub use check::CheckOptions;
 pub use config_schema::schema as config_schema;
 pub use dashes::with_hyphens;
 pub use doctor::DoctorOptions;
@@ -247,6 +247,9 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
         options.origins.clone_from(&layered.origins);
     }
     if let Command::Report(options) = &mut cli.command {
+        options.origins.clone_from(&layered.origins);
+    }
+    if let Command::Export(options) = &mut cli.command {
         options.origins.clone_from(&layered.origins);
     }
     if let Command::Test(test) = &mut cli.command {

@@ -4,6 +4,7 @@ use super::values::{parse_duration, parse_lease, parse_size};
 use super::{Evidence, InputOptions, ShrinkOptions};
 use crate::analysis::CheckSettings;
 use crate::plan::config::{EventPromises, NamedModel};
+use crate::plan::config::{Origin, Origins};
 use crate::ui::Format;
 use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
@@ -151,6 +152,13 @@ impl ModelArgs {
 }
 
 impl CheckArgs {
+    /// Whether the command line has any of the flags. Configured defaults do not count.
+    pub fn is_typed(origins: &Origins) -> bool {
+        let check = CheckArgs::augment_args(clap::Command::new("check"));
+        let mut ids = check.get_arguments().map(|arg| arg.get_id().as_str());
+        ids.any(|id| origins.get(id) == Some(&Origin::CommandLine))
+    }
+
     pub fn to_settings(&self) -> CheckSettings {
         self.model.applied_to(CheckSettings {
             algorithm: self.algorithm.algorithm(),

@@ -1,6 +1,8 @@
 //! Options of `harness export` and `harness init`.
 
+use super::check::CheckArgs;
 use super::values::parse_workload;
+use crate::plan::config::Origins;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 
@@ -14,9 +16,18 @@ pub struct ExportOptions {
     #[arg(default_value = "latest", allow_hyphen_values = true, value_name = "RUN|FILE")]
     pub what: String,
 
-    /// The model and the guarantees with which the history is checked.
+    /// Export a single object, without evidence rules
+    #[arg(
+        long,
+        value_name = "KEY",
+        conflicts_with = "evidence",
+        allow_hyphen_values = true
+    )]
+    pub key: Option<String>,
+
+    /// The model, the guarantees of the system, and the limits.
     #[command(flatten)]
-    pub model: super::check::ModelArgs,
+    pub settings: CheckArgs,
 
     /// How to read a history file of another tool.
     #[command(flatten)]
@@ -29,6 +40,17 @@ pub struct ExportOptions {
     /// Directory of the stored runs
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub store: PathBuf,
+
+    /// The source of each option.
+    #[arg(skip)]
+    pub origins: Origins,
+}
+
+impl ExportOptions {
+    /// Whether the options ask for another check than a stored run's own.
+    pub fn asks_for_new_check(&self) -> bool {
+        self.settings.model.is_set() || CheckArgs::is_typed(&self.origins)
+    }
 }
 
 /// The formats of `harness export`.

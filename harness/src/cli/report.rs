@@ -3,7 +3,7 @@
 use super::check::CheckArgs;
 use super::{InputOptions, PageOptions};
 use crate::plan::config::{Origin, Origins};
-use clap::{Args, Command};
+use clap::Args;
 use std::path::PathBuf;
 
 /// Options of `harness report`.
@@ -59,11 +59,7 @@ pub struct ReportOptions {
 impl ReportOptions {
     /// Whether the command line asks for another report than a stored run's own. Configured defaults do not count.
     pub fn asks_for_new_check(&self) -> bool {
-        let check = CheckArgs::augment_args(Command::new("check"));
-        let mut ids = check
-            .get_arguments()
-            .map(|arg| arg.get_id().as_str())
-            .chain(["key", "output"]);
-        ids.any(|id| self.origins.get(id) == Some(&Origin::CommandLine))
+        let is_typed = |id: &str| self.origins.get(id) == Some(&Origin::CommandLine);
+        CheckArgs::is_typed(&self.origins) || is_typed("key") || is_typed("output")
     }
 }

@@ -4,21 +4,20 @@
 
 mod issue;
 
-use crate::analysis::{self, CheckSettings, RunAnalysis};
-use crate::cli::{ExportFormat, ExportOptions, ModelArgs};
+use crate::analysis::{self, RunAnalysis};
+use crate::cli::{ExportFormat, ExportOptions};
 use crate::process::ci_commands::EscapingWriter;
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use checker::Watch;
 use history::{History, Import};
 use issue::Smallest;
 
 use results::export::{Repetition, write_csv, write_edn};
-use results::{RunDir, Store};
+use results::{RunDir, RunInfo, Store};
 use std::fs::File;
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Duration;
 
 pub fn export(options: &ExportOptions) -> Result<ExitCode> {
     match convert(options) {
@@ -42,9 +41,6 @@ fn convert(options: &ExportOptions) -> Result<()> {
         .with_context(|| format!("cannot write --output {}", path.display()))
 }
 
-/// A time limit that is never reached: a century.
-const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
-
 enum Source {
     Run(RunDir),
     File(PathBuf, Box<Import>),
@@ -58,29 +54,48 @@ impl Source {
         Ok(Source::Run(Store::at(&options.store).find(&options.what)?))
     }
 
-    fn history(&self) -> Result<History> {
-        match self {
+    fn history(&self, key: Option<&str>) -> Result<History> {
+        let mut history = match self {
             Source::Run(run) => analysis::read_history(&run.file("history.jsonl"), &Import::default()),
             Source::File(path, import) => analysis::read_history(path, import),
+        }?
+        .history;
+        if let Some(key) = key {
+            ensure!(
+                history.keep_object(key),
+                "--key {key}: the history has no such object; omit --key to export all objects"
+            );
         }
-        .map(|imported| imported.history)
+        Ok(history)
     }
 
-    fn check(&self, model: &ModelArgs) -> Result<RunAnalysis> {
-        match self {
-            Source::Run(run) if model.is_set() => {
-                let settings = model.applied_to(CheckSettings::default());
-                analysis::check_run(run, &settings, run.writer(), &Watch::default())
+    fn check(&self, options: &ExportOptions) -> Result<RunAnalysis> {
+        let settings = &options.settings.to_settings();
+        let watch = &Watch::default();
+        match (self, &options.key) {
+            (Source::Run(run), Some(key)) => {
+                let mut analysis = analysis::check_key(
+                    &run.file("history.jsonl"),
+                    &Import::default(),
+                    key,
+                    settings,
+                    watch,
+                )?;
+                // The check of a single key does not know the options of its run.
+                analysis
+                    .results
+                    .redact(RunInfo::redaction_of(run.info().as_ref()));
+                Ok(analysis)
             }
-            Source::Run(run) => analysis::check_again(run),
-            Source::File(path, import) => {
-                // The check has no limits, because an export is useless without a verdict.
-                let settings = model.applied_to(CheckSettings {
-                    timeout: UNLIMITED,
-                    memory_bytes: usize::MAX,
-                    ..CheckSettings::default()
-                });
-                analysis::check_file(path, import, &settings.for_summary(), &Watch::default())
+            (Source::Run(run), None) if options.asks_for_new_check() => {
+                analysis::check_run(run, settings, run.writer(), watch)
+            }
+            (Source::Run(run), None) => analysis::check_again(run),
+            (Source::File(path, import), Some(key)) => {
+                analysis::check_key(path, import, key, settings, watch)
+            }
+            (Source::File(path, import), None) => {
+                analysis::check_file(path, import, &settings.for_summary(), watch)
             }
         }
     }
@@ -88,19 +103,21 @@ impl Source {
     /// A bug report for the system's maintainers.
     fn issue(&self, options: &ExportOptions) -> Result<String> {
         let smallest = match self {
-            Source::Run(run) => Smallest::find(run, &Store::at(&options.store)),
-            Source::File(..) => None,
+            // The smallest case is another run, with other keys.
+            Source::Run(run) if options.key.is_none() => Smallest::find(run, &Store::at(&options.store)),
+            _ => None,
         };
         let found = smallest
             .as_ref()
             .map(|smallest| Source::Run(smallest.run.clone()));
         let source = found.as_ref().unwrap_or(self);
-        let analysis = source.check(&options.model)?;
+        let analysis = source.check(options)?;
         let repetition = match source {
             Source::Run(run) => issue::repetition(run, &analysis.results, smallest.as_ref())?,
             Source::File(..) => Repetition::default(),
         };
         let Some(text) = analysis.issue(source.directory(), &repetition) else {
+            ensure_decided(&analysis)?;
             bail!(
                 "there is nothing to report; the verdict is {}. Choose a run with a violation, such as latest:invalid",
                 analysis.results.verdict.word().to_lowercase()
@@ -136,14 +153,13 @@ enum Document<'a> {
 impl Document<'_> {
     fn new<'a>(options: &ExportOptions, source: &'a Source) -> Result<Document<'a>> {
         Ok(match options.format {
-            ExportFormat::Perfetto => {
-                Document::Trace(Box::new(source.check(&options.model)?), source.directory())
-            }
-            ExportFormat::Edn => Document::Edn(source.history()?),
-            ExportFormat::Csv => Document::Csv(source.history()?),
+            ExportFormat::Perfetto => Document::Trace(Box::new(source.check(options)?), source.directory()),
+            ExportFormat::Edn => Document::Edn(source.history(options.key.as_deref())?),
+            ExportFormat::Csv => Document::Csv(source.history(options.key.as_deref())?),
             ExportFormat::Svg => {
-                let analysis = source.check(&options.model)?;
+                let analysis = source.check(options)?;
                 let Some(drawing) = analysis.counterexample_svg() else {
+                    ensure_decided(&analysis)?;
                     bail!(
                         "there is no counterexample to draw; the verdict is {}",
                         analysis.results.verdict.word().to_lowercase()
@@ -164,6 +180,14 @@ impl Document<'_> {
         }
         Ok(out.flush()?)
     }
+}
+
+fn ensure_decided(run: &RunAnalysis) -> Result<()> {
+    ensure!(
+        run.results.reason.kind != "checker-limit",
+        "the verdict is unknown, because the checker did not finish; raise --checker-timeout or --checker-memory"
+    );
+    Ok(())
 }
 
 fn is_closed_pipe(error: &anyhow::Error) -> bool {

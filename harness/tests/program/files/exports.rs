@@ -165,3 +165,25 @@ fn impossible_exports_are_refused_with_a_reason() {
     refused(&["export", "edn", &garbage, "-o", &untouched], 255, "line 1");
     assert_eq!(fs::read_to_string(untouched).unwrap(), "mine");
 }
+
+#[test]
+fn export_takes_the_options_of_the_checker() {
+    let place = Place::new();
+    let legal = LINES.replace("42", "17").replace("\"key\":1", "\"key\":2");
+    let later = legal
+        .replace("\"index\":", "\"index\":1")
+        .replace("\"time\":", "\"time\":10");
+    let file = place.write("two.jsonl", &format!("{LINES}{later}"));
+    let limits = "--checker-timeout 10m --checker-memory 4GiB --no-shrink";
+    let issue = place.expect(0, &format!("export issue {file} --key 1 {limits}"));
+    assert!(issue.starts_with("# Two different values win"), "{issue}");
+    place.expect(255, &format!("export issue {file} --key 2"));
+    assert_eq!(
+        place
+            .expect(0, &format!("export csv {file} --key 2"))
+            .lines()
+            .count(),
+        3
+    );
+    place.expect(255, &format!("export csv {file} --key 3"));
+}
