@@ -87,7 +87,9 @@ pub use verdict::analysis::{
     ReasonKind, Relaxation, Shrink, ShrinkEnd, Stats, Stream, StreamRow, Undecided, Verdict, Violation,
 };
 pub use verdict::consistency::Consistency;
-pub use verdict::diagnosis::{Diagnoses, Diagnosis, Evidence, Fate, MissingElements};
+pub use verdict::diagnosis::{
+    Diagnoses, Diagnosis, Evidence, FailedUpdates, Fate, FinalReads, MissingElements,
+};
 pub use verdict::error::{AnyCheckError, CheckError};
 pub use verdict::kind::{Family, Kind, Scope};
 pub use verdict::label::Label;

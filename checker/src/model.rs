@@ -8,8 +8,10 @@
 
 pub mod anomalies;
 pub mod definition;
+pub mod failures;
 pub mod handle;
 pub mod initial;
+pub mod loss;
 pub mod responses;
 pub mod results;
 pub mod settings;

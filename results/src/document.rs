@@ -83,7 +83,7 @@ pub use unknown_updates::UnknownUpdatesRow;
 pub use verdict::ReasonGiven;
 pub(crate) use verdict::as_sentence;
 pub use versions::VersionsRow;
-pub use violation::diagnosis::{DiagnosisRow, FateRow};
+pub use violation::diagnosis::{DiagnosisRow, FailedUpdatesRow, FateRow};
 pub use violation::operation::CoreRow;
 pub(crate) use violation::operation::core_operations;
 pub use violation::proof::{EdgeRow, FrontierRow, OrderRow, PossibleStatesRow, ShrinkRow, WeakenedRow};

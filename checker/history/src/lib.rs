@@ -32,6 +32,7 @@ mod outcome;
 pub mod promises;
 pub mod read;
 mod renamed;
+pub mod replicas;
 pub mod schema;
 pub mod setup;
 mod source_lines;

@@ -262,6 +262,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
                         let mut link = self.link(one, other, EdgeKind::WW);
                         (link.key, link.value, link.replaced) = (first.key, value, replaced);
                         link.witness = list.map_or(NONE, |list| list.reader);
+                        link.is_value_missing = after.is_none();
                         links.push(link);
                     }
                     _ => {}

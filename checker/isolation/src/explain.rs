@@ -147,6 +147,9 @@ impl Wording {
             (EdgeKind::Read, DataType::Registers) => "{to} read {value} from {key}, which {from} wrote",
             (EdgeKind::RW, DataType::Lists) => "{from} did not see {to}'s append of {value} to {key}",
             (EdgeKind::RW, DataType::Registers) => "{from} read {replaced} from {key} and not {to}'s {value}",
+            (EdgeKind::WW, DataType::Lists) if link.is_value_missing => {
+                "{witness} read {from}'s {replaced} in list {key}, but {to}'s {value} was missing"
+            }
             (EdgeKind::WW, DataType::Lists) => "{from}'s {replaced} came before {to}'s {value} in list {key}",
             (EdgeKind::WW, DataType::Registers) => {
                 "{from}'s {replaced} came before {to}'s {value} in register {key}"
@@ -158,7 +161,7 @@ impl Wording {
     /// A clause with the evidence for the order of two writes. Empty if no such order matters, or if it is
     /// obvious.
     fn because(&self, link: &Link<'_>) -> Sentence {
-        if link.witness != NONE {
+        if link.witness != NONE && !link.is_value_missing {
             return fill_template(link, ", as {witness} read");
         }
         let mut sentence = Sentence::default();

@@ -21,6 +21,8 @@ pub(crate) struct Link<'h> {
     pub replaced: &'h str,
     /// The reader that shows the order of the two values, or [`NONE`].
     pub witness: u32,
+    /// Whether the witness returned only `replaced`. Lists grow at their end, so `value` cannot have come earlier.
+    pub is_value_missing: bool,
     /// Without a witness, the links that force the order of both values.
     pub because: Vec<Link<'h>>,
     /// Whether the opposite order would have made a transaction miss a write.
@@ -37,6 +39,7 @@ impl<'h> Link<'h> {
             value: "",
             replaced: "",
             witness: NONE,
+            is_value_missing: false,
             because: Vec::new(),
             is_missed_read: false,
         }

@@ -2,20 +2,21 @@
 //!
 //! No isolation level requires data to survive a crash. A store that forgets everything may even be
 //! serializable, because its last reads could be ordered first. So this module compares the last reads
-//! directly with the writes. A read counts only if it began a while after the last write ended, so that every
-//! node had time to catch up.
+//! directly with the writes.
 //!
-//! A history without such a pause shows a loss only if the whole store is empty at the end, although earlier
-//! reads returned data.
+//! Read next: `last_reads` for the reads that count.
+
+mod last_reads;
 
 use crate::DataType;
 use crate::anomaly::{Part, Sentence};
 use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, Seen, TransactionStep, Transactions, Write};
 use history::text::counted;
-use history::timeline::{CATCH_UP_NS, phases, settled_ns};
-use history::{NEVER, Operation, Outcome};
-use rustc_hash::{FxHashMap, FxHashSet};
+use history::timeline::{CATCH_UP_NS, phases};
+use history::{Operation, Outcome, replicas};
+use last_reads::{LastRead, last_reads, longest_lag_ns};
+use rustc_hash::FxHashMap;
 
 /// Committed writes that the last reads do not return.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,13 +29,6 @@ pub struct Loss {
     pub transactions: Vec<u32>,
     /// The loss in one sentence.
     pub sentence: Sentence,
-}
-
-/// The last read of a key through one node.
-#[derive(Clone, Copy, Debug)]
-struct LastRead {
-    reader: u32,
-    seen: Seen,
 }
 
 /// A missing write of one key, and the reads that show the loss.
@@ -50,9 +44,18 @@ struct Missing {
 /// Compares the last reads with the committed writes. Writes that are lost everywhere come first, then writes
 /// on which nodes differ.
 pub(crate) fn losses(transactions: &Transactions<'_>) -> Vec<Loss> {
+    let losses = overdue(transactions, CATCH_UP_NS);
+    if losses.is_empty() || !phases(transactions.history).is_empty() {
+        return losses;
+    }
+    overdue(transactions, replicas::catch_up_ns(longest_lag_ns(transactions)))
+}
+
+/// The losses, if replicas need `catch_up_ns` after a write or a fault.
+fn overdue(transactions: &Transactions<'_>, catch_up_ns: u64) -> Vec<Loss> {
     let (mut lost, mut differing) = (Vec::new(), Vec::new());
     let by_key = writes_by_key(transactions);
-    let last_reads = last_reads(transactions);
+    let last_reads = last_reads(transactions, catch_up_ns);
     for (key, writes) in (0u32..).zip(&by_key) {
         let Some(reads) = last_reads.get(&key).filter(|_| !writes.is_empty()) else {
             continue;
@@ -87,80 +90,6 @@ fn writes_by_key(transactions: &Transactions<'_>) -> Vec<Vec<u32>> {
 
 fn writer<'h>(transactions: &Transactions<'h>, write: &Write) -> &'h Operation {
     transactions.operation(write.transaction)
-}
-
-/// The last reads by key, one for each node, or for each process if the node is unknown.
-fn last_reads(transactions: &Transactions<'_>) -> FxHashMap<u32, Vec<LastRead>> {
-    let history = transactions.history;
-    let updates = || {
-        let writers = transactions
-            .writes
-            .iter()
-            .map(|write| writer(transactions, write));
-        writers.filter(|writer| writer.outcome != Outcome::Fail)
-    };
-    let last_event = updates().map(|update| match update.complete {
-        NEVER => update.invoke,
-        complete => complete,
-    });
-    let last_event = last_event.max();
-    let reads_from = |from_ns: u64| {
-        let mut last: FxHashMap<(u32, u16, u32), LastRead> = FxHashMap::default();
-        let reads = (0u32..).zip(&history.operations).filter(|(_, read)| {
-            read.outcome == Outcome::Ok && Some(read.invoke) > last_event && read.start_ns >= from_ns
-        });
-        for (reader, read) in reads {
-            let process = if read.node == u16::MAX { read.process } else { 0 };
-            for step in transactions.steps(reader) {
-                if let TransactionStep::Read { key, seen } = *step {
-                    last.insert((key, read.node, process), LastRead { reader, seen });
-                }
-            }
-        }
-        let mut by_key: FxHashMap<u32, Vec<LastRead>> = FxHashMap::default();
-        for ((key, ..), read) in last {
-            by_key.entry(key).or_default().push(read);
-        }
-        by_key
-            .values_mut()
-            .for_each(|reads| reads.sort_unstable_by_key(|read| read.reader));
-        by_key
-    };
-    let settled = settled_ns(history, updates(), CATCH_UP_NS)
-        .map(reads_from)
-        .unwrap_or_default();
-    if !settled.is_empty() || !phases(history).is_empty() {
-        return settled;
-    }
-    let mut latest = reads_from(0);
-    latest
-        .values_mut()
-        .for_each(|reads| drop(reads.drain(..reads.len() - 1)));
-    if is_emptied(transactions, &latest) {
-        latest
-    } else {
-        FxHashMap::default()
-    }
-}
-
-/// Whether several keys had been read with content, and the latest reads find all of them empty.
-fn is_emptied(transactions: &Transactions<'_>, latest: &FxHashMap<u32, Vec<LastRead>>) -> bool {
-    const KEYS_MIN: usize = 3;
-    let mut had_content: FxHashSet<u32> = FxHashSet::default();
-    for transaction in 0..transactions.count() as u32 {
-        for step in transactions.steps(transaction) {
-            if let TransactionStep::Read { key, seen } = step
-                && *seen != Seen::First(0)
-            {
-                had_content.insert(*key);
-            }
-        }
-    }
-    let is_empty = |key: &u32| {
-        let reads = latest.get(key);
-        reads.is_some_and(|reads| reads.iter().all(|read| read.seen == Seen::First(0)))
-    };
-    had_content.len() >= KEYS_MIN && had_content.iter().all(is_empty)
 }
 
 /// Checks that a register holds the last acknowledged write, or a write that overlapped it.

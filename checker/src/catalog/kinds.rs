@@ -29,13 +29,10 @@ impl Diagnoses {
 }
 
 impl Diagnosis {
-    /// The problem, for the title of a bug report about the violation. `None` if [`kind_name`](crate::kind_name) says
-    /// enough.
+    /// The problem, for the title of a bug report about the violation. Every built-in kind has one.
     pub fn title(&self, violation: &Violation) -> Option<&'static str> {
         match Kind::of(violation.code) {
             Some(kind) if kind.family == self.family => kind.title,
-            _ if *self.family == Family::STALE_READ => Some("stale read"),
-            _ if *self.family == Family::LOST_UPDATE => Some("lost update"),
             _ => self.family.title,
         }
     }
@@ -113,6 +110,13 @@ mod tests {
         assert!(codes.map(Severity::new).is_sorted_by(|one, other| one < other));
         assert_eq!(Severity::new("set.lost"), Severity::new("queue.lost"));
         assert_eq!(Severity::new("bank.overdraft"), Severity::new("bank.wrong-total"));
+    }
+
+    #[test]
+    fn every_kind_has_a_title_in_words() {
+        for kind in AnyModel::all().flat_map(AnyModel::kinds) {
+            assert!(kind.title.is_some_and(|it| it.contains(' ')), "{kind:?}");
+        }
     }
 
     #[test]

@@ -3,13 +3,13 @@
 //! Each anomaly is reported as a separate violation, with the few operations that show it. A history without
 //! anomalies is valid by definition.
 
-use super::{Checker, Task, responses};
+use super::{Checker, Task, failures, responses};
 use crate::proof::{format, parts};
 use crate::verdict::elements::ElementSummary;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, CheckError, Diagnoses, KeyCounts, Kind, MalformedResponse, Stream, Violation,
-    Watch,
+    Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, KeyCounts, Kind, MalformedResponse, Stream,
+    Violation, Watch,
 };
 use history::text::count;
 use history::{History, Operation, Value};
@@ -67,8 +67,14 @@ pub(crate) struct Anomalies {
 }
 
 impl Checker for Anomalies {
-    fn check(&self, task: Task<'_>, _: &Watch, _: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
-        Ok(analysis(task, (self.find)(task)?))
+    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+        let budget = Budget::new(&task.settings.limits);
+        let check = |task: Task<'_>| (self.find)(task).map(|found| analysis(task, found));
+        let mut analysis = check(task)?;
+        failures::diagnose_whole(task, &budget, &mut analysis, diagnoses, &|task, _| {
+            check(task).ok()
+        });
+        Ok(analysis)
     }
 
     fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError> {

@@ -1,12 +1,15 @@
 //! The public handle of a model, and the steps that all checks share.
 
+use super::loss::Ending;
 use super::{Checker, Definition, Orders, Task, results};
+use crate::search::groups::Groups;
 use crate::verdict::{kind, severity};
 use crate::{
     Analysis, AnyCheckError, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Scope,
     Settings, Violation, Watch,
 };
 use history::{Event, History};
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::time::Instant;
 
@@ -113,6 +116,9 @@ impl AnyModel {
             &Family::DIVERGED,
             &Family::STALE_READ,
             &Family::MISSED_UPDATE,
+            &Family::FAILED_UPDATE,
+            &Family::MISSED_OR_FAILED,
+            &Family::PERHAPS_FAILED,
         ]);
         families.find(|family| family.description == finding.description)
     }
@@ -156,6 +162,12 @@ impl AnyModel {
             results::validate(task)?;
             checker.check(task, watch, &mut diagnoses)
         })?;
+        if !analysis.violations.is_empty() {
+            let by_key = Groups::by_key(history);
+            let keys = BTreeSet::from_iter(analysis.violations.iter().map(|it| it.key));
+            let of_key = |key| Some((key, Ending::new(history, by_key.get(key)).incomplete_reads()?));
+            diagnoses.final_reads = keys.into_iter().filter_map(of_key).collect();
+        }
         analysis.stats.took = began.elapsed();
         Ok((analysis, diagnoses))
     }

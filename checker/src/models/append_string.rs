@@ -220,10 +220,6 @@ impl<'h> Object<'h> for AppendString<'h> {
         Some(explain::visibility(calls))
     }
 
-    fn hides(&self, failed: &Op, _: &CallOf<Self>, read: &CallOf<Self>) -> bool {
-        matches!(failed, Op::Put(put) if text_got(read).is_some_and(|text| text.starts_with(&**put)))
-    }
-
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let text = |value| self.texts.get(&value).cloned();
         let argument = || text(operation.input).ok_or("the argument of put and append must be a string");

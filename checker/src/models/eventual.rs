@@ -24,10 +24,10 @@ pub use latency::stable_latencies;
 
 use super::counter::{Counter, argument, definition::COUNTER, result};
 use super::set::{Set, definition::SET};
-use crate::model::{Checker, Orders, Task, core_events};
+use crate::model::{Checker, Orders, Task, core_events, failures};
 use crate::objects::{analysis::analyse, cause::Causes, check::boxed, job::Job};
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, CheckError, Diagnoses, MalformedResponse, Scope, Violation, Watch};
+use crate::{AnyAnalysis, Budget, CheckError, Diagnoses, MalformedResponse, Scope, Violation, Watch};
 use history::timeline::phases;
 use history::{Event, History, Operation, Outcome, Phase, Value, functions};
 use rangemap::RangeInclusiveSet;
@@ -42,6 +42,21 @@ enum Eventual {
 }
 
 impl Eventual {
+    fn decide(
+        &self,
+        task: Task<'_>,
+        watch: &Watch,
+        diagnoses: &mut Diagnoses,
+    ) -> Result<AnyAnalysis, CheckError> {
+        if let Eventual::Set = self {
+            return check_set(task, watch, diagnoses);
+        }
+        boxed(task.history, Counter::new(task.history, task.settings)?).validate()?;
+        let mut analysis = counter::check(task, diagnoses);
+        divergence::add(self, task.history, &mut analysis, diagnoses);
+        Ok(analysis)
+    }
+
     /// The checker for the reduced history.
     fn linearizable(&self) -> &'static dyn Checker {
         match self {
@@ -58,13 +73,13 @@ impl Checker for Eventual {
         watch: &Watch,
         diagnoses: &mut Diagnoses,
     ) -> Result<AnyAnalysis, CheckError> {
-        let (history, settings) = (task.history, task.settings);
-        if let Eventual::Set = self {
-            return check_set(task, watch, diagnoses);
-        }
-        boxed(history, Counter::new(history, settings)?).validate()?;
-        let mut analysis = counter::check(task, diagnoses);
-        divergence::add(self, history, &mut analysis, diagnoses);
+        let budget = Budget::new(&task.settings.limits);
+        let mut analysis = self.decide(task, watch, diagnoses)?;
+        let check = |task: Task<'_>, _: &Budget| {
+            self.decide(task, &Watch::default(), &mut Diagnoses::default())
+                .ok()
+        };
+        failures::diagnose_whole(task, &budget, &mut analysis, diagnoses, &check);
         Ok(analysis)
     }
 
@@ -204,7 +219,9 @@ pub fn final_reads(history: &History) -> Vec<u32> {
             let finals = reads.filter(|(_, read)| read.start_ns >= *from_ns);
             finals.map(|(number, _)| number).collect()
         }
-        None if phases.is_empty() => final_reads::without_phases(history, reads.collect()),
+        None if phases.is_empty() => {
+            final_reads::without_delayed(history, final_reads::without_phases(history, reads.collect()))
+        }
         // The run has not reached its end.
         None => Vec::new(),
     }

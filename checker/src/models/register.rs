@@ -216,15 +216,6 @@ impl<'h> Object<'h> for Register<'h> {
         explain::describe_loss(self, name, &Vec::from_iter(evidence))
     }
 
-    fn hides(&self, failed: &Op, update: &CallOf<Self>, read: &CallOf<Self>) -> bool {
-        let found = explain::value_found(read);
-        match *failed {
-            Op::Read => false,
-            Op::Write(new) => found == Some(new),
-            Op::Cas(old, new) => found == Some(new) && explain::value_written(update) == Some(old),
-        }
-    }
-
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
         let input = self.op(operation).ok_or(CAS_ARGUMENT)?;

@@ -205,10 +205,6 @@ impl<'h> Object<'h> for Set<'h> {
         Some(self.element_visibility(calls))
     }
 
-    fn hides(&self, failed: &Op, update: &CallOf<Self>, _: &CallOf<Self>) -> bool {
-        matches!((failed, &update.input), (Op::Add(a), Op::Remove(b)) | (Op::Remove(a), Op::Add(b)) if a == b)
-    }
-
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let f = self.functions[operation.f as usize];
         let element = || self.arguments[&operation.input];

@@ -5,25 +5,26 @@
 
 pub(crate) mod definition;
 mod initial;
+mod missing;
 mod stand_ins;
 mod suggestion;
 
 use crate::model::anomalies::{self, others_sentence};
-use crate::model::{Checker, Task, responses};
+use crate::model::{Checker, Task, failures, responses};
 use crate::proof::format::{gap, list, plain, plain_beside};
 use crate::proof::parts;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, Budget, Capability, CheckError, Diagnoses, IsolationLevels, KeyCounts, Label,
-    MalformedResponse, Reason, ReasonKind, Violation, Watch,
+    Analysis, AnyAnalysis, Budget, Capability, CheckError, Diagnoses, Family, IsolationLevels, KeyCounts,
+    Label, MalformedResponse, Reason, ReasonKind, Violation, Watch,
 };
 use definition::kinds;
+use history::transaction::{self, Action};
 use history::{History, Operation};
 use isolation::{Anomaly, DataType, Edge, EdgeKind, Level, Loss, Part, Report, Sentence, Verdict};
 use stand_ins::Originals;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 const WRITES_STAY: &str = "Acknowledged writes are never lost, at any isolation level.";
 
@@ -46,19 +47,29 @@ impl Transactions {
 }
 
 impl Checker for Transactions {
-    fn check(&self, task: Task<'_>, _: &Watch, _: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
-        let began = Instant::now();
+    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+        let budget = Budget::new(&task.settings.limits);
         let mut analysis = check(self, task)?;
         if task.model.has(Capability::InitialValue) {
             let mut settings = task.settings.clone();
-            let time = settings.limits.time;
-            settings.limits.time = time.map(|time| time.saturating_sub(began.elapsed()));
+            settings.limits.time = budget.time_left();
             let task = Task {
                 settings: &settings,
                 ..task
             };
             let check_again = |history: &History| check(self, Task { history, ..task }).ok();
             suggestion::suggest(task.history, &mut analysis, &check_again);
+        }
+        // Values are unique, so a failed write can explain other anomalies only if a read has returned it.
+        let has_aborted_read = analysis
+            .isolation
+            .as_ref()
+            .is_some_and(|it| it.anomalies.contains_key("G1a"));
+        let shows_it = |it: &Violation| *task.model.kind(it).family == Family::FAILED_UPDATE;
+        if has_aborted_read && !analysis.violations.iter().all(shows_it) {
+            failures::diagnose_whole(task, &budget, &mut analysis, diagnoses, &|task, _| {
+                check(self, task).ok()
+            });
         }
         Ok(analysis)
     }
@@ -122,6 +133,8 @@ fn levels(report: &Report) -> IsolationLevels {
 fn loss(history: &History, loss: &Loss) -> Violation {
     let kind = if loss.nodes_differ {
         kinds::DIVERGED
+    } else if let Some(anomaly) = missing::unless_lost(history, loss) {
+        return anomalies::violation(history, anomaly, 0);
     } else {
         kinds::LOST
     };
@@ -183,10 +196,27 @@ fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
         }
         EdgeKind::Read => (ReasonKind::Value, format!("{other} saw {access}")),
         EdgeKind::Overwritten => (ReasonKind::Value, format!("{one} missed {access}")),
+        EdgeKind::Written if is_missing_append(history, anomaly, edge) => {
+            (ReasonKind::Value, format!("{access} is missing"))
+        }
         EdgeKind::Written => (ReasonKind::Value, format!("{other} wrote {access} later")),
     };
     let sentence = marked(&edge.sentence, &anomaly.transactions);
     parts::reason(from, to, kind, &sentence, &short)
+}
+
+/// Whether an append counts as the later one because the reads of an anomaly lack its element.
+fn is_missing_append(history: &History, anomaly: &Anomaly, edge: &Edge) -> bool {
+    let (Some(key), Some(value)) = (&edge.key, &edge.value) else {
+        return false;
+    };
+    let operation = |number: &u32| &history.operations[*number as usize];
+    let mut steps = transaction::steps(&history.values, operation(&edge.to).input).map_while(Result::ok);
+    let reads = anomaly
+        .transactions
+        .iter()
+        .filter_map(|it| missing::returns(history, operation(it), key, value));
+    steps.any(|it| it.action == Action::Append) && reads.max() == Some(false)
 }
 
 /// Formats a sentence with marked values, and with letters for the transactions of `core`.
@@ -275,7 +305,9 @@ mod tests {
 
     #[test]
     fn lost_data_is_reported_first_at_every_level() {
-        let lost = STALE.replace(r#""time":9"#, r#""time":9000"#);
+        let lost = STALE
+            .replace(r#""time":9"#, r#""time":9000"#)
+            .replace(r#""f":"#, r#""node":"n1","f":"#);
         let history = history::read_bytes(lost.as_bytes()).unwrap();
         for (isolation, codes) in [
             (Level::Serializable, &["store.lost"][..]),

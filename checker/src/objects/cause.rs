@@ -4,10 +4,11 @@
 //! | cause | evidence |
 //! |---|---|
 //! | stale read | A later response shows the update, or the object's reads are proven to lag that long. |
-//! | lost update | The last reads miss the update, although the system had time to catch up. |
+//! | lost update | The last reads miss the update, although the system had time to catch up; see [`crate::model::loss`]. |
 //! | diverged nodes | The same, but only on some nodes. |
 //!
-//! Without such evidence, or if a failed update would explain the response, the family is [`Family::MISSED_UPDATE`].
+//! Without such evidence, the family is [`Family::MISSED_UPDATE`]. Afterwards, [`crate::model::failures`] withdraws a
+//! cause if failed updates explain the object too.
 //!
 //! Read next: `loss` for losses and divergences, `stale` for stale reads, `settled` for the time to catch up.
 
@@ -17,7 +18,6 @@ mod stale;
 
 use super::findings::findings;
 use super::job::Job;
-use super::visibility::Observations;
 use crate::verdict::sentence;
 use crate::{AnyAnalysis, Diagnoses, Diagnosis, Evidence, Family, Fate, Severity, Violation};
 use rustc_hash::FxHashMap;
@@ -190,14 +190,10 @@ impl<'j, 'a> Causes<'j, 'a> {
         let later = update
             .and_then(|it| object.witnesses(it, read).next())
             .map(number);
-        // A failed update that took effect would also have hidden the update from later responses.
-        let failure = update
-            .filter(|_| later.is_none())
-            .and_then(|it| self.hiding_failure(&object, it, read));
-        let (fate, witness) = if failure.is_none() && is_stale(self.job.history, &object, read, &missed) {
+        let (fate, witness) = if is_stale(self.job.history, &object, read, &missed) {
             (Fate::Stale, later)
         } else {
-            (Fate::Undecided, failure)
+            (Fate::Undecided, None)
         };
         Some(Evidence {
             fate,
@@ -208,16 +204,6 @@ impl<'j, 'a> Causes<'j, 'a> {
             lag_ns: 0,
         })
         .filter(|it| it.update.is_some() || fate == Fate::Stale)
-    }
-
-    /// The number of a failed update that would explain why a read misses an update and all later ones.
-    fn hiding_failure(&self, object: &Observations<'_>, update: usize, read: usize) -> Option<u32> {
-        let update = (update..read).rfind(|it| object.misses(read, *it))?;
-        let [update, read] = [update, read].map(|index| object.calls[index].number);
-        let key = self.job.history.operations[read as usize].key;
-        self.job
-            .check
-            .hiding_failure(self.job.by_key.get(key), update, read)
     }
 
     fn found(&self) -> MutexGuard<'_, Found> {

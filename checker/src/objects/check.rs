@@ -3,8 +3,9 @@
 use super::damage::{Damage, is_read};
 use super::earliest;
 use super::object::{Access, KeyHistory, Object};
-use super::recorded::input_of;
+use super::recorded;
 use super::visibility::Observations;
+use crate::model::failures::{Changes, STEPS_PER_READ_OPERATION};
 use crate::proof::counterexample::{Context, events};
 use crate::proof::{shrink, verify};
 use crate::search::erased::{ErasedCalls, retyped};
@@ -147,8 +148,8 @@ pub(crate) trait ObjectCheck: Sync {
     /// See [`Object::visibility`].
     fn observations(&self, operations: &[u32]) -> Option<Observations<'_>>;
 
-    /// The last failed operation that [hides](Object::hides) an update from a read. All are operation numbers.
-    fn hiding_failure(&self, operations: &[u32], update: u32, read: u32) -> Option<u32>;
+    /// Whether the operations have a legal order after some changes. `None` at a limit.
+    fn is_legal_after(&self, operations: &[u32], changes: &Changes, budget: &Budget) -> Option<bool>;
 
     /// See [`Object::describe_loss`]. `evidence` has the numbers of the operations.
     fn describe_loss(&self, key: u32, evidence: &[u32]) -> Option<String>;
@@ -316,17 +317,28 @@ impl<'h, M: Object<'h> + Sync + 'h> ObjectCheck for ModelCheck<'h, M> {
         })
     }
 
-    fn hiding_failure(&self, operations: &[u32], update: u32, read: u32) -> Option<u32> {
-        let calls = self.parse_calls(&[update, read]).ok()?;
-        let (update, read) = (calls.first()?, calls.get(1)?);
-        let before =
-            operations.partition_point(|it| self.history.operations[*it as usize].invoke < read.complete);
-        operations[..before].iter().copied().rfind(|number| {
-            let failed = &self.history.operations[*number as usize];
-            failed.outcome == Outcome::Fail
-                && failed.complete > update.invoke
-                && input_of(&self.model, failed).is_some_and(|input| self.model.hides(&input, update, read))
-        })
+    fn is_legal_after(&self, operations: &[u32], changes: &Changes, budget: &Budget) -> Option<bool> {
+        budget.add_steps(STEPS_PER_READ_OPERATION * operations.len());
+        if budget.is_late() {
+            return None;
+        }
+        let mut changes = changes.iter().peekable();
+        let mut calls = Vec::with_capacity(operations.len());
+        for &number in operations {
+            let change = changes.next_if(|(changed, _)| *changed == number);
+            let operation = change.map_or(&self.history.operations[number as usize], |(_, it)| it);
+            // A change that the model rejects has no effect.
+            calls.extend(recorded::call(&self.model, operation, number));
+        }
+        let mut is_legal = None;
+        let is_reliable = self.model.run_optional(&mut || {
+            is_legal = match self.model.decide(&calls, budget).1 {
+                SearchResult::Legal { .. } => Some(true),
+                SearchResult::Illegal { .. } => Some(false),
+                SearchResult::Unknown(_) => None,
+            };
+        });
+        if is_reliable { is_legal } else { None }
     }
 
     fn describe_loss(&self, key: u32, evidence: &[u32]) -> Option<String> {

@@ -4,10 +4,11 @@ use super::analysis::analyse;
 use super::check::BoxedCheck;
 use super::job::Job;
 use super::weaker;
-use crate::model::{Checker, Orders, Task, responses};
+use crate::model::{Checker, Orders, Task, failures, responses};
 use crate::search::groups::Groups;
 use crate::{
-    AnyAnalysis, Budget, CheckError, Diagnoses, Limits, MalformedResponse, Scope, Settings, Violation, Watch,
+    AnyAnalysis, Budget, CheckError, Consistency, Diagnoses, Limits, MalformedResponse, Scope, Settings,
+    Violation, Watch,
 };
 use history::{Event, History};
 use std::ops::Range;
@@ -57,6 +58,7 @@ impl<T: ObjectType> Checker for T {
         let check = self.new_check(task.history, task.settings)?;
         let job = Job::new(task, &*check, watch);
         let mut analysis = analyse(&job, diagnoses)?;
+        diagnose_failures(self, &job, &mut analysis, diagnoses);
         weaker::equal_times::revise(&job, &mut analysis)?;
         Ok(analysis)
     }
@@ -92,5 +94,35 @@ impl<T: ObjectType> Checker for T {
             return Ok(weaker::Objects::new(history, &*check, &by_key).counterexample(violation));
         }
         check.counterexample(violation, by_key.get(violation.key))
+    }
+}
+
+/// Checks the invalid objects again for [`failures`].
+fn diagnose_failures(
+    object: &dyn ObjectType,
+    job: &Job<'_>,
+    analysis: &mut AnyAnalysis,
+    diagnoses: &mut Diagnoses,
+) {
+    let has_changed = if job.consistency() == Consistency::Linearizable {
+        failures::diagnose(
+            job.task(),
+            &job.budget,
+            analysis,
+            diagnoses,
+            &mut |key, changes, budget| job.check.is_legal_after(job.by_key.get(key), changes, budget),
+        )
+    } else {
+        failures::diagnose_whole(job.task(), &job.budget, analysis, diagnoses, &|task, budget| {
+            let check = object.new_check(task.history, task.settings).ok()?;
+            check.validate().ok()?;
+            let watch = Watch::default();
+            let mut job = Job::new(task, &*check, &watch);
+            job.budget = budget.for_object();
+            weaker::decide(&job, &mut Diagnoses::default()).ok()
+        })
+    };
+    if has_changed && analysis.census.is_some() {
+        analysis.census = job.check.element_summary(diagnoses);
     }
 }

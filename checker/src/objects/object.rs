@@ -102,11 +102,6 @@ pub(crate) trait Object<'h>: SequentialSpec<Output: Eq + Hash, State: 'static> +
         None
     }
 
-    /// Whether an update that was reported as failed would hide `update` from `read`, if it took effect between them.
-    fn hides(&self, _failed: &Self::Input, _update: &CallOf<Self>, _read: &CallOf<Self>) -> bool {
-        false
-    }
-
     /// The marked sentence for an update that is missing permanently. `evidence` has the update, a last read that
     /// misses it, and the last read of another node if that read does not. `None` keeps the sentence of the core.
     fn describe_loss(&self, _name: &str, _evidence: &[CallOf<Self>]) -> Option<String> {

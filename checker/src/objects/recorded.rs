@@ -3,6 +3,7 @@
 use super::object::Object;
 use crate::proof::format::gap;
 use crate::{Call, CallOf};
+use history::replicas::Replica;
 use history::{History, Operation, Outcome};
 
 pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
@@ -11,6 +12,10 @@ pub(crate) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'
 
 pub(crate) fn client<I, O>(history: &History, call: &Call<I, O>) -> String {
     history.client_name(operation(history, call))
+}
+
+pub(crate) fn replica<I, O>(history: &History, call: &Call<I, O>) -> Replica {
+    Replica::of(history, operation(history, call))
 }
 
 /// All operations on the object of a call, failed ones included.
@@ -31,18 +36,22 @@ pub(crate) fn calls<'h, M: Object<'h>>(model: &M, history: &History, call: &Call
         .iter()
         .zip(0u32..)
         .filter(|(it, _)| it.key == key);
-    let calls = numbered.filter_map(|(operation, number)| {
-        // The check has already rejected malformed operations.
-        let (input, output) = model.parse(operation).ok()??;
-        Some(Call {
-            input,
-            output,
-            invoke: operation.invoke,
-            complete: operation.complete,
-            number,
-        })
-    });
-    calls.collect()
+    // The check has already rejected malformed operations.
+    numbered
+        .filter_map(|(operation, number)| self::call(model, operation, number))
+        .collect()
+}
+
+/// `None` for an operation that had no effect, or is malformed.
+pub(crate) fn call<'h, M: Object<'h>>(model: &M, operation: &Operation, number: u32) -> Option<CallOf<M>> {
+    let (input, output) = model.parse(operation).ok()??;
+    Some(Call {
+        input,
+        output,
+        invoke: operation.invoke,
+        complete: operation.complete,
+        number,
+    })
 }
 
 /// The [`gap`] between two calls.

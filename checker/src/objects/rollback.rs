@@ -4,8 +4,10 @@
 //! misses an update that other operations observe. Two contradicting operations can be either case, so the
 //! decision depends on all other operations on the object.
 
-use super::recorded::operation;
+use super::recorded;
 use crate::Call;
+use crate::model::loss::Replicas;
+use history::replicas::Replica;
 use history::{History, NEVER};
 
 /// Minimum number of later operations that must miss the update. A single such operation may itself be stale.
@@ -13,21 +15,23 @@ const MISSED_MIN: usize = 2;
 
 /// Whether several operations missed an update after the last operation that observed it.
 ///
-/// A single node can lag behind the others. So one of these operations must run on a node that had the
-/// update, or they must run on several nodes. `sees` returns whether an operation observed the update, and
-/// `None` if its response does not show that.
+/// Any number of replicas can lag, so one of these operations must run on a replica that had the update. `sees` returns
+/// whether an operation observed the update, and `None` if its response does not show that.
 pub(crate) fn is_rolled_back<I, O>(
     history: &History,
     calls: &[Call<I, O>],
     sees: impl Fn(&Call<I, O>) -> Option<bool>,
 ) -> bool {
-    let node = |call: &Call<I, O>| operation(history, call).node;
+    let replica = |call: &Call<I, O>| recorded::replica(history, call);
     let seen: Vec<&Call<I, O>> = calls.iter().filter(|call| sees(call) == Some(true)).collect();
     let last_seen = seen.iter().map(|call| call.complete).max().unwrap_or(NEVER);
     let later = calls.iter().filter(|call| last_seen < call.invoke);
-    let missed: Vec<u16> = later.filter(|call| sees(call) == Some(false)).map(node).collect();
-    missed.len() >= MISSED_MIN
-        && (missed.iter().any(|other| *other != missed[0]) || seen.iter().any(|call| node(call) == missed[0]))
+    let missed: Vec<Replica> = later
+        .filter(|call| sees(call) == Some(false))
+        .map(replica)
+        .collect();
+    let had_it = Replicas::from_iter(seen.into_iter().map(replica));
+    missed.len() >= MISSED_MIN && missed.iter().any(|it| had_it.contains(it))
 }
 
 #[cfg(test)]
@@ -64,13 +68,14 @@ mod tests {
             ("n1", false),
             ("n1", true),
             ("n2", false),
-            ("n3", false)
+            ("n1", false)
         ]));
     }
 
     #[test]
     fn a_lagging_node_does_not_prove_a_rollback() {
         assert!(!judged(&[("n1", true), ("n2", false), ("n2", false)]));
+        assert!(!judged(&[("n1", true), ("n2", false), ("n3", false)]));
         assert!(!judged(&[
             ("n1", true),
             ("n2", false),

@@ -29,15 +29,20 @@ fn code(script: &str) -> &'static str {
 fn without_final_reads_a_loss_has_to_outlast_the_usual_lag_and_the_faults() {
     let lag = "1 n1 write 1; 5 n2 read null; 6 n2 read 1; 10 n1 write 2";
     assert_eq!(code(&format!("{lag}; 15 n2 read 1")), "register.stale-read");
-    assert_eq!(code(&format!("{lag}; 30 n2 read 1")), "register.lost-write");
+    assert_eq!(code(&format!("{lag}; 30 n1 read 1")), "register.lost-write");
     let cut = r#"1 nemesis start ["isolated",{"n2":["n1"]}]; 2 n1 write 1"#;
     let healed = format!(r#"{cut}; 9 nemesis stop "network-healed""#);
     for (start, read, expected) in [
         (cut, "30 n2", "missed-update"),
         (cut, "30 n1", "lost-write"),
         (&healed, "9 n2", "missed-update"),
-        (&healed, "30 n2", "lost-write"),
-        ("1 nemesis unplug null; 2 n1 write 1", "30 n2", "lost-write"),
+        (&healed, "30 n2", "missed-update"),
+        (&healed, "10 n2 read 1; 30 n2", "lost-write"),
+        (
+            "1 nemesis unplug null; 2 n1 write 1",
+            "3 n2 read 1; 30 n2",
+            "lost-write",
+        ),
     ] {
         let script = format!("{start}; {read} read null");
         assert_eq!(code(&script), format!("register.{expected}"), "{script}");

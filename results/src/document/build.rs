@@ -91,15 +91,7 @@ impl Results {
             consistency: is_weaker.then(|| analysis.consistency.to_string()),
             checks: checks(analysis, &rules, &crashes),
             violations: violations
-                .map(|violation| {
-                    violation_row(
-                        history,
-                        analysis.model,
-                        violation,
-                        &diagnoses.of(violation),
-                        &base.faults,
-                    )
-                })
+                .map(|violation| violation_row(history, analysis.model, violation, diagnoses, &base.faults))
                 .collect(),
             losses: LossesRow::new(history, analysis, diagnoses, &base.faults),
             elements,

@@ -72,6 +72,11 @@ pub struct ElementRow {
 impl ElementsRow {
     /// The summary in words.
     pub(super) fn remark(&self, analysis: &AnyAnalysis, diagnoses: &Diagnoses) -> Option<String> {
+        // The summary assumes that failed updates have no effect.
+        let is_in_doubt = |key: &u32| diagnoses.failed_updates(*key).is_some_and(|it| !it.is_unlikely);
+        if !analysis.invalid_keys.is_empty() && analysis.invalid_keys.iter().all(is_in_doubt) {
+            return None;
+        }
         let Some(missing) = &diagnoses.missing else {
             return analysis.element_sentence();
         };

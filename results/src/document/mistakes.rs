@@ -18,9 +18,9 @@ impl Results {
             .filter(|run| run.text("system").is_some_and(|it| it.ends_with(".toml")))?;
         let violation = self.violations.first()?;
         let mut operations = violation.core.iter().chain(&violation.sources);
-        if let Some(failed) = operations
-            .find(|it| it.kind == "fail" && checker::is_same_bug(&violation.code, "register.aborted-effect"))
-        {
+        let may_have_effect = violation.is_explained_by_failures()
+            || checker::is_same_bug(&violation.code, "register.aborted-effect");
+        if let Some(failed) = operations.find(|it| it.kind == "fail" && may_have_effect) {
             let response = failed
                 .error
                 .as_ref()

@@ -7,7 +7,7 @@ use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
 use super::{FaultRow, Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
-use checker::{AnyAnalysis, Capability, Diagnoses, Diagnosis, Violation};
+use checker::{AnyAnalysis, Capability, Diagnoses, Violation};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Failure, Rule, Strictness, crashes};
 use history::History;
@@ -93,7 +93,7 @@ pub fn decide(
     strictness: Strictness,
 ) -> (Outcome, ReasonGiven) {
     if let Some(violation) = analysis.violations.first() {
-        let reason = violation_reason(history, analysis, violation, &diagnoses.of(violation));
+        let reason = violation_reason(history, analysis, violation, diagnoses);
         return (Outcome::Invalid, with_crash(reason, history, violation, crashes));
     }
     let operations = counted(coverage.operations.total(), "operation");
@@ -300,7 +300,7 @@ fn violation_reason(
     history: &History,
     analysis: &AnyAnalysis,
     violation: &Violation,
-    diagnosis: &Diagnosis,
+    diagnoses: &Diagnoses,
 ) -> ReasonGiven {
     let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
     let headline = if evidence::counts_jobs(history) {
@@ -312,7 +312,7 @@ fn violation_reason(
     detail.extend(headline.is_some().then(|| violation.sentence.clone()));
     detail.extend(violation.detail.iter().cloned());
     detail.extend(evidence::missing(analysis).map(|missing| format!("{missing}.")));
-    detail.extend(still(history, violation, diagnosis));
+    detail.extend(still(history, violation, diagnoses));
     detail.extend(match (keys.invalid, keys.valid) {
         _ if !analysis.consistency.is_compositional() => Some(format!("The history is not {property}.")),
         (1, 0) => None,

@@ -17,7 +17,7 @@ use super::context::answers_by_node;
 use super::spans::{SpanRow, spans};
 use super::{AnswerRow, ChangeRow, FaultRow, changes};
 use crate::text;
-use checker::{Capability, Diagnosis, Violation};
+use checker::{Capability, Diagnoses, Violation};
 use diagnosis::DiagnosisRow;
 use history::History;
 use operation::{CoreRow, core_operations, core_row};
@@ -58,8 +58,8 @@ pub struct ViolationRow {
     pub window_s: [f64; 2],
     /// Operations of the counterexample, ordered by start time.
     pub core: Vec<CoreRow>,
-    /// Operations outside the counterexample that wrote the values it returned, or that set the state which it
-    /// contradicts. They have no letter. Absent if there are none, or too many.
+    /// Operations outside the counterexample that wrote the values it returned, that set the state which it
+    /// contradicts, or that the diagnosis names. They have no letter. Absent if there are none, or too many.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<CoreRow>,
 
@@ -111,7 +111,7 @@ pub(super) fn violation_row(
     history: &History,
     model: checker::AnyModel,
     violation: &Violation,
-    diagnosis: &Diagnosis,
+    diagnoses: &Diagnoses,
     faults: &[FaultRow],
 ) -> ViolationRow {
     let mut core: Vec<CoreRow> = violation
@@ -131,17 +131,20 @@ pub(super) fn violation_row(
     let window_s = [start_ns, end_ns].map(|time_ns| text::seconds(time_ns.unwrap_or(0)));
     let sentence = text::line(&violation.sentence);
     let key = history.keys[violation.key as usize];
-    let sources = sources(history, model, violation);
+    let sources = sources(history, model, violation, diagnoses);
     let mut edges: Vec<EdgeRow> = violation.reasons.iter().map(edge).collect();
-    if let ([edge], Some(reason)) = (edges.as_mut_slice(), failed_source_reason(&core, &sources)) {
+    if let ([edge], Some(reason)) = (
+        edges.as_mut_slice(),
+        failed_source_reason(history, violation, &core),
+    ) {
         edge.sentence = reason;
         edge.spans.clear();
     }
     ViolationRow {
         sources,
         nothing: model.null_meaning().to_owned(),
-        still: still(history, violation, diagnosis),
-        diagnosis: Some(DiagnosisRow::new(history, violation, diagnosis)),
+        still: still(history, violation, diagnoses),
+        diagnosis: Some(DiagnosisRow::new(history, violation, diagnoses)),
         key: bounded(history, key),
         code: violation.code.to_owned(),
         spans: spans(&violation.spans, &sentence),

@@ -107,6 +107,9 @@ impl<'a> Counterexample<'a> {
         let conclusion = [
             omitted_reasons,
             Some(claim(results, violation)),
+            violation
+                .is_explained_by_failures()
+                .then(|| "That assumes that failed updates have no effect.".to_owned()),
             violation.caveat(),
         ];
         Counterexample {
@@ -116,7 +119,7 @@ impl<'a> Counterexample<'a> {
             omitted_operations: violation.core.len() - violation.shown().len(),
             reasons,
             conclusion: conclusion.into_iter().flatten().collect(),
-            cause: violation.cause().map(line),
+            cause: violation.cause().as_deref().map(line),
             rule: violation.expectation().map(|rule| line(&rule)),
             faults: Faults::new(results, Some(violation), Faults::SUMMARY_EVENTS_MAX),
             json,
@@ -137,8 +140,14 @@ impl<'a> Counterexample<'a> {
             self.json,
         );
         let has_sources = self.operations.iter().any(|it| it.role == Role::Source);
-        let sources =
-            has_sources.then(|| "An operation without a letter shows where a value came from.".to_owned());
+        let is_evidence = |it| self.violation.is_evidence(it) || it.kind == "fail";
+        let purpose = if self.violation.sources.iter().any(is_evidence) {
+            "the cause, or "
+        } else {
+            ""
+        };
+        let sources = has_sources
+            .then(|| format!("An operation without a letter shows {purpose}where a value came from."));
         earlier.into_iter().chain(sources).collect()
     }
 

@@ -31,10 +31,11 @@ const NEGATIVE: Family = Family::new(Severity::UpdateUndone, "had negative balan
 const UNLISTED: Family = Family::new(Severity::UpdateUndone, "returned accounts without a balance");
 
 declare_kinds! {
-    WRONG_TOTAL: "bank.wrong-total", Family::IMPOSSIBLE_SUM;
-    NO_BALANCE: "bank.no-balance", UNLISTED;
-    OVERDRAFT: "bank.overdraft", NEGATIVE;
+    WRONG_TOTAL: "bank.wrong-total", Family::IMPOSSIBLE_SUM, titled("the balances do not add up to the total");
+    NO_BALANCE: "bank.no-balance", UNLISTED, titled("an account has no balance");
+    OVERDRAFT: "bank.overdraft", NEGATIVE, titled("an account is overdrawn");
     DIVERGED: "bank.diverged", Family::DIVERGED, about(Scope::FinalState);
     UNEXPLAINED_BALANCE: "bank.unexplained-balance", Family::FROM_NOWHERE, about(Scope::FinalState);
-    LOST_TRANSFER: "bank.lost-transfer", TRANSFER_LOST, about(Scope::FinalState);
+    MISSING_TRANSFER: "bank.missing-transfer", Family::MISSING_AT_END, about(Scope::FinalState);
+    LOST_TRANSFER: "bank.lost-transfer", TRANSFER_LOST, about(Scope::FinalState), titled("acknowledged transfers are lost");
 }

@@ -6,13 +6,16 @@
 use super::definition::kinds;
 use super::{Bank, Read, amount};
 use crate::model::anomalies::{Anomaly, json, marked};
+use crate::model::loss::{Absence, Ending, Replicas, operations_on};
 use crate::proof::format::plain;
+use history::replicas::{Outages, Replica};
 use history::text::count;
 use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome};
 use std::collections::BTreeMap;
 
 const TRANSFERS_STAY: &str = "An acknowledged transfer is never lost.";
+const TRANSFERS_ARRIVE: &str = "Eventually every node shows all acknowledged transfers.";
 const ONLY_TRANSFERS: &str = "Only a transfer changes a balance.";
 
 /// The range of possible final balances of an account.
@@ -49,8 +52,12 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
         _ => transfer.invoke,
     });
     let last_end = ends.max();
-    let is_last =
-        |read: &&Read<'_>| read.operation.start_ns >= settled_ns && last_end < Some(read.operation.invoke);
+    let outages = Outages::new(bank.history);
+    let is_last = |read: &&Read<'_>| {
+        read.operation.start_ns >= settled_ns
+            && last_end < Some(read.operation.invoke)
+            && !outages.may_delay(read.operation, CATCH_UP_NS)
+    };
     let last_reads = || bank.reads.iter().filter(is_last);
     let wrong_account = |read: &Read<'_>| {
         let accounts = read.balances.iter();
@@ -78,6 +85,11 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
         );
         return Some(kinds::UNEXPLAINED_BALANCE.anomaly(sentence, ONLY_TRANSFERS, &operations));
     }
+    if right.is_none() && !is_lost(bank, last_reads()) {
+        let sentence =
+            format!("A final read returned {balance} from account {account} instead of {expected}.");
+        return Some(kinds::MISSING_TRANSFER.anomaly(sentence, TRANSFERS_ARRIVE, &operations));
+    }
     let sentence = if let Some((wrong, right)) = nodes.filter(|(wrong, right)| wrong != right) {
         format!(
             "Nodes diverged permanently: in the end, {wrong} returned {balance} from account {account}, and {right} did not."
@@ -102,6 +114,28 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     };
     let kind = right.map_or(kinds::LOST_TRANSFER, |_| kinds::DIVERGED);
     Some(kind.anomaly(sentence, TRANSFERS_STAY, &operations))
+}
+
+/// Applies the [rule for a loss](crate::model::loss). Balances do not show which transfer is missing, so the rule has to
+/// hold for each.
+fn is_lost<'a>(bank: &Bank<'_>, last_reads: impl Iterator<Item = &'a Read<'a>>) -> bool {
+    let replica = |operation: &Operation| Replica::of(bank.history, operation);
+    let ending = Ending::new(
+        bank.history,
+        &operations_on(bank.history, bank.reads[0].operation.key),
+    );
+    let missed_by = Replicas::from_iter(last_reads.map(|read| replica(read.operation)));
+    let acknowledged = bank.transfers.iter().filter(|it| it.outcome == Outcome::Ok);
+    Replicas::from_iter(acknowledged.map(|it| replica(it)))
+        .into_iter()
+        .all(|origin| {
+            ending.proves_loss(&Absence {
+                origins: Replicas::from_iter([origin]),
+                shown_by: Replicas::default(),
+                missed_by: missed_by.clone(),
+                is_skipped: false,
+            })
+        })
 }
 
 /// The two accounts of a transfer, each with the change of its balance.

@@ -93,6 +93,7 @@ fn total_queue_promises(promises: &mut Promises) -> Option<AnyModel> {
 declare_kinds! {
     OUT_OF_ORDER: "total-queue.out-of-order", Family::WRONG_ORDER;
     LOST: "total-queue.lost", Family::LOST_ELEMENT;
+    MISSING: "total-queue.missing", Family::MISSING_AT_END, titled("an acknowledged message never comes out");
     ABORTED_EFFECT: "total-queue.aborted-effect", Family::FAILED_UPDATE;
     FROM_NOWHERE: "total-queue.from-nowhere", Family::FROM_NOWHERE;
     CAME_OUT_TWICE: "total-queue.came-out-twice", Family::ELEMENT_TWICE, titled("a message is delivered twice");

@@ -48,7 +48,9 @@ impl Kinds {
 }
 
 pub(super) const SEEMED_EMPTY: Family =
-    Family::new(Severity::StaleRead, "seemed empty while holding elements").missing();
+    Family::new(Severity::StaleRead, "seemed empty while holding elements")
+        .missing()
+        .titled("a removal finds nothing although elements remain");
 
 macro_rules! kinds_of {
     ($name:literal) => {{

@@ -12,7 +12,8 @@ use super::summary::summarize;
 use crate::CheckError;
 use crate::model::anomalies::{Anomaly, marked, through};
 use crate::model::{Task, anomalies::Found};
-use history::timeline::phases;
+use history::replicas::Outages;
+use history::timeline::{CATCH_UP_NS, phases};
 use history::{DeliveryOrder, History, Operation, Outcome, Phase, Redelivery, Value};
 use rustc_hash::FxHashMap;
 
@@ -36,6 +37,8 @@ pub(super) struct Queue {
     /// Last completion of an enqueue, and last invocation of a dequeue that found the queue empty.
     last_enqueue: u32,
     last_empty: u32,
+    /// The same, among the dequeues that no fault may have affected.
+    last_undisturbed_empty: u32,
     /// Dequeues with unknown outcome. Each may have taken an element.
     pub unknown: Vec<u32>,
 }
@@ -48,12 +51,15 @@ pub fn check(task: Task<'_>) -> Result<Found, CheckError> {
     let order = promises.order.unwrap_or(DeliveryOrder::Unordered);
     let mut queues: Vec<Queue> = history.keys.iter().map(|_| Queue::default()).collect();
     let adds: Vec<bool> = history.functions.iter().map(|f| f == "enqueue").collect();
+    let outages = Outages::new(history);
+    // A node that is cut off may find its part of a queue empty. A test that drains a queue marks its end.
+    let is_disturbed = |dequeue: &Operation| !history.has_drains && outages.may_delay(dequeue, CATCH_UP_NS);
     for (number, operation) in (0u32..).zip(&history.operations) {
         let queue = &mut queues[operation.key as usize];
         if adds[operation.f as usize] {
             queue.enqueue(number, operation);
         } else {
-            queue.dequeue(number, operation);
+            queue.dequeue(number, operation, is_disturbed);
         }
     }
     let lost: Result<Vec<Vec<Anomaly>>, CheckError> = if was_interrupted(history) {
@@ -103,10 +109,13 @@ impl Queue {
         }
     }
 
-    fn dequeue(&mut self, number: u32, operation: &Operation) {
+    fn dequeue(&mut self, number: u32, operation: &Operation, is_disturbed: impl Fn(&Operation) -> bool) {
         match operation.outcome {
             Outcome::Ok if operation.output.is_null() => {
                 self.last_empty = self.last_empty.max(operation.invoke);
+                if !is_disturbed(operation) {
+                    self.last_undisturbed_empty = operation.invoke;
+                }
             }
             Outcome::Ok => {
                 let element = self.elements.entry(operation.output).or_default();
@@ -127,7 +136,13 @@ impl Queue {
         let Some(first) = missing.first() else {
             return Ok(Vec::new());
         };
-        if self.last_empty < self.last_enqueue {
+        let may_be_taken = missing.len() <= self.unknown.len();
+        let drained = if may_be_taken {
+            self.last_empty
+        } else {
+            self.last_undisturbed_empty
+        };
+        if drained < self.last_enqueue {
             // A harness run always tries to drain its queues. If draining failed, missing elements prove
             // nothing.
             return match history.header {
@@ -135,11 +150,11 @@ impl Queue {
                 None => Err(CheckError::Malformed {
                     event: history.operations[*first as usize].complete,
                     problem: "this element was never dequeued, and the queue was not drained: dequeue at the end of the test \
-                              until the response is null",
+                              until the response is null, at least a second after the last fault",
                 }),
             };
         }
-        if missing.len() <= self.unknown.len() {
+        if may_be_taken {
             return Ok(Vec::new());
         }
         let unexplained = match self.unknown.len() {

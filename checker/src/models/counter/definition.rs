@@ -28,7 +28,7 @@ declare_kinds! {
     TOO_MUCH: "counter.too-much", SURPLUS, titled("a counter exceeds the sum of its additions");
     TOO_LITTLE: "counter.too-little", Family::IMPOSSIBLE_SUM;
     IMPOSSIBLE: "counter.impossible", Family::IMPOSSIBLE_SUM;
-    DUPLICATE: "counter.duplicate", Family::REPEATED_RESULT;
+    DUPLICATE: "counter.duplicate", Family::REPEATED_RESULT, titled("two updates of a counter return the same sum");
     DIRTY_READ: "counter.dirty-read", Family::DIRTY_READ;
     GOING_BACK: "counter.going-back", Family::GOING_BACK;
     LOST_UPDATE: "counter.lost-update", Family::LOST_UPDATE;

@@ -29,7 +29,7 @@ const DECIDED_TWICE: Family = Family::new(Severity::DataLost, "had two decisions
     .irrevocable();
 
 declare_kinds! {
-    NULL_ANSWER: "decree.null-answer", Family::WRONG_RESULT;
+    NULL_ANSWER: "decree.null-answer", Family::WRONG_RESULT, titled("a proposal returns no decision");
     UNPROPOSED: "decree.unproposed", Family::FROM_NOWHERE;
     FAILED_TOOK_EFFECT: "decree.failed-took-effect", Family::FAILED_UPDATE;
     PROPOSED_LATER: "decree.proposed-later", Family::FROM_NOWHERE;

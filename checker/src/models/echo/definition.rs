@@ -21,6 +21,6 @@ pub(crate) static ECHO: Definition = Definition {
 };
 
 declare_kinds! {
-    CHANGED: "echo.changed", Family::WRONG_RESULT;
+    CHANGED: "echo.changed", Family::WRONG_RESULT, titled("an echo differs from its request");
     MISSING: "echo.missing", Family::LOST_ELEMENT, titled("a request has no echo");
 }

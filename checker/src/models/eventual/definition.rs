@@ -37,14 +37,13 @@ pub(crate) static EVENTUAL_COUNTER: Definition = Definition {
 
 const VANISHED_ELEMENT: Family =
     Family::new(Severity::DataLost, "lost elements that had been read").missing();
-const MISSING_ELEMENT: Family =
-    Family::new(Severity::DataLost, "missed acknowledged elements at the end").missing();
 const WRONG_SUM: Family = Family::new(Severity::DataLost, "ended with a wrong sum");
 
 declare_kinds! {
-    IMPOSSIBLE_SUM: "eventual-counter.impossible-sum", WRONG_SUM;
+    IMPOSSIBLE_SUM: "eventual-counter.impossible-sum", WRONG_SUM, titled("a counter ends with a wrong sum");
     COUNTER_DIVERGED: "eventual-counter.diverged", Family::DIVERGED, about(Scope::FinalState);
     SET_DIVERGED: "eventual-set.diverged", Family::DIVERGED, about(Scope::FinalState);
-    VANISHED: "eventual-set.vanished", VANISHED_ELEMENT, about(Scope::FinalState);
-    MISSING: "eventual-set.missing", MISSING_ELEMENT, titled("a final read misses an acknowledged element");
+    VANISHED: "eventual-set.vanished", VANISHED_ELEMENT, about(Scope::FinalState), titled("an element that had been read is lost");
+    MISSING: "eventual-set.missing", Family::MISSING_AT_END, titled("a final read misses an acknowledged element");
+    MISSING_AFTER_READ: "eventual-set.missing-after-read", Family::MISSING_AT_END, about(Scope::FinalState), titled("a final read misses an element that had been read");
 }

@@ -7,11 +7,13 @@
 use super::definition::kinds;
 use super::{Eventual, is_read};
 use crate::model::anomalies::{self, Anomaly, marked};
+use crate::model::loss::{Absence, Ending, Replicas};
 use crate::models::counter::result;
 use crate::proof::format::plain;
 use crate::search::groups::Groups;
 use crate::verdict::severity;
 use crate::{Analysis, AnyAnalysis, Diagnoses, Diagnosis, Evidence, Fate, KeyCounts};
+use history::replicas::{Outages, Replica};
 use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -36,6 +38,7 @@ pub(super) fn add(
     };
     let last_ns = updates().map(Operation::known_end_ns).max().unwrap_or(0);
     let resolved_ns = settled_ns.max(last_ns + RESOLVED_NS);
+    let outages = Outages::new(history);
     let (by_key, mut history) = (Groups::by_key(history), history.clone());
     let mut found: Vec<(u32, Anomaly)> = Vec::new();
     let invalid: FxHashSet<u32> = analysis.invalid_keys.iter().copied().collect();
@@ -46,7 +49,10 @@ pub(super) fn add(
             operation.outcome == Outcome::Ok && is_read(&history, operation)
         });
         let reads: Vec<u32> = reads.copied().collect();
-        let is_final = |read: &u32| history.operations[*read as usize].start_ns >= settled_ns;
+        let is_final = |read: &u32| {
+            let read = &history.operations[*read as usize];
+            read.start_ns >= settled_ns && !outages.may_delay(read, CATCH_UP_NS)
+        };
         let finals: Vec<u32> = reads.iter().copied().filter(is_final).collect();
         let anomaly = match object {
             Eventual::Counter => different_sums(&history, &finals, resolved_ns),
@@ -57,7 +63,11 @@ pub(super) fn add(
         {
             let witness = finals.contains(other).then_some(*other);
             let evidence = Some(Evidence {
-                fate: witness.map_or(Fate::Lost, |_| Fate::Diverged),
+                fate: match witness {
+                    Some(_) => Fate::Diverged,
+                    None if *kind == kinds::VANISHED => Fate::Lost,
+                    None => Fate::Undecided,
+                },
                 update: update.first().copied(),
                 read: *read,
                 witness,
@@ -163,9 +173,21 @@ fn missing_element(
         let shown = marked(&history.values.json(element));
         let one = node(history, operation(shown_by), "a read");
         let other = node(history, operation(read), "another one");
+        let replica = |number: &u32| Replica::of(history, operation(*number));
+        let absence = Absence {
+            origins: Replicas::default(),
+            shown_by: Replicas::from_iter([replica(&shown_by)]),
+            missed_by: finals.iter().map(replica).collect(),
+            is_skipped: false,
+        };
+        let (kind, fate) = if Ending::new(history, numbers).proves_loss(&absence) {
+            (kinds::VANISHED, "was lost")
+        } else {
+            (kinds::MISSING_AFTER_READ, "is missing")
+        };
         (
-            kinds::VANISHED,
-            format!("{shown} was lost: {one} returned it, but in the end, {other} did not."),
+            kind,
+            format!("{shown} {fate}: {one} returned it, but in the end, {other} did not."),
         )
     };
     Some(kind.anomaly(sentence, ALL_AGREE, &[unknown[&element], shown_by, read]))

@@ -5,10 +5,14 @@
 //! pause, the last read of each process counts, since a process may poll while the system still
 //! converges.
 
-use super::is_read;
+use super::{SumBounds, is_read};
+use crate::objects::elements::{array_elements, array_text};
+use crate::search::groups::Groups;
+use history::replicas::Outages;
 use history::timeline::CATCH_UP_NS;
-use history::{History, NEVER, Operation};
-use rustc_hash::FxHashMap;
+use history::{History, NEVER, Operation, Outcome};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::LazyCell;
 
 pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)>) -> Vec<u32> {
     let has_times = history.end_ns() > 0;
@@ -34,6 +38,34 @@ pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)
     let mut finals: Vec<u32> = last.into_values().collect();
     finals.sort_unstable();
     finals
+}
+
+/// Drops the reads that miss an update while a fault may delay it. A read that has caught up counts even then.
+pub(super) fn without_delayed(history: &History, mut reads: Vec<u32>) -> Vec<u32> {
+    let outages = Outages::new(history);
+    let by_key = LazyCell::new(|| Groups::by_key(history));
+    let operation = |number: &u32| &history.operations[*number as usize];
+    let mut bounds = FxHashMap::default();
+    reads.retain(|number| {
+        let read = operation(number);
+        if !outages.may_delay(read, CATCH_UP_NS) {
+            return true;
+        }
+        let numbers = by_key.get(read.key);
+        let Some(set) = array_text(&history.values, read.output) else {
+            return bounds
+                .entry(read.key)
+                .or_insert_with(|| SumBounds::new(history, numbers))
+                .allow(history, *number);
+        };
+        let elements = FxHashSet::from_iter(array_elements(set, 1).map(|(json, _)| json));
+        let mut additions = numbers
+            .iter()
+            .map(operation)
+            .filter(|it| it.outcome == Outcome::Ok && !is_read(history, it));
+        additions.all(|it| elements.contains(&*history.values.json(it.input)))
+    });
+    reads
 }
 
 /// Returns the start of the read that ended the longest pause, if there was one.

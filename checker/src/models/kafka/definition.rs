@@ -38,15 +38,15 @@ const SKIPPED: Family = Family::new(Severity::StaleRead, "skipped elements");
 
 declare_kinds! {
     LOST_WRITE: "kafka.lost-write", Family::LOST_WRITE;
-    UNSEEN: "kafka.unseen", SKIPPED.missing();
-    INCONSISTENT_OFFSETS: "kafka.inconsistent-offsets", Family::WRONG_ORDER;
-    DUPLICATE: "kafka.duplicate", Family::REPEATED_RESULT;
+    UNSEEN: "kafka.unseen", SKIPPED.missing(), titled("an acknowledged message is never polled");
+    INCONSISTENT_OFFSETS: "kafka.inconsistent-offsets", Family::WRONG_ORDER, titled("one offset has two messages");
+    DUPLICATE: "kafka.duplicate", Family::REPEATED_RESULT, titled("one message has two offsets");
     UNSENT: "kafka.unsent", Family::FROM_NOWHERE;
     ABORTED_READ: "kafka.aborted-read", Family::FAILED_UPDATE;
-    PRECOMMITTED_READ: "kafka.precommitted-read", Family::FAILED_UPDATE;
-    NONMONOTONIC_SEND: "kafka.nonmonotonic-send", Family::WRONG_ORDER;
-    INT_POLL_SKIP: "kafka.int-poll-skip", SKIPPED;
-    POLL_SKIP: "kafka.poll-skip", SKIPPED;
-    INT_NONMONOTONIC_POLL: "kafka.int-nonmonotonic-poll", Family::WRONG_ORDER;
-    NONMONOTONIC_POLL: "kafka.nonmonotonic-poll", Family::WRONG_ORDER;
+    PRECOMMITTED_READ: "kafka.precommitted-read", Family::FAILED_UPDATE, titled("a message is polled before its commit");
+    NONMONOTONIC_SEND: "kafka.nonmonotonic-send", Family::WRONG_ORDER, titled("the messages of a client are out of order");
+    INT_POLL_SKIP: "kafka.int-poll-skip", SKIPPED, titled("messages are skipped within one operation");
+    POLL_SKIP: "kafka.poll-skip", SKIPPED, titled("messages are skipped between two polls");
+    INT_NONMONOTONIC_POLL: "kafka.int-nonmonotonic-poll", Family::WRONG_ORDER, titled("offsets go back within one operation");
+    NONMONOTONIC_POLL: "kafka.nonmonotonic-poll", Family::WRONG_ORDER, titled("offsets go back between two polls");
 }

@@ -5,11 +5,12 @@
 
 use super::read::{Logs, Message};
 use history::History;
-use history::timeline::phases;
+use history::replicas::Outages;
+use history::timeline::{CATCH_UP_NS, phases};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 pub struct FinalPolls {
-    /// By log: whether a client polled it after the last send.
+    /// By log: whether a client polled it after the last send and the last fault.
     is_polled_at_end: Vec<bool>,
     /// The last completion of a poll without a recorded result.
     last_without_result: Option<u32>,
@@ -23,7 +24,9 @@ impl FinalPolls {
         let mut assigned = FxHashMap::default();
         let mut counted = FxHashSet::default();
         let mut assigns = logs.assigns.iter().peekable();
-        for poll in logs.polls.iter().filter(|poll| Some(poll.operation) > last_send) {
+        let outages = Outages::new(history);
+        let is_final = |poll: u32| Some(poll) > last_send && !outages.may_delay(operation(poll), CATCH_UP_NS);
+        for poll in logs.polls.iter().filter(|poll| is_final(poll.operation)) {
             while let Some(assign) = assigns.next_if(|assign| assign.operation < poll.operation) {
                 assigned.insert(operation(assign.operation).process, assign);
             }

@@ -69,11 +69,11 @@ const TOKENLESS: Family = Family::new(Severity::UpdateUndone, "returned no fenci
 declare_kinds! {
     REFUSED_WHILE_FREE: "lock.refused-while-free", Family::REFUSED;
     REFUSED_WHILE_HELD: "lock.refused-while-held", Family::REFUSED;
-    NO_TOKEN: "lock.no-token", TOKENLESS;
+    NO_TOKEN: "lock.no-token", TOKENLESS, titled("a lock is granted without a fencing token");
     RELEASED_NOT_HELD: "lock.released-not-held", Family::NOT_HELD;
     TWO_HOLDERS: "lock.two-holders", Family::TOO_MANY_HOLDERS;
-    TOKEN_CHANGED: "lock.token-changed", Family::WRONG_ORDER;
-    ACQUIRED_TWICE: "lock.acquired-twice", Family::TOO_MANY_HOLDERS;
-    TOKEN_REPEATED: "lock.token-repeated", Family::REPEATED_RESULT;
-    TOKEN_WENT_BACK: "lock.token-went-back", Family::WRONG_ORDER;
+    TOKEN_CHANGED: "lock.token-changed", Family::WRONG_ORDER, titled("a fencing token changes during a hold");
+    ACQUIRED_TWICE: "lock.acquired-twice", Family::TOO_MANY_HOLDERS, titled("an owner acquires a lock twice");
+    TOKEN_REPEATED: "lock.token-repeated", Family::REPEATED_RESULT, titled("a fencing token is issued twice");
+    TOKEN_WENT_BACK: "lock.token-went-back", Family::WRONG_ORDER, titled("a fencing token is lower than an earlier one");
 }

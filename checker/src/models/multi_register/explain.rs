@@ -6,7 +6,7 @@ use super::{MultiRegister, Op, Response, reads, writes};
 use crate::models::register::{REPLACED_STAYS, with_initial};
 use std::cell::LazyCell;
 
-use crate::objects::recorded::{calls, client, wait};
+use crate::objects::recorded::{calls, client, replica, wait};
 use crate::objects::rollback;
 use crate::proof::format::value_beside;
 use crate::verdict::sentence;
@@ -60,6 +60,12 @@ impl MultiRegister<'_> {
                 "Client {client} read {newer} from {name}, but it was never committed:{wait} later {name} was back at {older}."
             );
             kinds::DIRTY_READ.explanation(sentence, "Only committed values are read.")
+        } else if replica(self.history, first) != replica(self.history, second) {
+            let [one, other] = [first, second].map(|it| client(self.history, it));
+            let sentence = format!(
+                "Client {other} read {older} from {name}, after client {one} had read the newer {newer}."
+            );
+            kinds::GOING_BACK.explanation(sentence, REPLACED_STAYS)
         } else {
             let sentence =
                 format!("{name} went back from {newer} to {older} without a write of {older} in between.");

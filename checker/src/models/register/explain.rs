@@ -205,6 +205,17 @@ impl Case<'_> {
             let sentence = format!("{found}, but it was never committed:{wait} {later}.");
             return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed values are read."));
         }
+        let history = self.register.history;
+        // Another replica may only lag.
+        if recorded::replica(history, newer) != recorded::replica(history, last) {
+            let sentence = format!(
+                "{}, after client {} had read the newer {}.",
+                self.found(last, old),
+                recorded::client(history, newer),
+                self.show(read_between)
+            );
+            return Some(kinds::GOING_BACK.explanation(sentence, REPLACED_STAYS));
+        }
         let (name, old, newer) = (upper_first(self.name), self.show(old), self.show(read_between));
         let sentence = if is_initial {
             format!("{name} went back from {newer} to {old}, its initial value.")

@@ -43,5 +43,5 @@ declare_kinds! {
     MUTEX_REFUSED_WHILE_HELD: "mutex.refused-while-held", Family::REFUSED;
     SEMAPHORE_REFUSED_WHILE_HELD: "semaphore.refused-while-held", Family::REFUSED;
     TWO_HOLDERS: "mutex.two-holders", Family::TOO_MANY_HOLDERS;
-    TOO_MANY_HOLDERS: "semaphore.too-many-holders", Family::TOO_MANY_HOLDERS;
+    TOO_MANY_HOLDERS: "semaphore.too-many-holders", Family::TOO_MANY_HOLDERS, titled("a semaphore has too many holders");
 }

@@ -20,5 +20,5 @@ pub(crate) static UNIQUE_IDS: Definition = Definition {
 };
 
 declare_kinds! {
-    DUPLICATE: "unique-ids.duplicate", Family::REPEATED_RESULT;
+    DUPLICATE: "unique-ids.duplicate", Family::REPEATED_RESULT, titled("the same ID is generated twice");
 }

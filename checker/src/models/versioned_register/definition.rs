@@ -50,7 +50,7 @@ const UNMET_CONDITION: Family = Family::new(
 const WRONG_VERSION: Family = Family::new(Severity::UpdateUndone, "returned wrong versions");
 
 declare_kinds! {
-    VERSION_WENT_BACK: "register.version-went-back", WRONG_VERSION;
-    WRONG_CONDITION: "register.wrong-condition", UNMET_CONDITION;
-    AMBIGUOUS_VERSION: "register.ambiguous-version", WRONG_VERSION;
+    VERSION_WENT_BACK: "register.version-went-back", WRONG_VERSION, titled("a version is lower than an earlier one");
+    WRONG_CONDITION: "register.wrong-condition", UNMET_CONDITION, titled("an update succeeds although its condition is false");
+    AMBIGUOUS_VERSION: "register.ambiguous-version", WRONG_VERSION, titled("versions and values do not match");
 }

@@ -50,19 +50,19 @@ const REORDERED: Family = Family::new(Severity::UpdateUndone, "reordered events 
 
 // Violations are reported in this order.
 declare_kinds! {
-    MISSING_EVENT: "watch.missing-event", LOST_EVENT, about(Scope::Subscription);
-    RESUME_GAP: "watch.resume-gap", LOST_EVENT, about(Scope::Subscription);
-    UNDELIVERED: "watch.undelivered", LOST_EVENT, about(Scope::Subscription);
-    EARLY_PROGRESS: "watch.early-progress", LOST_EVENT, about(Scope::Subscription);
-    UNWRITTEN: "watch.unwritten", WRONG_EVENT, about(Scope::Subscription);
-    DIFFERENT_EVENTS: "watch.different-events", WRONG_EVENT, about(Scope::Subscription);
-    EVENT_ORDER: "watch.event-order", REORDERED, about(Scope::Subscription);
-    REPEATED_EVENT: "watch.repeated-event", WRONG_EVENT, about(Scope::Subscription);
-    SPLIT_TRANSACTION: "watch.split-transaction", REORDERED, about(Scope::Subscription);
-    PROGRESS_WENT_BACK: "watch.progress-went-back", WRONG_EVENT, about(Scope::Subscription);
-    OTHER_PREVIOUS: "watch.other-previous", WRONG_EVENT, about(Scope::Subscription);
-    BEFORE_START: "watch.before-start", WRONG_EVENT, about(Scope::Subscription);
-    OTHER_KEY: "watch.other-key", WRONG_EVENT, about(Scope::Subscription);
-    REVISION_ORDER: "watch.revision-order", REORDERED, about(Scope::Subscription);
+    MISSING_EVENT: "watch.missing-event", LOST_EVENT, about(Scope::Subscription), titled("a subscription skips an event");
+    RESUME_GAP: "watch.resume-gap", LOST_EVENT, about(Scope::Subscription), titled("a resumed subscription skips events");
+    UNDELIVERED: "watch.undelivered", LOST_EVENT, about(Scope::Subscription), titled("an event is never delivered");
+    EARLY_PROGRESS: "watch.early-progress", LOST_EVENT, about(Scope::Subscription), titled("a progress note overtakes an event");
+    UNWRITTEN: "watch.unwritten", WRONG_EVENT, about(Scope::Subscription), titled("an event reports a change that no successful write made");
+    DIFFERENT_EVENTS: "watch.different-events", WRONG_EVENT, about(Scope::Subscription), titled("one revision has different events");
+    EVENT_ORDER: "watch.event-order", REORDERED, about(Scope::Subscription), titled("events arrive out of order");
+    REPEATED_EVENT: "watch.repeated-event", WRONG_EVENT, about(Scope::Subscription), titled("an event is delivered twice");
+    SPLIT_TRANSACTION: "watch.split-transaction", REORDERED, about(Scope::Subscription), titled("the events of a transaction are split");
+    PROGRESS_WENT_BACK: "watch.progress-went-back", WRONG_EVENT, about(Scope::Subscription), titled("a progress note goes back");
+    OTHER_PREVIOUS: "watch.other-previous", WRONG_EVENT, about(Scope::Subscription), titled("an event has the wrong previous value");
+    BEFORE_START: "watch.before-start", WRONG_EVENT, about(Scope::Subscription), titled("an event precedes the requested revision");
+    OTHER_KEY: "watch.other-key", WRONG_EVENT, about(Scope::Subscription), titled("a subscription gets an event of another key");
+    REVISION_ORDER: "watch.revision-order", REORDERED, about(Scope::Subscription), titled("revisions contradict the order of operations");
     STALE_READ: "watch.stale-read", Family::STALE_READ, about(Scope::Subscription);
 }

@@ -1,10 +1,12 @@
 //! The evidence that an update is missing permanently, on all nodes or on some.
 
 use super::{CANDIDATES_MAX, Causes};
+use crate::model::loss::{Absence, Ending, Replicas};
 use crate::objects::recorded::operation;
 use crate::objects::visibility::{Effect, Observations};
-use crate::{Evidence, Fate};
+use crate::{Capability, Evidence, Fate};
 use history::Operation;
+use history::replicas::Replica;
 use rustc_hash::FxHashSet;
 
 pub(crate) struct Loss {
@@ -13,24 +15,20 @@ pub(crate) struct Loss {
     pub misses: Vec<usize>,
 }
 
-/// The view of an object that a call has: its node's if the history names the node, otherwise its client's.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum View {
-    Node(u16),
-    Client(u64),
-}
-
 impl<'a> Causes<'_, 'a> {
     /// Looks for any update that an object has lost.
     pub fn any_loss(&self, key: u32) -> Option<Loss> {
         let object = self.job.check.observations(self.job.by_key.get(key))?;
-        let mut views = FxHashSet::default();
+        let mut replicas = FxHashSet::default();
         let last_reads = object
             .reads_after(0)
-            .filter(|read| views.insert(self.view(&object, *read)));
-        let losses = last_reads
-            .take(CANDIDATES_MAX)
-            .filter_map(|read| self.loss(&object, (0..read).find(|update| object.misses(read, *update))?));
+            .filter(|read| replicas.insert(self.replica(&object, *read)));
+        let losses = last_reads.take(CANDIDATES_MAX).filter_map(|read| {
+            let mut missed = (0..read).filter(|update| object.misses(read, *update));
+            let is_own = |update: &usize| self.replica(&object, *update) == self.replica(&object, read);
+            self.loss(&object, missed.next()?)
+                .or_else(|| self.loss(&object, missed.find(is_own)?))
+        });
         losses.min_by_key(|loss| loss.evidence.fate != Fate::Lost)
     }
 
@@ -40,21 +38,19 @@ impl<'a> Causes<'_, 'a> {
         let (mut misses, mut others) = self.last_reads(object, update, final_ns.unwrap_or(0));
         if final_ns.is_none() {
             misses.retain(|read| {
-                let is_same_view = self.view(object, update) == self.view(object, *read);
-                settled.is_overdue(operation(update), operation(*read), is_same_view)
+                let is_same_replica = self.replica(object, update) == self.replica(object, *read);
+                settled.is_overdue(operation(update), operation(*read), is_same_replica)
             });
         }
         let (last_miss, first_miss) = (*misses.first()?, *misses.last()?);
-        if object.witnesses(update, first_miss).any(|it| !object.is_read(it))
-            || self.hiding_failure(object, update, last_miss).is_some()
-        {
+        if object.witnesses(update, first_miss).any(|it| !object.is_read(it)) {
             return None;
         }
         let last_update = object
             .calls
             .iter()
             .rposition(|it| !it.input && it.is_required())?;
-        let has_node = |read: &usize| matches!(self.view(object, *read), View::Node(_));
+        let has_node = |read: &usize| matches!(self.replica(object, *read), Replica::Node(_));
         let is_queue = self.job.model.removal_nouns().is_some();
         if (final_ns.is_none() || is_queue) && !misses.iter().chain(&others).all(has_node) {
             // A client may have ended before the loss, or before its node caught up.
@@ -90,7 +86,7 @@ impl<'a> Causes<'_, 'a> {
         let dissent = others.first().or_else(|| misses.iter().find(has_other_sum));
         if dissent.is_none()
             && (settled.is_premature(operation(update), operation(last_miss))
-                || self.is_origin_unread(object, update, &misses))
+                || !self.is_lost(object, update, &misses))
         {
             return None;
         }
@@ -108,28 +104,48 @@ impl<'a> Causes<'_, 'a> {
         Some(Loss { evidence, misses })
     }
 
-    /// Whether the node that acknowledged an update to an eventually consistent object may have no final read. That node
-    /// may still have the update.
-    fn is_origin_unread(&self, object: &Observations<'_>, update: usize, reads: &[usize]) -> bool {
-        let origin = self.view(object, update);
-        if self.settled.final_reads.is_none() || reads.iter().any(|read| self.view(object, *read) == origin) {
+    /// Applies the [rule for a loss](crate::model::loss) to an update that all last reads miss.
+    fn is_lost(&self, object: &Observations<'_>, update: usize, misses: &[usize]) -> bool {
+        let replica = |index: usize| self.replica(object, index);
+        let shows = |read: &usize| {
+            object
+                .effect(update, *read)
+                .is_some_and(|it| it != Effect::Missing)
+        };
+        let mut later = (update..misses[0]).filter(|it| object.calls[update].precedes(&object.calls[*it]));
+        // A removal changes a queue, so a replica cannot serve it alone.
+        let is_queue = self.job.model.removal_nouns().is_some();
+        let is_ordered = !self.job.model.has(Capability::Eventual);
+        // An eventually consistent node may be the only one to have an update that it acknowledged.
+        let origin = replica(update);
+        if !is_ordered
+            && matches!(origin, Replica::Node(_))
+            && misses.iter().all(|read| replica(*read) != origin)
+        {
             return false;
         }
-        // In a file without nodes, the last reads are unanswered on the nodes that are down.
-        let mut last_calls = object.calls.iter().rev().take(reads.len() + 1);
-        matches!(origin, View::Node(_)) || last_calls.any(|call| call.input && !call.is_required())
+        let numbers = self.job.by_key.get(self.operation(object, update).key);
+        Ending::new(self.job.history, numbers).proves_loss(&Absence {
+            origins: Replicas::from_iter([origin]),
+            shown_by: object.reads_after(update).filter(shows).map(replica).collect(),
+            missed_by: misses.iter().copied().map(replica).collect(),
+            is_skipped: is_queue
+                || is_ordered && later.any(|it| object.effect(it, misses[0]) == Some(Effect::Visible)),
+        })
     }
 
-    /// The last read of each view since `from_ns`, the latest first: the reads that miss an update, and the others.
+    /// The last read of each replica since `from_ns`, the latest first: the reads that miss an update, and the others.
     fn last_reads(&self, object: &Observations<'_>, update: usize, from_ns: u64) -> (Vec<usize>, Vec<usize>) {
-        let (mut views, listed) = (FxHashSet::default(), self.settled.final_reads.as_ref());
+        let (mut replicas, listed) = (FxHashSet::default(), self.settled.final_reads.as_ref());
         object
             .reads_after(update)
             .take_while(|read| self.operation(object, *read).start_ns >= from_ns)
             .filter(|read| listed.is_none_or(|it| it.binary_search(&object.calls[*read].number).is_ok()))
             .filter(|read| {
-                let view = self.view(object, *read);
-                !views.contains(&view) && object.effect(update, *read).is_some() && views.insert(view)
+                let replica = self.replica(object, *read);
+                !replicas.contains(&replica)
+                    && object.effect(update, *read).is_some()
+                    && replicas.insert(replica)
             })
             .partition(|read| object.misses(*read, update))
     }
@@ -138,11 +154,7 @@ impl<'a> Causes<'_, 'a> {
         operation(self.job.history, &object.calls[index])
     }
 
-    fn view(&self, object: &Observations<'_>, index: usize) -> View {
-        let (history, operation) = (self.job.history, self.operation(object, index));
-        match history.node_name(operation) {
-            Some(_) => View::Node(operation.node),
-            None => View::Client(history.client(operation)),
-        }
+    fn replica(&self, object: &Observations<'_>, index: usize) -> Replica {
+        Replica::of(self.job.history, self.operation(object, index))
     }
 }

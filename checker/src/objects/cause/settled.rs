@@ -7,13 +7,12 @@ use crate::Capability;
 use crate::objects::job::Job;
 use crate::objects::recorded::operation;
 use crate::objects::visibility::{Effect, Observations};
+use history::replicas::{self, Outages};
 use history::timeline::{self, CATCH_UP_NS};
 use history::{History, Operation};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::OnceLock;
 
-/// An update is overdue after this multiple of the longest observed lag, because reads only sample the lag.
-pub(super) const LAG_FACTOR: u64 = 2;
 /// The lag is measured on this many objects, with about this many pairs of an update and a read in total.
 const OBJECTS_MAX: usize = 100;
 const PAIRS_MAX: usize = 1_000_000;
@@ -21,8 +20,7 @@ const PAIRS_MAX: usize = 1_000_000;
 pub(super) struct Settled<'j, 'a> {
     job: &'j Job<'a>,
     invalid_keys: Vec<u32>,
-    /// The periods in which a fault may have kept a node from catching up.
-    faults_ns: Vec<(u64, u64)>,
+    outages: Outages,
     catch_up_ns: OnceLock<u64>,
     /// The numbers of the final reads, ascending, if the model selects them.
     pub final_reads: Option<Vec<u32>>,
@@ -30,14 +28,10 @@ pub(super) struct Settled<'j, 'a> {
 
 impl<'j, 'a> Settled<'j, 'a> {
     pub fn new(job: &'j Job<'a>, invalid_keys: Vec<u32>) -> Self {
-        let faults = timeline::faults(job.history);
-        let known = faults.iter().filter_map(|span| span.active_ns(u64::MAX));
-        let actions = job.history.nemesis_actions().iter();
-        let unknown = actions.filter_map(|it| Some((it.start_ns, it.unknown_until_ns?)));
         Settled {
             job,
             invalid_keys,
-            faults_ns: known.chain(unknown).collect(),
+            outages: Outages::new(job.history),
             final_reads: None,
             catch_up_ns: OnceLock::new(),
         }
@@ -56,10 +50,8 @@ impl<'j, 'a> Settled<'j, 'a> {
     /// Whether an update should have reached a read long ago. A fault may delay the update, except on the way to the
     /// node that has acknowledged it.
     pub fn is_overdue(&self, update: &Operation, read: &Operation, is_same_node: bool) -> bool {
-        let delays = |(start_ns, end_ns): &(u64, u64)| {
-            *start_ns <= read.end_ns && read.start_ns.saturating_sub(*end_ns) < self.catch_up_ns()
-        };
-        self.is_long_before(update, read) && (is_same_node || !self.faults_ns.iter().any(delays))
+        self.is_long_before(update, read)
+            && (is_same_node || !self.outages.may_delay(read, self.catch_up_ns()))
     }
 
     /// Whether the system had time to catch up between two operations.
@@ -86,11 +78,7 @@ impl<'j, 'a> Settled<'j, 'a> {
             let pairs_max = PAIRS_MAX / sample.len();
             let objects = sample.filter_map(|key| job.check.observations(job.by_key.get(*key)));
             let lags_ns = objects.filter_map(|object| longest_lag_ns(job.history, &object, pairs_max));
-            lags_ns
-                .max()
-                .unwrap_or(0)
-                .saturating_mul(LAG_FACTOR)
-                .max(CATCH_UP_NS)
+            replicas::catch_up_ns(lags_ns.max().unwrap_or(0))
         })
     }
 }

@@ -1,10 +1,11 @@
 //! The evidence that a read was stale: the system still had the update that the read missed.
 
-use super::settled::LAG_FACTOR;
 use crate::objects::recorded::operation;
 use crate::objects::visibility::{Effect, Observations};
 use history::History;
 
+/// A read may lag by this multiple of a proven lag, because reads only sample the lag.
+const LAG_FACTOR: u64 = 2;
 /// Number of the latest updates before a read that are looked for in later responses.
 const UPDATES_MAX: usize = 16;
 /// The lag is measured on this many calls before and after the read.

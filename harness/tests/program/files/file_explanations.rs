@@ -121,7 +121,7 @@ fn the_usual_lines_of_a_nemesis_do_not_hide_a_loss() {
     ] {
         let [start, stop] = [start, stop].map(|it| format!(":nemesis info {it}; :nemesis info {it}"));
         let events = edn(&format!(
-            "{start}; 0 invoke add 2; 0 ok add 2; {stop}; {stop}; 1 invoke read nil; 1 ok read []"
+            "{start}; 0 invoke add 2; 0 ok add 2; 1 invoke read nil; 1 ok read [2]; {stop}; {stop}; 1 invoke read nil; 1 ok read []"
         ));
         let timed = (1..)
             .zip(events.lines())

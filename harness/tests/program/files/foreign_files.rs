@@ -153,7 +153,7 @@ const CASES: &[Case] = &[
 {"process":1,"type":"ok","f":"read","value":1,"time":7.8}"#,
         options: "--model register",
         code: INVALID,
-        output: "no later read returned it",
+        output: "after the write of 2 had completed",
     },
     Case {
         about: "times in two units",

@@ -2,8 +2,8 @@
 
 use crate::document::PositionRow;
 use crate::text::operation::{call, request};
-use crate::text::{count, seconds, visible};
-use checker::{Diagnosis, Evidence, Fate, Violation};
+use crate::text::{count, counted, seconds, visible};
+use checker::{Diagnoses, Evidence, FailedUpdates, Family, Fate, FinalReads, Severity, Violation};
 use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,12 @@ pub struct DiagnosisRow {
     /// What became of an update that a response missed. Absent if the counterexample is all the evidence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evidence: Option<FateRow>,
+    /// Absent if no failed update explains the object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_updates: Option<FailedUpdatesRow>,
+    /// A sentence that counts the final reads, if an update is missing and some of them got no response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub final_reads: Option<String>,
 }
 
 /// The fate of a missed update. Operations are given as the event numbers of their invocations.
@@ -39,15 +45,87 @@ pub struct FateRow {
     pub last_reads: Vec<u32>,
 }
 
+/// Updates that were recorded as failed. The object is legal if they took effect.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct FailedUpdatesRow {
+    /// The finding in words.
+    pub sentence: String,
+    /// Event numbers of the invocations of up to 16 such updates. Empty if the check reached its limit.
+    pub updates: Vec<u32>,
+    /// Whether the system had refused the update, and an acknowledgement in place of that refusal would not explain
+    /// the object.
+    pub is_unlikely: bool,
+}
+
 impl DiagnosisRow {
-    pub(super) fn new(history: &History, violation: &Violation, diagnosis: &Diagnosis) -> DiagnosisRow {
+    pub(super) fn new(history: &History, violation: &Violation, diagnoses: &Diagnoses) -> DiagnosisRow {
+        let diagnosis = diagnoses.of(violation);
         let title = diagnosis.title(violation);
+        let is_about_end = diagnosis.family.misses_update || diagnosis.family.severity == Severity::DataLost;
+        let is_settled = diagnosis.family.is_final || *diagnosis.family == Family::STALE_READ;
         DiagnosisRow {
             title: title.map_or_else(|| checker::kind_name(violation.code), str::to_owned),
             evidence: diagnosis
                 .evidence
                 .as_ref()
                 .map(|it| FateRow::new(history, violation, it)),
+            failed_updates: diagnoses
+                .failed_updates(violation.key)
+                .map(|it| FailedUpdatesRow::new(history, violation, it)),
+            final_reads: match diagnoses.final_reads(violation.key) {
+                Some(reads) if is_about_end && !is_settled => Some(final_reads_sentence(reads)),
+                _ => None,
+            },
+        }
+    }
+}
+
+fn final_reads_sentence(reads: FinalReads) -> String {
+    match reads.answered {
+        0 => "No final read succeeded.".to_owned(),
+        answered => format!(
+            "Only {} of {} final reads succeeded, so the final state of the other replicas is unknown.",
+            count(answered),
+            count(answered + reads.unanswered)
+        ),
+    }
+}
+
+impl FailedUpdatesRow {
+    fn new(history: &History, violation: &Violation, failed: &FailedUpdates) -> FailedUpdatesRow {
+        let operation = |number: u32| &history.operations[number as usize];
+        let others = match failed.updates.len() {
+            _ if !failed.is_complete => " and perhaps other failed updates".to_owned(),
+            0 | 1 => String::new(),
+            all => format!(" and {}", counted(all - 1, "other failed update")),
+        };
+        let example = failed.example(history, violation).map(operation);
+        let example = example.map(|it| {
+            format!(
+                "the failed {} ({}){others}",
+                request(history, it),
+                place(history, it)
+            )
+        });
+        let sentence = match example {
+            None => {
+                "The check reached its limit before it could tell whether failed updates explain the results."
+                    .to_owned()
+            }
+            Some(updates) if failed.is_unlikely => {
+                format!(
+                    "The object would also be legal if {updates} took effect at some time, but the system had refused that update."
+                )
+            }
+            Some(updates) => format!(
+                "The object is legal if {updates} took effect. If an update may take effect after an error, such as a \
+                 timeout, its outcome has to be \"info\", not \"fail\"."
+            ),
+        };
+        FailedUpdatesRow {
+            sentence,
+            updates: failed.updates.iter().map(|it| operation(*it).invoke).collect(),
+            is_unlikely: failed.is_unlikely,
         }
     }
 }

@@ -21,12 +21,45 @@ impl ViolationRow {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
     }
 
-    /// The sentence with the cause and its evidence, if the counterexample alone does not show the cause.
-    pub fn cause(&self) -> Option<&str> {
-        let evidence = self.diagnosis.as_ref()?.evidence.as_ref()?;
-        let is_listed = self.core.iter().any(|it| Some(it.index) == evidence.update);
-        let repeats_reasons = evidence.fate == "undecided" && evidence.witness.is_none() && is_listed;
-        (!repeats_reasons).then_some(&evidence.sentence)
+    /// The sentences with the cause and its evidence, if the counterexample alone does not show the cause.
+    pub fn cause(&self) -> Option<String> {
+        let diagnosis = self.diagnosis.as_ref()?;
+        let evidence = diagnosis.evidence.iter().filter(|evidence| {
+            let is_listed = self.core.iter().any(|it| Some(it.index) == evidence.update);
+            match (evidence.fate.as_str(), evidence.witness) {
+                ("undecided", None) => !is_listed,
+                ("undecided", Some(_)) => diagnosis.failed_updates.is_none(),
+                _ => true,
+            }
+        });
+        let mut sentences = Vec::from_iter(evidence.map(|it| it.sentence.as_str()));
+        sentences.extend(diagnosis.failed_updates.as_ref().map(|it| it.sentence.as_str()));
+        sentences.extend(diagnosis.final_reads.as_deref());
+        (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    /// Whether the object is legal if failed updates took effect.
+    pub(crate) fn is_explained_by_failures(&self) -> bool {
+        let failed = self.diagnosis.as_ref().and_then(|it| it.failed_updates.as_ref());
+        failed.is_some_and(|it| !it.updates.is_empty())
+    }
+
+    /// Whether an operation is evidence of a loss or a divergence.
+    pub(crate) fn is_evidence(&self, row: &CoreRow) -> bool {
+        let evidence = self.diagnosis.as_ref().and_then(|it| it.evidence.as_ref());
+        evidence.is_some_and(|it| {
+            !it.last_reads.is_empty() && [it.update, Some(it.read), it.witness].contains(&Some(row.index))
+        })
+    }
+
+    /// Whether the headline may name one of the [`ViolationRow::sources`].
+    pub(crate) fn may_name(&self, source: &CoreRow) -> bool {
+        let is_pending = self
+            .possible_states
+            .as_ref()
+            .is_some_and(|it| it.updates.len() <= 2 && it.updates.contains(&source.index));
+        let is_later = self.core.iter().all(|it| it.index < source.index);
+        source.kind == "fail" || is_pending || is_later || self.is_evidence(source)
     }
 
     /// Letters of all operations.

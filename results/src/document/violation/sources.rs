@@ -6,14 +6,19 @@
 use super::operation::{CoreRow, core_operations, operation_row};
 use super::state;
 use crate::text::visible;
-use checker::{AnyModel, Capability, Violation};
+use checker::{AnyModel, Capability, Diagnoses, Fate, Violation};
 use history::{History, Operation, Outcome, Value};
 
 /// Maximum number of updates that are listed for one violation.
 const SOURCES_MAX: usize = 4;
 
 /// The operations that are listed without a letter.
-pub(super) fn sources(history: &History, model: AnyModel, violation: &Violation) -> Vec<CoreRow> {
+pub(super) fn sources(
+    history: &History,
+    model: AnyModel,
+    violation: &Violation,
+    diagnoses: &Diagnoses,
+) -> Vec<CoreRow> {
     let mut numbers = writers(history, violation);
     // The counterexample of a user's model has the last changes of its state as members.
     let starts_from_states = violation.possible.is_some() && violation.frontier.is_none();
@@ -21,6 +26,21 @@ pub(super) fn sources(history: &History, model: AnyModel, violation: &Violation)
         violation.core.len() == 1 && numbers.is_empty() && model.has(Capability::WeakerConsistency);
     if starts_from_states || is_alone {
         numbers = state::operations(history, violation);
+    }
+    // The headline may name these operations.
+    let failed = diagnoses
+        .failed_updates(violation.key)
+        .filter(|it| !it.is_unlikely);
+    numbers.extend(failed.and_then(|it| it.example(history, violation)));
+    if let Some(evidence) = diagnoses
+        .evidence(violation.key)
+        .filter(|it| matches!(it.fate, Fate::Lost | Fate::Diverged))
+    {
+        numbers.extend(
+            [evidence.update, Some(evidence.read), evidence.witness]
+                .into_iter()
+                .flatten(),
+        );
     }
     numbers.retain(|number| violation.core.iter().all(|it| it.operation != *number));
     numbers.sort_unstable();
@@ -78,10 +98,18 @@ pub fn swapped_in(history: &History, operation: &Operation) -> Option<serde_json
 }
 
 /// The reason for a violation that consists of one operation which saw the effect of a failed update.
-pub(super) fn failed_source_reason(core: &[CoreRow], sources: &[CoreRow]) -> Option<String> {
-    let ([reader], [first, others @ ..]) = (core, sources) else {
-        return None;
-    };
+pub(super) fn failed_source_reason(
+    history: &History,
+    violation: &Violation,
+    core: &[CoreRow],
+) -> Option<String> {
+    let [reader] = core else { return None };
+    let sources = Vec::from_iter(
+        writers(history, violation)
+            .into_iter()
+            .map(|it| operation_row(history, it)),
+    );
+    let (first, others) = sources.split_first()?;
     if sources.iter().any(|source| source.kind != "fail") {
         return None;
     }

@@ -60,7 +60,10 @@ pub(super) fn operations(history: &History, violation: &Violation) -> Vec<u32> {
         );
     }
     let under_way = possible.iter().flat_map(|it| &it.updates).rev().copied();
-    let under_way = under_way.filter(|number| history.operations[*number as usize].outcome == Outcome::Ok);
+    // The headline names a few pending updates, whatever their outcome.
+    let are_few = under_way.clone().count() < GROUP_MAX;
+    let under_way =
+        under_way.filter(|number| are_few || history.operations[*number as usize].outcome == Outcome::Ok);
     shown
         .into_iter()
         .map(|(number, _)| *number)

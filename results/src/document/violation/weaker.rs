@@ -2,7 +2,7 @@
 
 use crate::text;
 use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
-use checker::{Diagnosis, Family, Fate, Severity, Violation};
+use checker::{Diagnoses, Family, Severity, Violation};
 use history::History;
 
 const MAY_BE_LOST: &str = "The history does not show whether the missing update was late or lost.";
@@ -12,20 +12,19 @@ const NOT_ORDERED: &str =
 const UPDATES_OUT_OF_ORDER: &str = "Stale reads alone do not explain it: updates are out of real-time order.";
 
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
-pub fn still(history: &History, violation: &Violation, diagnosis: &Diagnosis) -> Vec<String> {
+pub fn still(history: &History, violation: &Violation, diagnoses: &Diagnoses) -> Vec<String> {
     // The weaker models would describe the counter that the jobs share, not the lock under test.
     if evidence::counts_jobs(history) {
         return Vec::new();
     }
     // The weaker models assume that failed updates have no effect.
-    if diagnosis
-        .evidence
-        .as_ref()
-        .is_some_and(|it| it.fate == Fate::Undecided && it.witness.is_some())
+    if diagnoses
+        .failed_updates(violation.key)
+        .is_some_and(|it| !it.is_unlikely)
     {
         return Vec::new();
     }
-    remaining(&violation.still, diagnosis.family)
+    remaining(&violation.still, diagnoses.of(violation).family)
 }
 
 /// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
@@ -106,7 +105,7 @@ fn answer(model: Guarantee) -> Answer {
 mod tests {
     use super::super::violation_row;
     use super::*;
-    use checker::{Diagnoses, Kind};
+    use checker::Kind;
     use serde_json::json;
 
     #[test]
@@ -140,7 +139,7 @@ mod tests {
                 &history,
                 analysis.model,
                 &analysis.violations[0],
-                &Diagnoses::default().of(&analysis.violations[0]),
+                &Diagnoses::default(),
                 &[],
             )
         };
@@ -166,11 +165,7 @@ mod tests {
         });
         let history = history::read_bytes(lines.collect::<String>().as_bytes()).unwrap();
         let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
-        still(
-            &history,
-            &analysis.violations[0],
-            &Diagnoses::default().of(&analysis.violations[0]),
-        )
+        still(&history, &analysis.violations[0], &Diagnoses::default())
     }
 
     #[test]

@@ -21,7 +21,7 @@ use checker::Violation;
 use evidence::coverage::Coverage;
 use history::holds::{Hold, HoldEnd};
 use history::{Fault, History, Operation, Outcome};
-use labels::{Area, LabelSpace};
+use labels::{Area, Kind, LabelSpace};
 use std::collections::{BTreeMap, BTreeSet};
 
 const WIDTH: f64 = 860.0;
@@ -150,10 +150,16 @@ pub fn draw(
     let has_holds = drawing.holds(&holds, &bars);
     let mut of_others = Vec::from_iter(bars.iter().map(|bar| drawing.bar(bar)));
     let of_members = of_others.split_off(others.len());
+    let (of_named, of_others) = of_others
+        .into_iter()
+        .partition(|it| matches!(it.kind, Kind::Required));
     let of_arrows = drawing.arrows(counterexample, violation, &bars);
     bars.iter().for_each(|bar| bar.draw_letter(&mut drawing.svg));
     // Labels are placed in the order of their importance.
-    for label in [of_members, of_arrows, of_faults, of_others].iter().flatten() {
+    for label in [of_members, of_named, of_arrows, of_faults, of_others]
+        .iter()
+        .flatten()
+    {
         drawing.space.place(&mut drawing.svg, label);
     }
     let row = counterexample.violation;
@@ -244,7 +250,12 @@ fn others<'h>(
         ),
         Context::All => (u64::MAX, ALL_MAX),
     };
-    let mut others = Vec::from_iter(history.operations.iter().filter(|it| it.key == key));
+    let mut others = Vec::from_iter(
+        history
+            .operations
+            .iter()
+            .filter(|it| it.key == key || wanted.contains(&it.invoke)),
+    );
     others.retain(|it| !is_member(it.invoke));
     others.retain(|it| wanted.contains(&it.invoke) || distance(it) <= Some(distance_max));
     others.sort_by_cached_key(|it| (!wanted.contains(&it.invoke), distance(it)));

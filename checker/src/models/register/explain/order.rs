@@ -71,7 +71,7 @@ pub fn explain_order(
             );
             (!earlier.is_empty() && case.is_older(read, b, a)).then(|| {
                 let (found, earlier, read) = (found(first, read), listed(&earlier, "and"), case.show(read));
-                format!("{found}, but {change} after {earlier}, and no write of {read} followed.")
+                format!("{found}, but {change} after {earlier}, and no successful write of {read} followed.")
             })
         }
         _ => None,

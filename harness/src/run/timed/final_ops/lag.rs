@@ -70,9 +70,10 @@ fn suspects(file: &Path, model: AnyModel, limits: Limits) -> Result<BTreeSet<u64
     (settings.limits, settings.shrink) = (limits, ShrinkBudget::Nothing);
     let analysis = model.check(&history, &settings)?;
     let may_be_lag = |finding: &Finding| {
-        model
-            .family(finding)
-            .is_some_and(|family| family.severity == Severity::DataLost && !family.is_final)
+        model.family(finding).is_some_and(|family| {
+            family.severity == Severity::DataLost && !family.is_final
+                || *family == checker::Family::MISSED_OR_FAILED
+        })
     };
     if !analysis.findings.iter().any(may_be_lag) {
         return Ok(BTreeSet::new());

@@ -13,6 +13,9 @@ use history::{Operation, Outcome, Value};
 /// Minimum width of a bar that contains its letter. A narrower bar has the letter in front of its label.
 const LETTER_WIDTH: f64 = 16.0;
 
+/// The label of a member keeps its argument if the call has at most this many bytes.
+const WHOLE_CALL_MAX: usize = 24;
+
 /// An operation at its place in the drawing.
 pub struct Bar<'a> {
     pub operation: &'a Operation,
@@ -21,6 +24,8 @@ pub struct Bar<'a> {
     letter: Option<String>,
     /// Whether the counterexample lists the operation.
     is_listed: bool,
+    /// Whether the headline may name the operation, although it has no letter.
+    is_named: bool,
     /// The CSS classes for the role, `core` or `context`, and for the colour of the value.
     pub role: &'static str,
     pub colour: String,
@@ -74,6 +79,8 @@ impl Drawing<'_> {
                 area: self.bar_area(shown),
                 letter: member.map(|line| line.label.clone()),
                 is_listed: line.is_some(),
+                is_named: member.is_none()
+                    && line.is_some_and(|it| counterexample.violation.may_name(it.row)),
                 role: if member.is_some() { "core" } else { "context" },
                 colour: palette.label_class(same_value.map_or("", |line| &line.label)),
                 tooltip: format!("client {}: {in_full}{when}", history.client_name(shown)),
@@ -108,7 +115,8 @@ impl Drawing<'_> {
     /// Draws a bar, which is open at its right end if the outcome is unknown.
     ///
     /// Its label goes to the right or left, or, for a listed operation, also above or below. If the whole call does not
-    /// fit, the label has only the result. A member always has a label, even if that covers something.
+    /// fit, the label has only the result. A member always has a label, even if that covers something, and so has an
+    /// operation that the headline names.
     pub(super) fn bar(&mut self, bar: &Bar<'_>) -> Label {
         let Area { x, y, width, height } = bar.area;
         let outcome = match bar.operation.outcome {
@@ -128,13 +136,21 @@ impl Drawing<'_> {
         self.space.occupy(bar.area);
         let (kind, size, weight, places) = match bar.letter {
             Some(_) => (Kind::Required, 12.5, "strong", 4),
+            None if bar.is_named => (Kind::Required, 11.5, "light", 4),
             None if bar.is_listed => (Kind::Optional, 11.5, "light", 4),
             None => (Kind::Optional, 11.5, "light", 2),
         };
         let letter = bar.letter.as_ref().filter(|_| width < LETTER_WIDTH);
         let prefix = letter.map_or(String::new(), |letter| format!("{letter} "));
         let mut candidates = Vec::new();
-        for text in [&bar.call, &result(self.history, bar.operation)].map(|text| format!("{prefix}{text}")) {
+        // The result alone would not identify an update.
+        let may_shorten = !bar.is_named
+            && (bar.letter.is_none() || bar.operation.input.is_null() || bar.call.len() > WHOLE_CALL_MAX);
+        let short = may_shorten.then(|| result(self.history, bar.operation));
+        for text in std::iter::once(&bar.call)
+            .chain(&short)
+            .map(|text| format!("{prefix}{text}"))
+        {
             let text_width = mono_width(&text, size);
             let corners = [
                 (width + 6.0, 2.0),
