@@ -1,6 +1,10 @@
 //! Every output names the planted cause of a violation, or no cause.
 
+mod alternatives;
+mod calls;
+mod planted;
 mod store;
+mod workloads;
 
 use crate::script::diagnosed;
 use checker::{Model, Settings};
@@ -48,7 +52,11 @@ const CLAIMS: [(&[&str], &[Cause]); 7] = [
         &[AppliedTwice, ReadTooEarly, NeverWritten, FailedButApplied],
     ),
     (
-        &["failed update takes effect", "although it failed"],
+        &[
+            "failed update takes effect",
+            "although it failed",
+            "unless the failed",
+        ],
         &[FailedButApplied],
     ),
     (&["dirty read", "never committed", "no order with"], &[]),
