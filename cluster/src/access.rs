@@ -132,7 +132,9 @@ pub(crate) fn create(
         let server_name = tls.as_ref().map(|tls| tls.server_name.clone().unwrap_or(ip));
         variables.push(("TLS_SERVER_NAME", server_name));
         Access {
-            connector: Connector::new(tls, None).with_route(network.router(crate::network::CLIENT)),
+            connector: Connector::new(tls, None)
+                .with_grpc_methods(&system.proto_schema.methods)
+                .with_route(network.router(crate::network::CLIENT)),
             tls_variables: variables,
             login_variables: Mutex::default(),
             tracing: Mutex::default(),

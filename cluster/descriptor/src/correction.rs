@@ -70,8 +70,10 @@ impl Correction {
     /// Returns whether the operation has changed.
     fn apply_to_http(self, operation: &mut HttpOperation) -> bool {
         let (call, name) = (&mut operation.call, HeaderName("content-type".to_owned()));
-        let is_needed =
-            self == Correction::JsonContentType && call.body.is_some() && !call.headers.contains_key(&name);
+        let is_needed = self == Correction::JsonContentType
+            && call.method.0 != protocols::connector::GRPC
+            && call.body.is_some()
+            && !call.headers.contains_key(&name);
         if is_needed {
             let value = HeaderTemplate::try_from("application/json".to_owned());
             call.headers.insert(name, value.expect("it is a valid header"));

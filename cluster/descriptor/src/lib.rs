@@ -7,7 +7,7 @@
 //!
 //! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` table; `workload` for the
 //! `[workload]` tables; `role` and `layout` for heterogeneous nodes; `placeholders` and `template` for `{variables}`; `settings`
-//! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; [`compose`]
+//! for `{settings.x}`; `secret` for `{env.X}`; `when` for optional TLS and logins; `grpc` and [`proto`] for gRPC; [`compose`]
 //! for the conversion of Compose files.
 
 mod addresses;
@@ -18,6 +18,7 @@ pub mod compose;
 mod correction;
 mod database;
 mod error;
+mod grpc;
 mod layout;
 mod milliseconds;
 mod needs;
@@ -32,6 +33,7 @@ mod peer_list;
 mod placeholders;
 mod plain_text;
 mod port;
+pub mod proto;
 mod role;
 mod secret;
 mod settings;
@@ -55,11 +57,12 @@ pub use needs::NeededFile;
 pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
 pub use node::hook::{Hook, HookCall, HookEvent};
+pub use node::http_probe::HttpCondition;
 pub use node::image::{HealthCheck, Image, ImageUser, check_directory, check_host_name, check_not_reserved};
 pub use node::image::{SharedDirectory, host_files};
 pub use node::login::LoginRecipe;
 pub use node::member::{MemberChange, MemberRecipe, NodeIdentity};
-pub use node::primary::{HttpCondition, PrimaryProbe, PrimaryRecipe, RespCondition};
+pub use node::primary::{PrimaryProbe, PrimaryRecipe, RespCondition};
 pub use node::readiness::{Readiness, ReadyProbe};
 pub use node::start::{FirstNode, OtherNodes, StopSignal};
 pub use node::tls::TlsRecipe;
@@ -139,6 +142,15 @@ pub struct System {
     /// The command that builds the programs. It runs once in the descriptor's directory, on the real files, before any
     /// node starts.
     pub build: Option<BuildCommand>,
+    /// The .proto files or descriptor sets of the gRPC services, for `grpc` requests and for the names in traces.
+    #[serde(default)]
+    pub proto: Vec<String>,
+    /// Further directories with imports of the .proto files.
+    #[serde(default)]
+    pub proto_paths: Vec<String>,
+    /// The compiled files of `proto`.
+    #[serde(skip)]
+    pub proto_schema: proto::ProtoSchema,
     /// An installation hint, shown if the programs are missing: `apt-get install etcd-server`.
     pub install: Option<String>,
     /// Files and programs that the nodes need: on this machine, or in the image of --image. An entry may be a list
@@ -206,7 +218,7 @@ impl System {
     }
 
     /// The files that the system uses from the descriptor's directory, relative to that directory. They are
-    /// found as `{dir}/path` in command arguments and in the nodes' files.
+    /// found as `{dir}/path` in command arguments, in the nodes' files and in `proto`.
     pub fn named_files(&self) -> BTreeSet<String> {
         let clients = self
             .workloads
@@ -223,6 +235,7 @@ impl System {
             .chain(of_commands)
             .filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned))
             .chain(self.node.named_files())
+            .chain(self.proto_schema.files.iter().cloned())
             .collect()
     }
 
@@ -341,6 +354,19 @@ impl System {
     /// # Errors
     /// Same as [`System::parse`]. Also fails if the descriptor does not define one of the settings.
     pub fn parse_with(text: &str, origin: &str, settings: &Settings) -> Result<System, DescriptorError> {
+        System::parse_in("", text, origin, settings)
+    }
+
+    /// Like [`System::parse_with`], for a descriptor in the directory `dir`, from which it reads the files of `proto`.
+    ///
+    /// # Errors
+    /// Same as [`System::parse_with`].
+    pub fn parse_in(
+        dir: &str,
+        text: &str,
+        origin: &str,
+        settings: &Settings,
+    ) -> Result<System, DescriptorError> {
         let error_at = |(line, column), field, reason| DescriptorError {
             origin: origin.to_owned(),
             line,
@@ -368,6 +394,7 @@ impl System {
         captured::check(document.get_ref()).map_err(|(offset, reason)| at(offset, reason))?;
         let needed_values = captured::needed_values(document.get_ref());
         let at_field = |(offset, field, reason)| error_at(position(&filled, offset), field, reason);
+        let proto_schema = grpc::complete(document.get_mut(), dir).map_err(at_field)?;
         let operator_tables = operator::complete(document.get_mut()).map_err(at_field)?;
         plain_text::check(document.get_ref())
             .and_then(|()| workload::calls::check(document.get_ref()))
@@ -407,6 +434,8 @@ impl System {
         }
         Ok(System {
             text: text.to_owned(),
+            dir: dir.to_owned(),
+            proto_schema,
             secrets,
             needed_values,
             ..system

@@ -12,6 +12,7 @@ mod differences;
 pub(crate) mod file;
 mod fill;
 pub(crate) mod hook;
+pub(crate) mod http_probe;
 pub(crate) mod image;
 pub(crate) mod login;
 pub(crate) mod member;

@@ -36,6 +36,7 @@ const KEYS: &[(&str, Supported)] = &[
     ("node.ready.contains", Supported::Address),
     ("node.ready.sql", Supported::Address),
     ("node.ready.log", Supported::Address),
+    ("node.ready.where", Supported::Address),
     ("node.primary.where", Supported::Address),
     ("node.primary.sql", Supported::Address),
     ("answers.reply", Supported::Nothing),

@@ -370,7 +370,7 @@ pub fn split_role(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Whether `json` ends inside a string literal.
-fn ends_in_string(json: &str) -> bool {
+pub fn ends_in_string(json: &str) -> bool {
     let (mut is_open, mut bytes) = (false, json.bytes());
     while let Some(byte) = bytes.next() {
         match byte {

@@ -119,8 +119,8 @@ impl WorkloadRecipe {
         }
     }
 
-    /// Refuses the outcome `mismatch` where no model would check it.
-    fn check_mismatches(&self) -> Result<(), Invalid> {
+    /// Refuses the outcome `mismatch` where no model would check it, and `chosen` where it could be wrong.
+    fn check_rules(&self) -> Result<(), Invalid> {
         for (function, operation) in &self.operations {
             let answers = match operation {
                 Operation::Http(operation) => &operation.answers,
@@ -128,6 +128,18 @@ impl WorkloadRecipe {
                 Operation::Sql(operation) => &operation.answers,
                 Operation::Text(operation) => &operation.answers,
             };
+            if answers.has_chosen() && (function != "propose" || self.custom.is_some()) {
+                return Err(invalid!(
+                    "{function}: only the `propose` of a decree can have `chosen`; use `value`"
+                ));
+            }
+            if answers.has_chosen()
+                && matches!(operation, Operation::Text(text) if text.uses_node_stdin() || text.starts_node())
+            {
+                return Err(invalid!(
+                    "{function}: a line of a node's output may belong to another proposal; replace `chosen` with a group for the value in `match`"
+                ));
+            }
             if answers.has_mismatch() && (function != "cas" || self.custom.is_some()) {
                 return Err(invalid!(
                     "{function}: only the `cas` of cas-register can have the outcome \"mismatch\"; use \"fail\""
@@ -331,7 +343,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
             propose.or_insert(Operation::Text(waiting));
         }
         recipe.check_text_operations().map_err(A::Error::custom)?;
-        recipe.check_mismatches().map_err(A::Error::custom)?;
+        recipe.check_rules().map_err(A::Error::custom)?;
         recipe.check_retries().map_err(A::Error::custom)?;
         recipe.values.check().map_err(A::Error::custom)?;
         let promises = &recipe.promises;

@@ -3,11 +3,12 @@
 //! Operations, subscriptions, probes and membership calls all use the node's [`Connector`]. No byte of a
 //! request is sent until it has returned, so after its errors the operation has certainly had no effect.
 //!
-//! Read next: `tls` for certificate verification, `stream` for the open connection, `http` for requests,
+//! Read next: `tls` for certificate verification, `stream` for the open connection, `http` and `grpc` for requests,
 //! `login` for their credentials, `rejection` for errors that a retry does not fix, `authority` for generated
 //! certificates. [`crate::resp`] and [`crate::sql`] implement their own logins.
 
 mod authority;
+mod grpc;
 mod http;
 mod login;
 mod rejection;
@@ -17,12 +18,14 @@ mod tests;
 mod tls;
 
 pub use authority::{Authority, Identity};
+pub use grpc::{GRPC, GrpcCall, GrpcChannel, GrpcError, grpc_path};
 pub use http::{HttpRequest, HttpResponse};
 pub use login::{Credentials, Login, TOKEN, TokenRequest};
 pub use rejection::{Rejected, Rejection};
 pub use stream::Stream;
 pub use tls::{Tls, TlsConfig, Trust};
 
+use prost_reflect::MethodDescriptor;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -35,6 +38,7 @@ pub struct Connector {
     login: RwLock<Option<Arc<Login>>>,
     session: login::Session,
     route: Option<Box<dyn Route>>,
+    grpc_methods: Vec<MethodDescriptor>,
 }
 
 /// The way into a network whose addresses are not real.
@@ -64,6 +68,7 @@ impl Connector {
             login: RwLock::new(login.map(Arc::new)),
             session: login::Session::default(),
             route: None,
+            grpc_methods: Vec::new(),
         }
     }
 
@@ -71,6 +76,14 @@ impl Connector {
     pub fn with_route(self, route: Option<impl Route + 'static>) -> Connector {
         Connector {
             route: route.map(|route| Box::new(route) as _),
+            ..self
+        }
+    }
+
+    /// Sets the methods that gRPC requests can call.
+    pub fn with_grpc_methods(self, methods: &[MethodDescriptor]) -> Connector {
+        Connector {
+            grpc_methods: methods.to_vec(),
             ..self
         }
     }
@@ -111,11 +124,11 @@ impl Connector {
     /// # Errors
     /// If the node cannot be reached, or the handshake fails; see [`Rejection::of`].
     pub async fn connect(&self, host: &str, port: u16) -> io::Result<Stream> {
-        self.connect_with(host, port, Encryption::None).await
+        self.connect_with(host, port, self.tls(port, Encryption::None))
+            .await
     }
 
-    async fn connect_with(&self, host: &str, port: u16, requested: Encryption) -> io::Result<Stream> {
-        let tls = self.tls(port, requested);
+    async fn connect_with(&self, host: &str, port: u16, tls: Option<Tls>) -> io::Result<Stream> {
         let tcp = self.connect_tcp(host, port).await?;
         match tls {
             Some(tls) => tls.handshake(tcp, host).await,

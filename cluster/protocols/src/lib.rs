@@ -1,6 +1,6 @@
 //! The wire protocols that clients and probes use to talk to a system under test.
 //!
-//! [`connector`] opens connections with TLS and sends HTTP requests. [`sql`] implements PostgreSQL and MySQL,
+//! [`connector`] opens connections with TLS and sends HTTP and gRPC requests. [`sql`] implements PostgreSQL and MySQL,
 //! [`resp`] implements Redis, and [`maelstrom`] implements messages on stdin and stdout. [`secret`] keeps
 //! passwords out of the output. Servers are untrusted: every parser limits the size of its input.
 
@@ -11,6 +11,7 @@ pub mod maelstrom;
 pub mod resp;
 pub mod secret;
 pub mod sql;
+pub mod status;
 pub mod unsolicited;
 
 pub use completion::{Completion, CompletionKind};

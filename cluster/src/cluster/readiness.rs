@@ -90,7 +90,7 @@ pub(super) async fn wait(
     probe: &ReadyProbe,
     ready: &Readiness,
 ) -> Result<(), ReadinessError> {
-    let is_https = matches!(probe, ReadyProbe::Get { url, .. } if url.starts_with("https://"));
+    let is_https = matches!(probe, ReadyProbe::Get { url, .. } | ReadyProbe::Request(HttpRequest { url, .. }, _) if url.starts_with("https://"));
     let try_timeout = if node.access.connector.is_plain() && !is_https {
         ready.try_timeout
     } else {
@@ -107,7 +107,10 @@ pub(super) async fn wait(
     };
     let is_request = matches!(
         probe,
-        ReadyProbe::Get { .. } | ReadyProbe::Command { .. } | ReadyProbe::Text { .. }
+        ReadyProbe::Get { .. }
+            | ReadyProbe::Request(..)
+            | ReadyProbe::Command { .. }
+            | ReadyProbe::Text { .. }
     );
     let probing = async {
         loop {
@@ -158,6 +161,16 @@ async fn probe_once(shared: &Shared, node: &Node, probe: &ReadyProbe) -> Result<
                     expected: status.clone(),
                 }),
             }
+        }
+        ReadyProbe::Request(request, expected) => {
+            let response = connector.exchange(request).await;
+            let (status, body) = response.map_err(|error| ReadinessError::io(&error))?;
+            expected
+                .check(status, &body)
+                .map_err(|reason| match connector.rejection(request, status) {
+                    Some(rejection) => ReadinessError::Rejected(rejection),
+                    None => ReadinessError::UnexpectedResponse(reason.to_string()),
+                })
         }
         ReadyProbe::Command {
             address,

@@ -4,7 +4,7 @@
 use super::node::Node;
 use super::{Cluster, Shared};
 use crate::error::{Error, failure};
-use descriptor::{HttpRequest, Operations, RequestVariables, TextRequest, Transport};
+use descriptor::{Operations, RequestVariables, TextRequest, Transport};
 use futures_util::future::try_join_all;
 use protocols::connector::{Rejected, Rejection};
 use protocols::{resp, sql};
@@ -86,12 +86,7 @@ impl Shared {
         };
         match operations.requests() {
             Operations::Http(operations) => {
-                let request = operations.values().next()?.request(&variables);
-                let request = HttpRequest {
-                    method: "HEAD".to_owned(),
-                    body: None,
-                    ..request
-                };
+                let request = operations.values().next()?.request(&variables).without_effect();
                 if connector.is_plain() && !request.url.starts_with("https://") {
                     return None;
                 }

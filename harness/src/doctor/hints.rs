@@ -6,6 +6,7 @@
 
 mod decree;
 mod encoding;
+pub mod grpc;
 pub mod locate;
 mod start;
 
@@ -200,6 +201,9 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     }
     if mismatch.is_program {
         return for_program(mismatch, failure).into_iter().collect();
+    }
+    if let Some(hint) = grpc::for_response(mismatch) {
+        return vec![hint];
     }
     let Some(rule) = &exchange.rule else {
         return for_unmatched_response(mismatch);
@@ -421,15 +425,14 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
 
 /// The response of an operation, if no rule of the descriptor matches it.
 pub fn unmatched(completion: &Event, exchange: &Exchange) -> Option<Response> {
-    Some(match Response::unmatched(completion.error.as_deref()?)? {
-        // The error quotes only the beginning of the body.
-        Response::Http(status, _) => {
-            let received = String::from_utf8_lossy(&exchange.received);
-            let (_, body) = received.split_once("\n\n").unwrap_or_default();
-            Response::Http(status, protocols::secret::mask(body).to_string())
-        }
-        response => response,
-    })
+    let mut response = Response::unmatched(completion.error.as_deref()?)?;
+    // The error quotes only the beginning of the body.
+    if let Response::Http(_, text) | Response::Grpc(_, text) = &mut response {
+        let received = String::from_utf8_lossy(&exchange.received);
+        let (_, body) = received.split_once("\n\n").unwrap_or_default();
+        *text = protocols::secret::mask(body).into_owned();
+    }
+    Some(response)
 }
 
 /// The status in the first line of an HTTP response.

@@ -136,7 +136,7 @@ impl Attempt {
             // If the rule's outcome is ok, its value was missing, which is permanent.
             Some(rule) => rule.outcome != CompletionKind::Ok,
             None if self.exchange.failure == Failure::InvalidResponse => false,
-            _ if received.is_empty() || self.is_from_follower() => true,
+            _ if received.is_empty() || self.is_from_follower() || hints::grpc::may_pass(received) => true,
             _ => {
                 let text = String::from_utf8_lossy(received);
                 let status = hints::http_status(&text);

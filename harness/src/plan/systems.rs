@@ -46,16 +46,14 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
     if path.extension().is_some_and(|extension| extension == "toml") || name.contains('/') {
         let text =
             std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
-        let mut system = System::parse_with(&text, name, settings)?;
         let directory = path.parent().unwrap_or(Path::new(""));
         let directory = std::path::absolute(directory.join("."))
             .with_context(|| format!("cannot find the directory of {name}"))?;
-        system.dir = directory
+        let dir = directory
             .to_str()
             .with_context(|| format!("the path of {name} must be UTF-8, because of {{dir}}"))?
-            .trim_end_matches('/')
-            .to_owned();
-        return Ok(system);
+            .trim_end_matches('/');
+        return Ok(System::parse_in(dir, &text, name, settings)?);
     }
     if Path::new(&format!("{name}.toml")).is_file() {
         bail!("unknown system `{name}`: did you mean the file `{name}.toml`?");

@@ -82,6 +82,7 @@ pub enum HookCall {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Hook")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct RawHook {
     /// When the hook runs.
     on: HookEvent,

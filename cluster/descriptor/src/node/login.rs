@@ -40,6 +40,7 @@ pub struct LoginRecipe {
 /// An HTTP request that returns a token. Variables: {user} {password} {node} {ip} {port}.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct LoginRequest {
     /// The URL.
     url: LoginTemplate,

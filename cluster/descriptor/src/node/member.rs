@@ -87,6 +87,7 @@ fn timeout_ms() -> u64 {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberRequest")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct ChangeRequest {
     /// The URL.
     url: ChangeTemplate,
@@ -107,6 +108,7 @@ struct ChangeRequest {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberList")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct ListRequest {
     /// The URL. Variables: {node} {index} {ip}.
     url: AddressTemplate,

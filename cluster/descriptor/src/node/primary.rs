@@ -6,13 +6,14 @@
 use crate::database::Database;
 use crate::error::invalid;
 use crate::node::CommandTemplate;
+use crate::node::http_probe::{HttpCondition, HttpProbe};
 use crate::node::readiness::{check_not_empty, check_query, milliseconds};
+use crate::node_info::AddressTemplate;
 use crate::node_info::address_values;
-use crate::node_info::{AddressTemplate, fill_address};
 use crate::port::Port;
 use crate::validated::validated;
-use crate::workload::condition::{Body, Conditions, Pointer};
-use crate::workload::http_operation::{HeaderName, Method, check_header, check_url, filled_request};
+use crate::workload::condition::{Conditions, Pointer};
+use crate::workload::http_operation::{HeaderName, Method};
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
 use crate::{Invalid, NodeInfo, compile_pattern, plain_text};
@@ -41,13 +42,7 @@ pub struct PrimaryRecipe {
 /// A probe without the address of a node.
 #[derive(Debug, Clone)]
 enum ProbeTemplate {
-    Http {
-        method: Method,
-        url: AddressTemplate,
-        headers: BTreeMap<HeaderName, AddressTemplate>,
-        body: Option<AddressTemplate>,
-        expected: HttpCondition,
-    },
+    Http(HttpProbe),
     Resp {
         port: Port,
         words: Vec<CommandTemplate>,
@@ -74,29 +69,11 @@ pub enum PrimaryProbe {
     Program(Vec<String>),
 }
 
-/// Condition on an HTTP response.
-#[derive(Debug, Clone)]
-pub struct HttpCondition {
-    status: StatusSet,
-    conditions: Conditions,
-}
-
 /// Condition on a RESP reply.
 #[derive(Debug, Clone)]
 pub struct RespCondition {
     reply: ReplySet,
     conditions: Conditions,
-}
-
-impl HttpCondition {
-    /// Checks that a response means yes.
-    ///
-    /// # Errors
-    /// If the response means no. The reason is one line without control characters.
-    pub fn check(&self, status: u16, body: &[u8]) -> Result<(), Invalid> {
-        self.status.check(status)?;
-        self.conditions.check(Body::parse(body).document())
-    }
 }
 
 impl RespCondition {
@@ -117,6 +94,7 @@ impl RespCondition {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Primary")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct RawPrimary {
     /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port}.
     url: Option<AddressTemplate>,
@@ -171,21 +149,14 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
             raw.method.is_some() || raw.headers.is_some() || raw.body.is_some() || raw.status.is_some();
         let conditions = Conditions::try_from(raw.conditions)?;
         let template = match (raw.url, raw.port, raw.command, raw.reply, raw.sql) {
-            (Some(url), None, None, None, None) => {
-                check_url(&url).map_err(|reason| invalid!("url: {reason}"))?;
-                let headers = raw.headers.unwrap_or_default();
-                check_headers(&headers)?;
-                ProbeTemplate::Http {
-                    method: raw.method.unwrap_or_else(Method::get),
-                    url,
-                    headers,
-                    body: raw.body,
-                    expected: HttpCondition {
-                        status: raw.status.unwrap_or_else(StatusSet::success),
-                        conditions,
-                    },
-                }
-            }
+            (Some(url), None, None, None, None) => ProbeTemplate::Http(HttpProbe::new(
+                raw.method,
+                url,
+                raw.headers,
+                raw.body,
+                raw.status,
+                conditions,
+            )?),
             (None, Some(port), Some(words), Some(reply), None) if !has_http_fields => {
                 check_not_empty(&words, "its words, such as [\"ROLE\"]")?;
                 ProbeTemplate::Resp {
@@ -225,12 +196,6 @@ fn line_pattern(pattern: &str) -> Result<Regex, Invalid> {
     compile_pattern(pattern).map_err(|error| invalid!("log: {error}"))
 }
 
-fn check_headers(headers: &BTreeMap<HeaderName, AddressTemplate>) -> Result<(), Invalid> {
-    headers.iter().try_for_each(|(name, value)| {
-        check_header(&value.to_string()).map_err(|reason| invalid!("headers: {}: {reason}", name.0))
-    })
-}
-
 impl PrimaryRecipe {
     /// Sets the database for an SQL probe.
     ///
@@ -255,17 +220,9 @@ impl PrimaryRecipe {
         let host = ip.to_string();
         let values = address_values(node, &host);
         match &self.template {
-            ProbeTemplate::Http {
-                method,
-                url,
-                headers,
-                body,
-                expected,
-            } => {
-                let fill = |template: &AddressTemplate| fill_address(template, node, &ip.to_string());
-                let request = filled_request(method, url, headers, body.as_ref(), fill);
-                let (status, conditions) = (expected.status.clone(), expected.conditions.filled(values));
-                PrimaryProbe::Http(request, HttpCondition { status, conditions })
+            ProbeTemplate::Http(probe) => {
+                let (request, expected) = probe.fill(node, &host);
+                PrimaryProbe::Http(request, expected)
             }
             ProbeTemplate::Resp {
                 port,
@@ -297,7 +254,7 @@ impl PrimaryRecipe {
     pub(crate) fn command(&self) -> &[CommandTemplate] {
         match &self.template {
             ProbeTemplate::Resp { words, .. } | ProbeTemplate::Program(words) => words,
-            ProbeTemplate::Http { .. } | ProbeTemplate::Sql { .. } => &[],
+            ProbeTemplate::Http(_) | ProbeTemplate::Sql { .. } => &[],
         }
     }
 }

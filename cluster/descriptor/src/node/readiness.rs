@@ -5,21 +5,25 @@
 use crate::database::Database;
 use crate::error::invalid;
 use crate::node::CommandTemplate;
+use crate::node::http_probe::{HttpCondition, HttpProbe};
 use crate::node::image::{self, HealthCheck};
 use crate::node_info::address_values;
 use crate::node_info::{AddressTemplate, AddressVariable, fill_address};
 use crate::pattern::Pattern;
 use crate::port::Port;
 use crate::validated::validated;
-use crate::workload::http_operation::check_url;
+use crate::workload::condition::{Conditions, Pointer};
+use crate::workload::http_operation::{HeaderName, Method, check_url};
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, NodeInfo, fill_secrets, plain_text};
+use crate::{HttpRequest, Invalid, NodeInfo, fill_secrets, plain_text};
 use history::text::visible;
 use protocols::sql;
 use regex::bytes::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
@@ -50,6 +54,7 @@ enum ProbeTemplate {
         url: AddressTemplate,
         status: StatusSet,
     },
+    Request(HttpProbe),
     Command {
         port: Port,
         command: Vec<CommandTemplate>,
@@ -79,13 +84,15 @@ enum ProbeTemplate {
 /// The readiness probe for one node, and the response that means ready.
 #[derive(Debug, Clone)]
 pub enum ReadyProbe {
-    /// An HTTP GET.
+    /// An HTTP GET, of which only the status is awaited.
     Get {
         /// The complete URL.
         url: String,
         /// The statuses that mean ready.
         status: StatusSet,
     },
+    /// Any other HTTP request, or a gRPC request.
+    Request(HttpRequest, HttpCondition),
     /// A RESP command.
     Command {
         /// Where to send the command.
@@ -126,14 +133,24 @@ pub enum ReadyProbe {
     Log(Regex),
 }
 
-/// How to detect that a node is ready: by the response to an HTTP GET, a RESP command, raw text over TCP or
+/// How to detect that a node is ready: by the response to an HTTP or gRPC request, a RESP command, raw text over TCP or
 /// an SQL statement; by running a program; or by a port that accepts connections.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Readiness")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct RawReadiness {
     /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port}.
     url: Option<AddressTemplate>,
+    /// HTTP: the method. Default: GET.
+    method: Option<Method>,
+    /// HTTP and gRPC: names and values of headers.
+    headers: Option<BTreeMap<HeaderName, AddressTemplate>>,
+    /// HTTP and gRPC: the body of the request.
+    body: Option<AddressTemplate>,
+    /// HTTP and gRPC: JSON pointers into the response, with the expected values.
+    #[serde(default, rename = "where")]
+    conditions: BTreeMap<Pointer, Value>,
     /// HTTP: the statuses that mean ready. Default: 2xx.
     status: Option<StatusSet>,
     /// RESP and TCP: the destination port of the command or text. Without other keys: a port that accepts
@@ -223,6 +240,13 @@ impl TryFrom<RawReadiness> for Readiness {
 
 impl ProbeTemplate {
     fn new(raw: &RawReadiness) -> Result<ProbeTemplate, Invalid> {
+        let has_http_keys =
+            raw.method.is_some() || raw.headers.is_some() || raw.body.is_some() || !raw.conditions.is_empty();
+        if has_http_keys && raw.url.is_none() {
+            return Err(invalid!(
+                "`method`, `headers`, `body` and `where` need `url` or `grpc`"
+            ));
+        }
         let is_text = raw.send.is_some() || raw.contains.is_some();
         let is_request = raw.url.is_some() || raw.port.is_some() || raw.command.is_some();
         let is_other = is_text || is_request || raw.reply.is_some() || raw.status.is_some();
@@ -248,6 +272,18 @@ impl ProbeTemplate {
             return Ok(ProbeTemplate::Exec(program.clone()));
         }
         match (&raw.url, &raw.command, raw.port.clone(), &raw.reply) {
+            (Some(url), None, None, None) if !is_text && has_http_keys => {
+                let conditions = Conditions::try_from(raw.conditions.clone())?;
+                HttpProbe::new(
+                    raw.method.clone(),
+                    url.clone(),
+                    raw.headers.clone(),
+                    raw.body.clone(),
+                    raw.status.clone(),
+                    conditions,
+                )
+                .map(ProbeTemplate::Request)
+            }
             (Some(url), None, None, None) if !is_text => {
                 check_url(url).map_err(|reason| invalid!("url: {reason}"))?;
                 Ok(ProbeTemplate::Get {
@@ -352,7 +388,9 @@ impl Readiness {
     /// Whether the probe depends on the node's `ports`.
     pub(crate) fn needs_port(&self) -> bool {
         match &self.template {
-            ProbeTemplate::Get { url, .. } => url.uses(AddressVariable::Port),
+            ProbeTemplate::Get { url, .. } | ProbeTemplate::Request(HttpProbe { url, .. }) => {
+                url.uses(AddressVariable::Port)
+            }
             template => matches!(template, ProbeTemplate::FirstPort),
         }
     }
@@ -430,6 +468,7 @@ impl Readiness {
             | ProbeTemplate::Program(command)
             | ProbeTemplate::Exec(command) => command,
             ProbeTemplate::Get { .. }
+            | ProbeTemplate::Request(_)
             | ProbeTemplate::Text { .. }
             | ProbeTemplate::Sql { .. }
             | ProbeTemplate::Init
@@ -460,6 +499,10 @@ impl Readiness {
                 url: fill_address(url, node, &ip.to_string()),
                 status: status.clone(),
             },
+            ProbeTemplate::Request(probe) => {
+                let (request, expected) = probe.fill(node, &host);
+                ReadyProbe::Request(request, expected)
+            }
             ProbeTemplate::Command { port, command, reply } => ReadyProbe::Command {
                 address: address(port),
                 words: command.iter().map(fill).collect(),
@@ -491,6 +534,7 @@ impl fmt::Display for ReadyProbe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ReadyProbe::Get { url, .. } => write!(f, "GET {url}"),
+            ReadyProbe::Request(request, _) => write!(f, "{} {}", request.method, request.url),
             ReadyProbe::Command { address, words, .. } => {
                 write!(f, "{} to {address}", words.join(" "))
             }

@@ -81,6 +81,8 @@ struct AnswerRule {
     value: Option<ResultLocation>,
     /// Whether a matching response means "no value". The result is then null.
     empty: bool,
+    /// Whether the result is the proposed value.
+    chosen: bool,
     error: Option<Pointer>,
     redelivered: Option<Pointer>,
     revision: Option<ResultLocation>,
@@ -172,7 +174,7 @@ impl fmt::Display for Protocol {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "AnswerRule")]
 struct RawRule {
-    /// HTTP: the statuses that match.
+    /// HTTP and gRPC: the statuses that match.
     status: Option<StatusSet>,
     /// RESP: the replies that match.
     reply: Option<ReplySet>,
@@ -200,6 +202,10 @@ struct RawRule {
     /// Whether a matching response means "no value". The result is then null.
     #[serde(default)]
     empty: bool,
+    /// For `propose`: whether a matching response means that the value of this proposal was chosen. That value is then
+    /// the result.
+    #[serde(default)]
+    chosen: bool,
     /// Location of the error message: a JSON pointer.
     error: Option<Pointer>,
     /// A JSON pointer to the flag that a broker sets to true when it redelivers a message.
@@ -261,6 +267,11 @@ impl TryFrom<RawRule> for AnswerRule {
         if raw.value.is_some() && raw.empty {
             return Err(invalid!("`value` and `empty` exclude each other"));
         }
+        if raw.chosen && (!is_ok || raw.value.is_some() || raw.empty) {
+            return Err(invalid!(
+                "`chosen` needs outcome \"ok\", and excludes `value` and `empty`"
+            ));
+        }
         if raw.error.is_some() && is_ok {
             return Err(invalid!("`error` needs outcome \"fail\" or \"info\""));
         }
@@ -275,6 +286,7 @@ impl TryFrom<RawRule> for AnswerRule {
             outcome: raw.outcome,
             value: raw.value,
             empty: raw.empty,
+            chosen: raw.chosen,
             error: raw.error,
             redelivered: raw.redelivered,
             revision: raw.revision,
@@ -317,6 +329,10 @@ impl AnswerRules {
         self.0
             .iter()
             .any(|rule| matches!(rule.outcome, CompletionKind::Fail | CompletionKind::Expired))
+    }
+
+    pub(crate) fn has_chosen(&self) -> bool {
+        self.0.iter().any(|rule| rule.chosen)
     }
 
     pub(crate) fn has_mismatch(&self) -> bool {
@@ -398,6 +414,7 @@ impl AnswerRules {
         };
         let value = match &rule.value {
             Some(location) => format!(" with the value at {:?}", location.at.0),
+            None if rule.chosen => " with the proposed value".to_owned(),
             None if rule.empty => " and empty".to_owned(),
             None if rule.captures() => " with the first group as the value".to_owned(),
             None => String::new(),
@@ -431,7 +448,7 @@ impl AnswerRules {
 
 impl AnswerRule {
     fn has_result(&self) -> bool {
-        self.value.is_some() || self.empty || self.captures()
+        self.value.is_some() || self.empty || self.chosen || self.captures()
     }
 
     /// Builds the completion for a response that matches this rule. `summary` describes the response.
@@ -446,6 +463,7 @@ impl AnswerRule {
             return Completion::not_ok(self.outcome, error);
         }
         let value = match &self.value {
+            None if self.chosen => Some(argument.clone()),
             None => self.empty.then_some(Value::Null),
             Some(location) => match location.read(document, argument) {
                 Ok(value) => Some(value),

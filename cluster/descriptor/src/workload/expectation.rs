@@ -168,13 +168,14 @@ impl<V: Variable> Expectation<V> {
 
     fn check_status(&self, response: &HttpResponse) -> Result<(), Invalid> {
         let status = response.status;
-        let is_success = (200..300).contains(&status);
+        let is_success = protocols::status::is_success(status);
         let expected = match &self.status {
             Some(set) if !set.contains(status) => set.to_string(),
             None if !is_success => "2xx".to_owned(),
             _ => return Ok(()),
         };
         let text = excerpt(String::from_utf8_lossy(&response.body).trim());
+        let status = protocols::status::name(status);
         // A successful response may contain a secret that is not yet known.
         if text.is_empty() || is_success {
             Err(invalid!("status {status}, not {expected}"))

@@ -15,7 +15,7 @@ use crate::{Addresses, Invalid, MatchedRule, NodeInfo};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use protocols::Completion;
-use protocols::connector::HttpRequest;
+use protocols::connector::{GRPC, HttpRequest};
 use protocols::secret::percent_encode;
 use protocols::sql::Dialect;
 use serde_json::Value;
@@ -484,7 +484,7 @@ impl TryFrom<String> for Method {
     type Error = Invalid;
 
     fn try_from(text: String) -> Result<Self, Invalid> {
-        if METHODS.contains(&text.as_str()) {
+        if METHODS.contains(&text.as_str()) || text == GRPC {
             Ok(Self(text))
         } else {
             Err(invalid!(

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 /// How to execute one function.
 #[derive(Debug, Clone)]
 pub enum Operation {
-    /// With an HTTP request.
+    /// With an HTTP or gRPC request.
     Http(HttpOperation),
     /// With a RESP command.
     Resp(RespOperation),
@@ -32,12 +32,14 @@ pub enum Operation {
     Text(TextOperation),
 }
 
-/// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command (port,
+/// How to execute a function: with an HTTP request (method, url, headers, body), a gRPC request (grpc, port,
+/// headers, body), a RESP command (port,
 /// command), SQL statements (sql), a raw text request (send, port, transport), a program (command, stdin),
 /// a line on the node's stdin (stdin), arguments of the node (args) or a line of its output (log).
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Operation")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct RawOperation {
     /// HTTP: GET, POST, PUT, PATCH, DELETE or HEAD.
     method: Option<Method>,
@@ -55,7 +57,7 @@ struct RawOperation {
     before: Vec<PreliminaryRequest>,
     /// HTTP and SQL: the templates for {steps}, for transactions.
     steps: Option<StepTemplates>,
-    /// RESP and raw text: the port to send the request to. For raw text, the default is the first of `ports`.
+    /// RESP, gRPC and raw text: the port to send the request to. Except for RESP, the default is the first of `ports`.
     port: Option<Port>,
     /// RESP: the words of the command, such as ["SET", "{key}", "{value}"]. Without `port`: a program and its
     /// arguments, which runs in the directory of the descriptor.

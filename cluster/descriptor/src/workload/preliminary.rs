@@ -31,6 +31,7 @@ pub struct PreliminaryRequest {
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Before")]
+#[schemars(transform = crate::grpc::add_keys)]
 struct RawRequest {
     /// The method. Default: GET.
     method: Option<Method>,

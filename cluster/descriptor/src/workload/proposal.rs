@@ -27,7 +27,10 @@ pub fn complete(descriptor: &mut DeTable<'_>) {
             // A rule with `error` describes no success, and the group of an `ok` rule would be the decision.
             let pattern = rule.get("match").and_then(|pattern| pattern.get_ref().as_str());
             let has_group = pattern.is_some_and(crate::pattern::has_group);
-            let is_receipt = outcome(rule) == Some("info") && rule.get("error").is_none() && !has_group;
+            let is_receipt = outcome(rule) == Some("info")
+                && rule.get("error").is_none()
+                && !has_group
+                && rule.get("chosen").is_none();
             if let Some(outcome) = child(rule, "outcome").filter(|_| is_receipt) {
                 *outcome = DeValue::String("ok".into());
             }

@@ -1,13 +1,14 @@
-//! Sets of HTTP statuses in a descriptor: `200`, `"2xx"`, `[200, "3xx"]`.
+//! Sets of HTTP or gRPC statuses in a descriptor: `200`, `"2xx"`, `[200, "3xx"]`, `"NOT_FOUND"`.
 
 use crate::Invalid;
 use crate::error::invalid;
 use crate::one_or_list::{OneOrList, one_or_list};
+use protocols::status;
 use schemars::{Schema, json_schema};
 use std::fmt;
 use std::ops::RangeInclusive;
 
-/// A set of HTTP statuses.
+/// A set of HTTP or gRPC statuses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusSet(Vec<RangeInclusive<u16>>);
 
@@ -25,7 +26,7 @@ impl StatusSet {
         if self.contains(status) {
             Ok(())
         } else {
-            Err(invalid!("status {status}, not {self}"))
+            Err(invalid!("status {}, not {self}", status::name(status)))
         }
     }
 
@@ -40,7 +41,7 @@ impl fmt::Display for StatusSet {
         for (index, range) in self.0.iter().enumerate() {
             let comma = if index == 0 { "" } else { ", " };
             match (range.start(), range.end()) {
-                (start, end) if start == end => write!(f, "{comma}{start}")?,
+                (start, end) if start == end => write!(f, "{comma}{}", status::name(*start))?,
                 (start, _) => write!(f, "{comma}{}xx", start / 100)?,
             }
         }
@@ -60,10 +61,14 @@ impl OneOrList for StatusSet {
         json_schema!({"anyOf": [
             {"type": "integer", "minimum": 100, "maximum": 599},
             {"type": "string", "pattern": "^[1-5]xx$"},
+            {"enum": status::GRPC_NAMES},
         ]})
     }
 
     fn of_text(class: &str) -> Result<StatusSet, Invalid> {
+        if let Some(status) = status::of_grpc(class) {
+            return Ok(StatusSet(vec![status..=status]));
+        }
         match class.strip_suffix("xx").map(str::parse::<u16>) {
             Some(Ok(hundreds @ 1..=5)) => Ok(StatusSet(vec![hundreds * 100..=hundreds * 100 + 99])),
             _ => Err(invalid!(

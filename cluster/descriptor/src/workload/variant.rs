@@ -18,7 +18,7 @@ use toml::de::{DeTable, DeValue};
 const CLIENT_FIELDS: [&str; 2] = ["client", "functions"];
 
 /// The fields that define a function's request, one per protocol.
-const REQUEST_FIELDS: [&str; 6] = ["url", "command", "sql", "send", "args", "log"];
+const REQUEST_FIELDS: [&str; 7] = ["url", "grpc", "command", "sql", "send", "args", "log"];
 
 /// Adds the inherited fields to every variant in a descriptor. Values of the wrong type are left for the
 /// deserializer to report.

@@ -1,13 +1,15 @@
 //! Tests of system descriptors: requests and responses for valid descriptors, and error messages for invalid
 //! descriptors.
 //!
-//! Read next: `http`, `resp`, `sql`, `mysql` and `text` for the protocols; `objects` for lists, locks and
+//! Read next: `http`, `grpc`, `resp`, `sql`, `mysql` and `text` for the protocols; `objects` for lists, locks and
 //! transactions; `programs` for client programs; `nodes` and `roles` for heterogeneous nodes; `primary` for
 //! the primary probe; `placeholders` for their places; `refusals` for error messages.
 
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
 
 mod captures;
+mod chosen;
+mod grpc;
 mod http;
 mod logins;
 mod mysql;

@@ -83,7 +83,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "outcom = \"fail\"",
         "17:19: workload.register.write.answers[1].outcom: unknown field `outcom`: did you mean `outcome`? \
          expected one of `status`, `reply`, `rows`, `sqlstate`, `exit`, `match`, `where`, `outcome`, \
-         `value`, `empty`, `error`, `redelivered`, `revision`",
+         `value`, `empty`, `chosen`, `error`, `redelivered`, `revision`",
     );
     assert_rejected(
         VALID,
@@ -91,7 +91,8 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "[workloads.register.write]",
         "10:2: workloads: unknown field `workloads`: did you mean `workload`? expected one of `name`, `description`, \
          `failover_ms`, `tolerated_failures`, `steps`, `nodes`, `node`, `role`, `override`, \
-         `build`, `install`, `needs`, `client_needs`, `version_args`, `settings`, `when`, `workload`, `operator`",
+         `build`, `proto`, `proto_paths`, \
+         `install`, `needs`, `client_needs`, `version_args`, `settings`, `when`, `workload`, `operator`",
     );
     assert_rejected(
         VALID,

@@ -13,12 +13,12 @@ use std::io;
 use url::Url;
 
 /// Size limit of a response body.
-const BODY_BYTES_MAX: usize = 1 << 20;
+pub(super) const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// An HTTP request.
+/// An HTTP request, or a gRPC request with its message as JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
-    /// The method, such as `GET`.
+    /// The method, such as `GET`, or [`super::GRPC`].
     pub method: String,
     /// The complete URL.
     pub url: String,
@@ -28,10 +28,10 @@ pub struct HttpRequest {
     pub body: Option<String>,
 }
 
-/// An HTTP response.
+/// An HTTP response. For gRPC, the body is the message as JSON, or the text of an error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpResponse {
-    /// The status, such as 200.
+    /// The status, such as 200; see [`crate::status`].
     pub status: u16,
     /// The headers.
     pub headers: HeaderMap,
@@ -72,6 +72,22 @@ impl HttpRequest {
             headers: Vec::new(),
             body: None,
         }
+    }
+
+    /// Whether this is a gRPC request.
+    pub fn is_grpc(&self) -> bool {
+        self.method == super::GRPC
+    }
+
+    /// A request to the same port that changes nothing, to try TLS and the login.
+    pub fn without_effect(mut self) -> HttpRequest {
+        if !self.is_grpc() {
+            "HEAD".clone_into(&mut self.method);
+        } else if let Ok(mut url) = Url::parse(&self.url) {
+            url.set_path(super::grpc::HEALTH_CHECK);
+            self.url = url.into();
+        }
+        HttpRequest { body: None, ..self }
     }
 
     /// The host and the port of the URL.
@@ -126,7 +142,7 @@ impl Connector {
         } else {
             Encryption::None
         };
-        self.connect_with(&host, port, requested).await
+        self.connect_with(&host, port, self.tls(port, requested)).await
     }
 
     /// Sends a request over a new connection, and returns the status and the body of the response.
@@ -172,6 +188,10 @@ impl Connector {
         credentials: &Credentials,
         reads_body: bool,
     ) -> io::Result<HttpResponse> {
+        if request.is_grpc() {
+            let call = self.grpc_call(request, credentials)?;
+            return Ok(self.connect_grpc(request).await?.send(call).await?);
+        }
         let built = request.build(credentials)?;
         let stream = TokioIo::new(self.connect_http(request).await?);
         let (mut requests, connection) = http1::handshake(stream).await.map_err(io_error)?;
@@ -203,7 +223,7 @@ impl Connector {
 }
 
 /// Reduces an error to its innermost cause. The outer errors only say that a request failed.
-fn io_error(error: hyper::Error) -> io::Error {
+pub(super) fn io_error(error: hyper::Error) -> io::Error {
     let mut cause: &(dyn Error + 'static) = &error;
     if let Some(rejection) = Rejection::of(cause) {
         return rejection.clone().into();

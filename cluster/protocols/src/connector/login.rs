@@ -1,19 +1,17 @@
-//! The account of the clients, and the headers that prove it in HTTP.
+//! The account of the clients, and the headers that prove it in HTTP and gRPC.
 //!
 //! All clients and probes of a node share the token of a login request, and keep it until the node responds
-//! with status 401. A login for each connection would hide faults: etcd, for example, needs a quorum to log a
+//! with status 401 or UNAUTHENTICATED. A login for each connection would hide faults: etcd, for example, needs a quorum to log a
 //! client in, but not to serve a stale read.
 
 use super::{Connector, HttpRequest, Rejection};
-use crate::secret;
+use crate::{secret, status};
 use serde_json::Value;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fmt, io};
 
 /// Stands for the token of the login request in [`Login::headers`].
 pub const TOKEN: &str = "\0";
-
-const UNAUTHORIZED: u16 = 401;
 
 /// The login settings of one node.
 #[derive(Clone, Default)]
@@ -106,7 +104,7 @@ impl Connector {
     /// Discards the token of these credentials if the node no longer accepts it. The next request logs in
     /// again.
     pub fn observe_status(&self, credentials: &Credentials, status: u16) {
-        if status == UNAUTHORIZED {
+        if status::demands_login(status) {
             // Another client may have replaced the token already.
             self.session
                 .token()
@@ -116,10 +114,11 @@ impl Connector {
 
     /// The rejection that the status of a response implies, if any.
     pub fn rejection(&self, request: &HttpRequest, status: u16) -> Option<Rejection> {
-        let (_, port) = request.address().ok().filter(|_| status == UNAUTHORIZED)?;
+        let (_, port) = request.address().ok().filter(|_| status::demands_login(status))?;
+        let response = format!("status {}", status::name(status));
         Some(match self.login(port) {
-            Some(_) => Rejection::login("status 401"),
-            None => Rejection::no_login("status 401"),
+            Some(_) => Rejection::login(&response),
+            None => Rejection::no_login(&response),
         })
     }
 
@@ -137,14 +136,14 @@ impl Connector {
 }
 
 fn parse_token(status: u16, body: &[u8], pointer: &str) -> io::Result<String> {
-    match status {
-        200..300 => {}
-        // Timeouts and overload say nothing about the password.
-        408 | 429 | 500.. => return Err(io::Error::other(format!("the login request got status {status}"))),
-        _ => {
-            let body = String::from_utf8_lossy(body);
-            return Err(Rejection::login(&format!("status {status} {}", secret::mask(body.trim()))).into());
-        }
+    let name = status::name(status);
+    // Timeouts and overload say nothing about the password.
+    if status::is_transient(status) {
+        return Err(io::Error::other(format!("the login request got status {name}")));
+    }
+    if !status::is_success(status) {
+        let body = String::from_utf8_lossy(body);
+        return Err(Rejection::login(&format!("status {name} {}", secret::mask(body.trim()))).into());
     }
     let document: Value = serde_json::from_slice(body).unwrap_or_default();
     let token = document.pointer(pointer).and_then(Value::as_str);

@@ -135,6 +135,12 @@ impl Tls {
         })
     }
 
+    /// Asks for HTTP/2 in the handshake (ALPN), as gRPC servers require.
+    pub(super) fn for_http2(mut self) -> Tls {
+        Arc::make_mut(&mut self.config.0).alpn_protocols = vec![b"h2".to_vec()];
+        self
+    }
+
     /// Performs the handshake on a connection to `host`.
     pub(crate) async fn handshake(&self, tcp: TcpStream, host: &str) -> io::Result<Stream> {
         let name = self

@@ -1,11 +1,12 @@
-//! Client connection over HTTP.
+//! Client connection over HTTP or gRPC.
 //!
 //! A connection pool would hide that a node has sent more responses than it got requests. This client has one
 //! connection for each address, and inspects the leftover bytes when a connection ends.
 //!
-//! Read next: `sequence` for the outcome of an operation, `subscription` for events.
+//! Read next: `sequence` for the outcome of an operation, `grpc` for its calls, `subscription` for events.
 
 mod format;
+mod grpc;
 mod sequence;
 mod subscription;
 
@@ -26,7 +27,7 @@ use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::TRANSFER_ENCODING;
 use hyper_util::rt::TokioIo;
-use protocols::connector::{Connector, HttpResponse};
+use protocols::connector::{Connector, GrpcChannel, HttpResponse};
 use protocols::unsolicited::Unsolicited;
 use std::collections::{BTreeMap, HashMap};
 use std::future::poll_fn;
@@ -79,6 +80,8 @@ struct HttpConnection {
     handle: ClientHandle,
     /// Reusable connections, by address and port. Functions may use different ports.
     idle: HashMap<String, (OpenConnection, Usage)>,
+    /// The same for gRPC.
+    channels: HashMap<String, GrpcChannel>,
 }
 
 struct OpenConnection {
@@ -92,11 +95,13 @@ impl HttpConnection {
         HttpConnection {
             handle,
             idle: HashMap::new(),
+            channels: HashMap::new(),
         }
     }
 
     /// Closes all connections, after waiting up to `wait` for extra responses.
     pub async fn close(&mut self, wait: Duration) {
+        self.channels.clear();
         join_all(self.idle.drain().map(|(_, (open, usage))| open.end(usage, wait))).await;
     }
 
@@ -115,6 +120,17 @@ impl HttpConnection {
         tap.record(|it| it.address = Some(address.clone()));
         tap.record(|it| it.sent = format::request(request));
         let credentials = connected_by(connect_deadline, connector.credentials(request)).await?;
+        if request.is_grpc() {
+            return self
+                .call(
+                    connector,
+                    request,
+                    &credentials,
+                    (connect_deadline, deadline),
+                    tap,
+                )
+                .await;
+        }
         let built = request.build(&credentials).map_err(|error| unknown(&error))?;
         let (mut open, mut usage) = match self.reuse(&address, connect_deadline).await {
             Some(reused) => reused,

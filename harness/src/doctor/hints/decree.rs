@@ -1,10 +1,12 @@
 //! Hints for decrees: learners that lag, values that no client proposed, and decisions that never show.
 
 use crate::client::Failure;
+use crate::doctor::oracle::Expected;
 use crate::doctor::session::{Attempt, Workload};
 use checker::Model;
 use cluster::Cluster;
 use descriptor::{TextOperation, TextResponse};
+use protocols::CompletionKind;
 use results::text::visible;
 
 pub const READS_MAY_LAG: &str = "this node has not learned the decision. If `read` returns only what a node knows, add \
@@ -12,6 +14,9 @@ pub const READS_MAY_LAG: &str = "this node has not learned the decision. If `rea
 
 pub const OWN_VALUES: &str = "no client proposed this value. If the nodes choose their own values, add own_values = true \
                               to [workload.decree]; otherwise check that the result is the value and not a ballot";
+
+const LOST_PROPOSAL: &str = "if this response means that another value has won, give its rule the outcome \"ok\" without a \
+                             value, so that `read` tells the decision. Without a read, a test can still find two winners";
 
 const UNREAD_INPUT: &str =
     "the node has not read its stdin. If it reads only from a terminal, add terminal = true to [node]";
@@ -42,6 +47,15 @@ pub fn for_decree(cluster: &Cluster, workload: &Workload, attempt: &Attempt, nod
     }
     if is_lagging_learner(workload, attempt) {
         return Some(READS_MAY_LAG.to_owned());
+    }
+    if attempt.step.f == "propose"
+        && exchange
+            .rule
+            .as_ref()
+            .is_some_and(|rule| rule.outcome != CompletionKind::Ok)
+        && matches!(attempt.oracle.expected(), Expected::Ok(values) if !values.contains(&attempt.step.argument))
+    {
+        return Some(LOST_PROPOSAL.to_owned());
     }
     let reads_log = operations
         .text("read")

@@ -148,7 +148,7 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
             return format!(
                 "[workload.{section}.propose] returns no value, so nothing tells the decision; add value = \
                  \"/pointer\" or a group in `match` to its \"ok\" answer, or describe \
-                 [workload.{section}.read]"
+                 [workload.{section}.read]. If the response means that the proposed value was chosen, add chosen = true"
             );
         }
         format!(

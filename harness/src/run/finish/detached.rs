@@ -203,6 +203,7 @@ impl DetachedCluster {
             }
             // A program would get the addresses inside the sandbox.
             ReadyProbe::Text { .. }
+            | ReadyProbe::Request(..)
             | ReadyProbe::Program(_)
             | ReadyProbe::Exec(_)
             | ReadyProbe::Connect(_)

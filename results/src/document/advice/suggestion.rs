@@ -26,6 +26,8 @@ const MATCH_CHARS_MAX: usize = 40;
 pub enum Response {
     /// The status and the body.
     Http(u16, String),
+    /// The name of a gRPC status, and the message as JSON or the text of the error.
+    Grpc(String, String),
     /// The exit status and the output of a command.
     Exit(i32, String),
     /// A RESP reply as a descriptor writes it: `-READONLY You can't write`.
@@ -98,7 +100,13 @@ impl Response {
         let (summary, rest) = error.split_once(" matches no answer in the descriptor")?;
         let text = rest.trim_start_matches([':', ' ']).to_owned();
         if let Some(status) = summary.strip_prefix("status ") {
-            return Some(Response::Http(status.parse().ok()?, text));
+            return match status.parse() {
+                Ok(status) => Some(Response::Http(status, text)),
+                Err(_) => status
+                    .chars()
+                    .all(|c| c.is_ascii_uppercase() || c == '_')
+                    .then(|| Response::Grpc(status.to_owned(), text)),
+            };
         }
         if let Some(status) = summary.strip_prefix("exit status ") {
             return Some(Response::Exit(status.parse().ok()?, text));
@@ -115,6 +123,7 @@ impl Response {
     pub fn name(&self) -> String {
         match self {
             Response::Http(status, _) => format!("status {status}"),
+            Response::Grpc(status, _) => format!("status {status}"),
             Response::Exit(status, _) => format!("exit status {status}"),
             Response::Reply(text) | Response::Text(text) => format!("the response `{}`", visible(text, 40)),
             Response::Rows(rows) => crate::text::counted(*rows as usize, "row"),
@@ -130,6 +139,10 @@ impl Response {
                 None => format!("status = {status}"),
             },
             Response::Http(status, _) => format!("status = {status}"),
+            Response::Grpc(status, text) => match meaning::telling_words(text).filter(|_| status != "OK") {
+                Some(words) => format!("status = {status:?}, match = '(?i){words}'"),
+                None => format!("status = {status:?}"),
+            },
             Response::Exit(status, output) => match meaning::telling_words(output) {
                 Some(words) => format!("exit = {status}, match = '(?i){words}'"),
                 None if *status == 0 => format!("exit = 0, match = '{}'", pattern(output, false)),
@@ -170,7 +183,9 @@ impl Response {
             Some(_) => Meaning::Error,
             None => match (self.meaning(), self) {
                 // The descriptor has a rule for successes already, whose `where` may have excluded this response.
-                (Meaning::Success, Response::Http(200, _)) if is_open => Meaning::Pending,
+                (Meaning::Success, Response::Http(200, _) | Response::Grpc(..)) if is_open => {
+                    Meaning::Pending
+                }
                 (Meaning::Success, Response::Http(..)) => Meaning::Success,
                 (Meaning::Success, _) if is_open => Meaning::Error,
                 (meaning, _) => meaning,

@@ -90,7 +90,7 @@ impl<'a> Response<'a> {
 
     fn summary(&self) -> String {
         match self.status {
-            Status::Http(status) => format!("status {status}"),
+            Status::Http(status) => format!("status {}", protocols::status::name(status)),
             Status::Exit(status) => format!("exit status {status}"),
             Status::None => format!("the response `{}`", self.excerpt()),
         }
@@ -119,7 +119,7 @@ impl AnswerRule {
             .pattern
             .as_ref()
             .is_some_and(|pattern| pattern.regex.captures_len() > 1);
-        has_group && self.outcome == CompletionKind::Ok && self.value.is_none() && !self.empty
+        has_group && self.outcome == CompletionKind::Ok && self.value.is_none() && !self.empty && !self.chosen
     }
 }
 

@@ -22,6 +22,7 @@ impl AnswerRules {
             outcome: CompletionKind::Ok,
             value: None,
             empty: false,
+            chosen: false,
             error: None,
             redelivered: None,
             revision: None,

@@ -1,6 +1,7 @@
 //! Requests and responses as text, for `harness doctor` and for bug reports.
 
 use descriptor::{Captured, HttpOperation, HttpRequest, RequestVariables};
+use protocols::connector::{GRPC, HttpResponse};
 use results::text::command;
 
 /// Formats a request in the style of HTTP, with its whole URL and plain line ends. Headers that the
@@ -33,7 +34,13 @@ pub(super) fn head<B>(response: &hyper::Response<B>) -> Vec<u8> {
     bytes
 }
 
-/// The requests of an operation as `curl` commands, one per line.
+/// Formats the status of a gRPC response, an empty line, and its message.
+pub(super) fn grpc_response(response: &HttpResponse) -> Vec<u8> {
+    let head = format!("{GRPC} {}\n\n", protocols::status::name(response.status));
+    [head.as_bytes(), &response.body].concat()
+}
+
+/// The requests of an operation as `curl` or `grpcurl` commands, one per line.
 pub fn shell_command(operation: &HttpOperation, variables: &RequestVariables<'_>) -> String {
     let captured = Captured::new();
     let before = operation
@@ -46,13 +53,19 @@ pub fn shell_command(operation: &HttpOperation, variables: &RequestVariables<'_>
 
 fn curl(request: HttpRequest) -> String {
     let mut words = vec!["curl".to_owned()];
-    if request.method != "GET" {
+    let mut target = vec![request.url.as_str()];
+    if request.is_grpc() {
+        words = ["grpcurl", "-plaintext", "-emit-defaults", "-proto", "FILE"]
+            .map(str::to_owned)
+            .into();
+        target = request.url.splitn(4, '/').skip(2).collect();
+    } else if request.method != "GET" {
         words.extend(["-X".to_owned(), request.method]);
     }
     for (name, value) in request.headers {
         words.extend(["-H".to_owned(), format!("{name}: {value}")]);
     }
     words.extend(request.body.into_iter().flat_map(|body| ["-d".to_owned(), body]));
-    words.push(request.url);
+    words.extend(target.into_iter().map(str::to_owned));
     command(&words)
 }

@@ -84,6 +84,14 @@ impl Response {
         };
         match self {
             Response::Http(200..=299, body) if self.error_values().is_some() => of_error(body),
+            Response::Grpc(status, text) => match status.as_str() {
+                "OK" if self.error_values().is_some() => of_error(text),
+                "OK" => Meaning::Success,
+                "NOT_FOUND" => Meaning::NotFound,
+                _ if telling_words(text).is_some() => of_error(text),
+                // No status of gRPC alone proves that a call had no effect.
+                _ => Meaning::Pending,
+            },
             Response::Http(202 | 408 | 502 | 504, _) => Meaning::Pending,
             Response::Http(200..=299, _) => Meaning::Success,
             Response::Http(404, _) | Response::Rows(0) => Meaning::NotFound,
@@ -98,7 +106,7 @@ impl Response {
     /// The values that mark a response as an error despite its status, by JSON pointer. `None` if its body does
     /// not look like an error.
     pub(super) fn error_values(&self) -> Option<Vec<(String, Value)>> {
-        let Response::Http(200..=299, body) = self else {
+        let (Response::Http(200..=299, body) | Response::Grpc(_, body)) = self else {
             return None;
         };
         let reports_error = |(name, value): &(&String, &Value)| match (name.as_str(), value) {

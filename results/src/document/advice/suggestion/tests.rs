@@ -106,3 +106,24 @@ fn other_errors_are_not_unmatched_responses() {
         assert_eq!(Response::unmatched(error), None);
     }
 }
+
+#[test]
+fn no_grpc_status_alone_is_suggested_as_the_failure_of_an_update() {
+    let update = Request {
+        is_read: false,
+        has_result: false,
+        expectation: Expectation::Unknown,
+        excluded_by: None,
+    };
+    let rule = |text: &str| {
+        let response = Response::unmatched(&format!(
+            "status ABORTED matches no answer in the descriptor: {text}"
+        ));
+        response.unwrap().suggest(&update).map(|it| it.rule)
+    };
+    assert_eq!(rule("deposed"), None);
+    assert_eq!(
+        rule("Not the leader").unwrap(),
+        r#"{ status = "ABORTED", match = '(?i)not the leader', outcome = "fail" }"#
+    );
+}

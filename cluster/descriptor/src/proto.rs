@@ -1,0 +1,234 @@
+//! The `.proto` files of a system: finds them in a project, and compiles them with protox.
+
+use crate::error::invalid;
+use crate::{Invalid, suggest};
+use history::text::visible;
+use prost_reflect::{DescriptorPool, MethodDescriptor};
+use protocols::connector::grpc_path;
+use protox::file::{ChainFileResolver, File, FileResolver, GoogleFileResolver, IncludeFileResolver};
+use std::cell::Cell;
+use std::collections::{BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// The most directory entries that a search examines.
+const ENTRIES_MAX: usize = 20_000;
+/// Directories with builds, runs and the files of other projects.
+const FOREIGN_DIRECTORIES: [&str; 5] = ["node_modules", "site-packages", "target", "vendor", "build"];
+
+/// The compiled files of `proto`.
+#[derive(Debug, Clone, Default)]
+pub struct ProtoSchema {
+    /// The methods of all services. Each path occurs once.
+    pub methods: Vec<MethodDescriptor>,
+    /// The files and imports below the descriptor's directory, relative to it.
+    pub(crate) files: BTreeSet<String>,
+}
+
+/// Why a file cannot be compiled.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub struct ProtoError {
+    pub(crate) reason: Invalid,
+    /// The directory of the project that has a missing import.
+    pub import_path: Option<String>,
+}
+
+impl From<Invalid> for ProtoError {
+    fn from(reason: Invalid) -> ProtoError {
+        ProtoError {
+            reason,
+            import_path: None,
+        }
+    }
+}
+
+impl ProtoSchema {
+    /// Adds a `.proto` file or a descriptor set. Paths are relative to `dir`. Imports are searched in `import_paths`,
+    /// in the file's directory, and in its ancestors up to `dir`.
+    ///
+    /// Each file is compiled alone, because files of one project can import each other under different names.
+    ///
+    /// # Errors
+    /// If the file or an import is missing or invalid.
+    pub fn add(&mut self, dir: &Path, file: &str, import_paths: &[&str]) -> Result<(), ProtoError> {
+        let dir = std::path::absolute(dir.join(".")).map_err(|error| invalid!("{file}: {error}"))?;
+        let path = dir.join(file);
+        if !path.is_file() {
+            return Err(invalid!("{file} is not a file{}", similar_file(&dir, file)).into());
+        }
+        let (pool, paths) = if file.ends_with(".proto") {
+            compile(&dir, &path, import_paths)?
+        } else {
+            let bytes = std::fs::read(&path).map_err(|error| invalid!("cannot read {file}: {error}"))?;
+            let pool = DescriptorPool::decode(&*bytes).map_err(|error| {
+                invalid!("{file} is neither a .proto file nor a descriptor set with all its imports: {error}")
+            })?;
+            (pool, vec![path])
+        };
+        self.files
+            .extend(paths.iter().filter_map(|path| relative(&dir, path)));
+        for service in pool.services() {
+            for method in service.methods() {
+                if self
+                    .methods
+                    .iter()
+                    .all(|known| known.full_name() != method.full_name())
+                {
+                    self.methods.push(method);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The unary method with a name such as `kv.Store/Put`.
+    ///
+    /// # Errors
+    /// If there is no such method. The error has a suggestion.
+    pub fn unary_method(&self, name: &str) -> Result<&MethodDescriptor, Invalid> {
+        let name = name.trim_start_matches('/');
+        match self.methods.iter().find(|method| method_name(method) == name) {
+            Some(method) if is_unary(method) => return Ok(method),
+            Some(_) => {
+                return Err(invalid!(
+                    "{name} is a streaming method; call a unary method, or use a client program"
+                ));
+            }
+            None if self.methods.is_empty() => {
+                return Err(invalid!(
+                    "{name} needs the file with its service; add proto = [\"{{dir}}/FILE.proto\"] at the top of the descriptor"
+                ));
+            }
+            None => {}
+        }
+        // The long common prefix of whole names would outweigh the method.
+        let last = name.rsplit(['/', '.']).next().unwrap_or(name);
+        let short_names = || self.methods.iter().map(MethodDescriptor::name);
+        let similar = suggest::typo_of(last, short_names()).or_else(|| suggest::nearest(last, short_names()));
+        let meant = self
+            .methods
+            .iter()
+            .filter(|method| Some(method.name()) == similar)
+            .map(method_name);
+        Err(match meant.min_by_key(|known| strsim::levenshtein(name, known)) {
+            Some(meant) => invalid!("unknown method `{name}`: did you mean `{meant}`?"),
+            None => {
+                let known = Vec::from_iter(self.unary_methods().map(method_name));
+                invalid!("unknown method `{name}`: expected one of {}", known.join(", "))
+            }
+        })
+    }
+
+    /// The methods that a descriptor can call.
+    pub fn unary_methods(&self) -> impl Iterator<Item = &MethodDescriptor> {
+        self.methods.iter().filter(|method| is_unary(method))
+    }
+}
+
+/// The name of a method in a descriptor: `kv.Store/Put`.
+pub fn method_name(method: &MethodDescriptor) -> String {
+    grpc_path(method).split_off(1)
+}
+
+fn is_unary(method: &MethodDescriptor) -> bool {
+    !method.is_client_streaming() && !method.is_server_streaming()
+}
+
+/// The last resolver of a chain. It records the import that no other resolver has.
+struct MissingImport(Rc<Cell<Option<String>>>);
+
+impl FileResolver for MissingImport {
+    fn open_file(&self, name: &str) -> Result<File, protox::Error> {
+        self.0.set(Some(name.to_owned()));
+        Err(protox::Error::file_not_found(name))
+    }
+}
+
+/// Returns the definitions, and the paths of all files that were read.
+fn compile(
+    dir: &Path,
+    path: &Path,
+    import_paths: &[&str],
+) -> Result<(DescriptorPool, Vec<PathBuf>), ProtoError> {
+    let mut resolver = ChainFileResolver::new();
+    let ancestors = path.ancestors().skip(2).take_while(|it| it.starts_with(dir));
+    let around = path.parent().into_iter().chain(ancestors).map(Path::to_owned);
+    for directory in import_paths.iter().map(|it| dir.join(it)).chain(around) {
+        resolver.add(IncludeFileResolver::new(directory));
+    }
+    resolver.add(GoogleFileResolver::new());
+    let missing = Rc::default();
+    resolver.add(MissingImport(Rc::clone(&missing)));
+    let mut compiler = protox::Compiler::with_file_resolver(resolver);
+    if let Err(error) = compiler.open_file(path) {
+        return Err(explain(&error, dir, missing.take()));
+    }
+    let paths = compiler
+        .files()
+        .filter_map(|file| file.path().map(Path::to_owned));
+    Ok((compiler.descriptor_pool(), paths.collect()))
+}
+
+fn explain(error: &protox::Error, dir: &Path, missing_import: Option<String>) -> ProtoError {
+    let import_path = missing_import.as_ref().and_then(|import| {
+        files_below(dir)
+            .iter()
+            .find_map(|file| Some(file.strip_suffix(import)?.strip_suffix('/')?.to_owned()))
+    });
+    let remedy = match (&import_path, missing_import) {
+        (Some(path), _) => format!("; add \"{{dir}}/{path}\" to `proto_paths`"),
+        (None, Some(import)) => format!(
+            "; correct it, or add its directory to `proto_paths`{}",
+            similar_file(dir, &import)
+        ),
+        (None, None) => String::new(),
+    };
+    // Only the debug form has the file, the line and the column.
+    let reason = Invalid(visible(&format!("{error:?}{remedy}"), 600));
+    ProtoError { reason, import_path }
+}
+
+/// A suggestion that can end a message, or nothing.
+fn similar_file(dir: &Path, missing: &str) -> String {
+    fn stem(path: &str) -> &str {
+        path.rsplit('/').next().unwrap_or(path).trim_end_matches(".proto")
+    }
+    let files = files_below(dir);
+    let similar = suggest::typo_of(stem(missing), files.iter().map(|file| stem(file)));
+    let meant = files.iter().find(|file| Some(stem(file)) == similar);
+    meant.map_or(String::new(), |file| {
+        format!("; did you mean {}?", visible(file, 200))
+    })
+}
+
+fn relative(dir: &Path, path: &Path) -> Option<String> {
+    Some(path.strip_prefix(dir).ok()?.to_str()?.to_owned())
+}
+
+/// The `.proto` files of a project, relative to its directory, the outermost first. Links to directories are not followed.
+pub fn files_below(dir: &Path) -> Vec<String> {
+    let mut files = Vec::new();
+    let mut directories = VecDeque::from([dir.to_owned()]);
+    let mut entries_left = ENTRIES_MAX;
+    while let Some(directory) = directories.pop_front() {
+        let entries = std::fs::read_dir(directory).into_iter().flatten();
+        let mut entries = Vec::from_iter(entries.take(entries_left).flatten());
+        entries_left -= entries.len();
+        entries.sort_by_key(std::fs::DirEntry::file_name);
+        for entry in entries {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let path = entry.path();
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                // A stored run has copies of the files.
+                let is_run = path.join("system/descriptor.toml").exists();
+                if !is_run && !name.starts_with('.') && !FOREIGN_DIRECTORIES.contains(&name.as_str()) {
+                    directories.push_back(path);
+                }
+            } else if name.ends_with(".proto") {
+                files.extend(relative(dir, &path));
+            }
+        }
+    }
+    files
+}

@@ -1,0 +1,137 @@
+//! gRPC requests, and their checks against the `.proto` files.
+
+use descriptor::{DescriptorError, Operations, Settings, System};
+use protocols::CompletionKind;
+
+const FILES: [(&str, &str); 4] = [
+    ("api/kv.proto", "syntax = 'proto3'; package kv;
+        import 'api/types.proto';
+        service Store { rpc Get(Pair) returns (Reply); rpc Watch(Pair) returns (stream Reply); }"),
+    ("api/types.proto", "syntax = 'proto3'; package kv;\nimport 'x/level.proto'; import 'google/protobuf/duration.proto';
+        message Pair { bytes key = 1; int64 value = 2; Level level = 3; google.protobuf.Duration ttl = 4; repeated Pair more = 5; }
+        message Reply { bool is_found = 1; repeated Pair pairs = 2; Level level = 3; map<string, Pair> all = 4; }"),
+    ("third/x/level.proto", "syntax = 'proto3'; enum Level { STRONG = 0; }"),
+    ("broken.proto", "syntax = 'proto3';\nmessage {"),
+];
+
+const VALID: &str = r#"name = "kv"
+description = "a store"
+proto = ["{dir}/api/kv.proto", "api/types.proto"]
+proto_paths = ["{dir}/third"]
+operator.touch.grpc = "/kv.Store/Get"
+
+[workload.register.read]
+grpc = 'kv.Store/Get'
+body = '{"key": "{key_base64}", "value": 50{index}, "level": "STRONG", "ttl": "1s", "more": [{"value": {value}}]}'
+answers = [
+  { status = "OK", where = { "/is_found" = false }, outcome = "ok", empty = true },
+  { status = "OK", outcome = "ok", value = "/pairs/0/value", revision = "/all/{key}/value" },
+  { status = ["ABORTED"], match = "not the leader", outcome = "fail" },
+]
+
+[node]
+command = ["kv"]
+ports = [7000]
+ready = { grpc = "kv.Store/Get", port = "800{index}", where = { "/level" = 'STRONG' } }
+hook = [{ on = "ready", grpc = "kv.Store/Get", capture.first = "/pairs/0/key" }]
+"#;
+
+fn parse(text: &str) -> Result<System, DescriptorError> {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, text) in FILES {
+        let path = dir.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    let set = protox::Compiler::new([dir.path(), &dir.path().join("third")])
+        .unwrap()
+        .include_imports(true)
+        .open_file("api/kv.proto")
+        .unwrap()
+        .encode_file_descriptor_set();
+    std::fs::write(dir.path().join("api/kv.protoset"), set).unwrap();
+    System::parse_in(
+        dir.path().to_str().unwrap(),
+        text,
+        "kv.toml",
+        &Settings::default(),
+    )
+}
+
+#[test]
+fn no_status_alone_means_fail() {
+    let system = parse(VALID).unwrap();
+    let read = &crate::requests(&system, "register")["read"];
+    let Operations::Http(admin) = &system.operator_requests[0].operations else {
+        panic!("expected a request")
+    };
+    for operation in [read, &admin["operator"]] {
+        assert_eq!(
+            operation.judge(0, br#"{"is_found":false}"#).kind,
+            CompletionKind::Ok
+        );
+        assert!((1..=16).all(|status| operation.judge(status, b"no").kind == CompletionKind::Info));
+    }
+    let refused = read.judge(10, b"not the leader");
+    assert_eq!(
+        (refused.kind, refused.error.as_deref()),
+        (CompletionKind::Fail, Some("status ABORTED"))
+    );
+}
+
+#[test]
+fn a_run_keeps_the_imports_and_a_descriptor_set_can_replace_them() {
+    assert_eq!(
+        Vec::from_iter(parse(VALID).unwrap().named_files()),
+        ["api/kv.proto", "api/types.proto", "third/x/level.proto"]
+    );
+    parse(&VALID.replace("kv.proto", "kv.protoset")).unwrap();
+}
+
+#[test]
+fn a_mistake_has_its_line_and_a_remedy() {
+    for (from, to, line, words) in [
+        ("api/kv.proto", "kv.proto", 3, "did you mean api/kv.proto?"),
+        ("api/kv.proto", "broken.proto", 3, "broken.proto:2:9"),
+        (
+            "proto_paths",
+            "# ",
+            3,
+            "api/types.proto:2:1: import 'x/level.proto' not found; add \"{dir}/third\" to `proto_paths`",
+        ),
+        ("/third", "/fourth", 4, "fourth is not a directory"),
+        ("proto =", "# ", 8, "add proto ="),
+        ("'kv.Store/Get'", "'Store.Gte'", 8, "did you mean `kv.Store/Get`?"),
+        ("'kv.Store/Get'", "'kv.Store/Watch'", 8, "is a streaming method"),
+        ("grpc = '", "rpc = '", 8, "did you mean `grpc`?"),
+        ("grpc = 'kv.Store/Get'", "method = 'gRPC'", 8, "write grpc ="),
+        ("grpc = '", "url = '", 11, "OK is a status of gRPC"),
+        ("body =", "url =", 9, "exclude each other"),
+        (
+            "[{\"value\"",
+            "[{\"valeu\"",
+            9,
+            "in kv.Pair: unknown field `valeu`: did you mean `value`?",
+        ),
+        ("{key_base64}", "{key}", 9, "needs base64"),
+        ("\"STRONG\"", "\"STRNG\"", 9, "did you mean `STRONG`?"),
+        ("50{index}", "true", 9, "does not fit kv.Pair"),
+        ("50{index},", "5", 9, "as JSON"),
+        ("/is_found", "/isFound", 11, "did you mean `is_found`?"),
+        ("= false", "= 'false'", 11, "without quotes"),
+        ("/pairs/0/value", "/pairs/value", 12, "needs an index"),
+        ("/pairs/0/value", "/is_found/value", 12, "has no parts"),
+        ("{key}/value", "{key}/valu", 12, "did you mean `value`?"),
+        ("\"ABORTED\"", "409", 13, "is a name"),
+        ("ABORTED", "Aborted", 13, "did you mean `ABORTED`?"),
+        ("800{index}", "x/y", 19, "is not a port"),
+        ("'STRONG'", "'STRONK'", 19, "did you mean `STRONG`?"),
+        ("/0/key", "/0/keys", 20, "did you mean `key`?"),
+    ] {
+        let error = parse(&VALID.replace(from, to)).unwrap_err();
+        assert!(
+            error.line == line && error.reason.contains(words),
+            "{to}: {error}"
+        );
+    }
+}
