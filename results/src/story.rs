@@ -14,9 +14,11 @@ mod json;
 pub mod keys;
 mod labels;
 mod log;
+mod log_prefix;
 mod operator;
 mod outline;
 mod phases;
+mod shorten;
 mod text;
 mod times;
 mod values;
@@ -35,6 +37,8 @@ use values::Values;
 
 /// Maximum length of the name of a node or a function.
 const NAME_CHARS_MAX: usize = 24;
+/// The length at which a label is cut, whatever its fields are.
+const LABEL_COLUMNS_LIMIT: usize = 400;
 
 /// A checked trace, with the labels of its messages and the colours of its values.
 pub struct Story<'a> {
@@ -46,6 +50,7 @@ pub struct Story<'a> {
     reigns: Vec<Reign>,
     /// How many log lines have each [`wording`].
     log_wordings: HashMap<String, usize>,
+    log_prefix: log_prefix::LogPrefix,
     /// For each step, the messages that nodes sent in it.
     broadcasts: Vec<Vec<Broadcast>>,
     /// For each step, the messages that nodes sent to themselves and got at once.
@@ -69,10 +74,12 @@ impl<'a> Story<'a> {
         let mut loopbacks: Vec<Vec<Broadcast>> = trace.steps.iter().map(|_| Vec::new()).collect();
         let content = |index: usize| &labels.texts[index];
         for (index, message) in trace.messages.iter().enumerate() {
-            if message.copy_of.is_some() {
+            let is_loopback = is_loopback(message);
+            if message.copy_of.is_some()
+                || is_loopback && content(index).contains(steps::payload::CONTROL_FRAMES)
+            {
                 continue;
             }
-            let is_loopback = is_loopback(message);
             let of_step = if is_loopback {
                 &mut loopbacks[message.sent]
             } else {
@@ -96,7 +103,7 @@ impl<'a> Story<'a> {
         }
         Some(Story {
             reigns: steps::reigns(trace),
-
+            log_prefix: log::common_prefix(trace),
             log_wordings,
             trace,
             labels,
@@ -210,7 +217,7 @@ impl<'a> Story<'a> {
             .iter()
             .map(|index| self.label(*index, columns_max))
             .collect();
-        values::fit(labels.join(&Span::plain(" → ")), columns_max)
+        values::fit(labels.join(&Span::plain(" → ")), LABEL_COLUMNS_LIMIT)
     }
 
     /// The step in which a node sent a message, or the original of a copy.
@@ -218,13 +225,17 @@ impl<'a> Story<'a> {
         self.trace.first_sent(message)
     }
 
-    /// The short form of a message.
+    /// The short form of a message. It exceeds `columns_max` rather than hide a field that changes.
     pub fn label(&self, message: usize, columns_max: usize) -> Vec<Span> {
         let mark = |text: &str| self.values.mark(text, self.origin(message), Style::Message);
         let has_value = |word: &str| mark(word).iter().any(|span| span.style != Style::Message);
+        let text = self.labels.shortened(message, columns_max, has_value);
+        if labels::is_undecoded(&self.trace.messages[message], &self.labels.texts[message]) {
+            return values::fit(mark(&text), columns_max);
+        }
         values::fit(
-            mark(&self.labels.shortened(message, columns_max, has_value)),
-            columns_max,
+            mark(&steps::payload::abridged(&text, LABEL_COLUMNS_LIMIT)),
+            LABEL_COLUMNS_LIMIT,
         )
     }
 
@@ -236,7 +247,7 @@ impl<'a> Story<'a> {
             Fate::Delivered(step) => format!("delivered in step {}", step + 1),
             Fate::Lost(step) => format!("lost in step {}", step + 1),
         };
-        let content = message.text.as_ref().or(message.hex.as_ref());
+        let content = message.shown().or(message.hex.as_ref());
         format!(
             "{} → {}, {}, sent in step {}, {fate}\n{}",
             self.node(message.from),

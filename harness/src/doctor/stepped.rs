@@ -30,7 +30,12 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
         return report.note(&reason.note());
     }
     match tokio::task::block_in_place(|| play(target, testbed, workload)) {
-        Ok(trial) => describe(&trial, report),
+        Ok(trial) => {
+            describe(&trial, report);
+            if trial.has_grpc && target.system.proto.is_empty() {
+                report.note(&super::hints::grpc::for_missing_proto(&target.system.dir));
+            }
+        }
         Err(obstacle) => report.note(&fallback(&visible(&format!("{obstacle:#}"), 300))),
     }
     if let Some(path) = testbed.cluster.node_files().shared_file() {

@@ -8,7 +8,9 @@
 //!
 //! Read next: `stream` for the interface of a format, then any format.
 
+mod abridge;
 mod gob;
+mod grpc;
 mod http;
 mod http2;
 mod java;
@@ -24,7 +26,10 @@ mod value;
 mod websocket;
 mod xml_rpc;
 
+pub use abridge::abridged;
+pub use grpc::GrpcCalls;
 pub use http::{StartLine, http};
+pub use http2::CONTROL_FRAMES;
 pub use raw::{Guess, from_hex, guess, hex, spelled};
 pub use stream::Stream;
 

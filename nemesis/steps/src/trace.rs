@@ -241,6 +241,10 @@ pub struct Message {
     pub to: usize,
     /// The content as text, if it is text or in a format that the harness decodes. It comes from the tested system: escape it.
     pub text: Option<String>,
+    /// The content for readers, if it says more than `text`: gRPC with its methods and field names, or a long text with
+    /// its last fields. The search and step files ignore it. It comes from the tested system: escape it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub display: Option<String>,
     /// The first bytes in hexadecimal, if the content is binary, whether or not it was decoded.
     pub hex: Option<String>,
     /// The size of the content.
@@ -253,6 +257,13 @@ pub struct Message {
     pub copy_of: Option<usize>,
     /// What became of the message.
     pub fate: Fate,
+}
+
+impl Message {
+    /// The best text for readers.
+    pub fn shown(&self) -> Option<&String> {
+        self.display.as_ref().or(self.text.as_ref())
+    }
 }
 
 /// The part of a message in the two phases of Paxos.

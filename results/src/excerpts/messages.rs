@@ -148,6 +148,7 @@ impl Content {
             connection: None,
             sent: 0,
             copy_of: None,
+            display: None,
             fate: steps::Fate::Held,
         };
         Content { start, body }

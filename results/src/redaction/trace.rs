@@ -26,12 +26,23 @@ impl Redaction {
             let has_match = |text: &str| !self.ranges(text).is_empty();
             let bytes = payload::from_hex(message.hex.as_deref().unwrap_or_default());
             // The bytes of a decoded message can hide the match, as a masked WebSocket frame does.
-            if has_match(&String::from_utf8_lossy(&bytes)) || message.text.as_deref().is_some_and(has_match) {
+            if has_match(&String::from_utf8_lossy(&bytes))
+                || message
+                    .text
+                    .iter()
+                    .chain(&message.display)
+                    .any(|text| has_match(text))
+            {
                 message.hex.iter_mut().for_each(|hex| REDACTED.clone_into(hex));
+            }
+            // A pattern with a field name cannot find the same value under its field number.
+            if message.display.as_deref().is_some_and(has_match) {
+                message.text = message.display.take();
             }
             message
                 .text
                 .iter_mut()
+                .chain(&mut message.display)
                 .for_each(|text| self.text_with_base64(text));
         }
         for line in trace.steps.iter_mut().flat_map(|step| &mut step.log) {

@@ -64,6 +64,17 @@ impl Json {
         }
     }
 
+    /// Whether a field with this name, at any depth, has a list or an object.
+    pub fn has_nested(&self, name: &str) -> bool {
+        match self {
+            Json::Scalar(_) => false,
+            Json::List(items) => items.iter().any(|item| item.has_nested(name)),
+            Json::Object(fields) => fields.iter().any(|(own, value)| {
+                own == name && !matches!(value, Json::Scalar(_)) || value.has_nested(name)
+            }),
+        }
+    }
+
     /// Removes scalar fields by name and value, at any depth.
     pub fn remove(&mut self, is_removed: &impl Fn(&str, &str) -> bool) {
         match self {
@@ -187,7 +198,7 @@ fn decoded(text: &str) -> Option<String> {
 
 impl From<Ordered> for Json {
     fn from(json: Ordered) -> Json {
-        let is_bare = |c: char| c.is_alphanumeric() || "_-.:/█".contains(c);
+        let is_bare = |c: char| c.is_alphanumeric() || "_-.:/█…".contains(c);
         if let Ordered::Scalar(Value::String(text)) = &json
             && let Some(decoded) = decoded(text)
         {

@@ -6,11 +6,13 @@
 //! 1. Fields without information are left out: addresses that the arrow shows, message numbers, and fields that
 //!    always have the same value. So is an object that only wraps the content.
 //! 2. Small innermost objects lose their field names: `ballot=(2,n1)`.
-//! 3. If all kinds of messages share one struct, its unused fields are left out: those that are null, empty or 0.
+//! 3. If all kinds of messages share one struct, its unused fields are left out: those that are null, empty or 0
+//!    in all messages of a kind.
 //!
-//! A label that is still too long for its place first loses the words that other messages have too.
+//! `shorten` fits a label of any format into its place.
 
 use super::json::{Json, is_type_field};
+use super::shorten::{Constants, is_ballot};
 use super::values::one_line;
 use history::text::{counted, listed, visible};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,18 +24,13 @@ const SENDER_FIELDS: [&str; 4] = ["from", "src", "source", "sender"];
 const RECEIVER_FIELDS: [&str; 4] = ["to", "dest", "dst", "receiver"];
 /// Maelstrom's message numbers.
 const NUMBER_FIELDS: [&str; 2] = ["msg_id", "in_reply_to"];
-/// Parts of the names of fields that stay even if they never change: one ballot in all messages can be the bug.
-const BALLOT_WORDS: [&str; 8] = [
-    "ballot", "round", "term", "epoch", "view", "propos", "promis", "accept",
-];
 
 pub struct Labels {
     /// The label of each message, printable and of any length.
     pub texts: Vec<String>,
     /// Sentences that say how the labels differ from the messages.
     pub notes: Vec<String>,
-    /// For the first word of a label, the further words that do not tell the labels of that kind apart.
-    common_words: BTreeMap<String, BTreeSet<String>>,
+    constants: Constants,
 }
 
 /// A message with JSON. Each part is a text, such as a command or the path of a request, and the JSON after it.
@@ -81,7 +78,7 @@ impl Labels {
         notes.extend(super::phases::add(trace, &mut texts));
         let texts = Vec::from_iter(texts.iter().map(|text| super::keys::shorten(trace, text)));
         Labels {
-            common_words: common_words(&texts),
+            constants: Constants::new(&texts),
             texts,
             notes,
         }
@@ -130,32 +127,16 @@ impl Labels {
             texts[message.index] = message.label(as_tuples);
         }
         Labels {
-            common_words: common_words(&texts),
+            constants: Constants::default(),
             texts,
             notes,
         }
     }
 
-    /// A label with `…` in place of common words, as far as it is longer than `chars_max`. Ballots stay.
+    /// A label that is as close to `chars_max` as its changing fields allow.
     pub fn shortened(&self, message: usize, chars_max: usize, has_value: impl Fn(&str) -> bool) -> String {
-        let mut words: Vec<&str> = self.texts[message].split(' ').collect();
-        let common = &self.common_words[words[0]];
-        let join = |words: &[&str]| {
-            let mut words = words.to_vec();
-            words.dedup_by(|word, previous| (*word, *previous) == ("…", "…"));
-            words.join(" ")
-        };
-        for position in (1..words.len()).rev() {
-            let word = words[position];
-            if common.contains(word) && !is_ballot(word.split('=').next().unwrap_or(word)) && !has_value(word)
-            {
-                if join(&words).chars().count() <= chars_max {
-                    break;
-                }
-                words[position] = "…";
-            }
-        }
-        join(&words)
+        self.constants
+            .shorten(&self.texts[message], chars_max, &has_value)
     }
 }
 
@@ -179,7 +160,7 @@ fn sources(messages: &[Message], notes: &mut Vec<String>) -> Vec<String> {
         let text = if is_whole_binary(message) {
             guessed.next()
         } else {
-            message.text.clone()
+            message.shown().cloned()
         };
         text.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| {
             format!(
@@ -195,33 +176,18 @@ fn sources(messages: &[Message], notes: &mut Vec<String>) -> Vec<String> {
             "#1, #2 and so on are the fields of protobuf, which omits most values of 0 or false.".to_owned(),
         );
     }
+    let lacks_schema = |text: &String| text.starts_with('/') && text.contains(" reply {\"#");
+    if sources.iter().any(lacks_schema) {
+        notes.push(
+            "For their names and zero values, add the .proto file to `proto` in the descriptor.".to_owned(),
+        );
+    }
     sources
 }
 
-/// For each first word, the words that all labels with that first word have. A single label of its kind is compared
-/// with the labels of the other kinds.
-fn common_words(texts: &[String]) -> BTreeMap<String, BTreeSet<String>> {
-    let mut kinds: BTreeMap<&str, Vec<BTreeSet<&str>>> = BTreeMap::new();
-    let mut uses: BTreeMap<&str, usize> = BTreeMap::new();
-    for text in BTreeSet::from_iter(texts) {
-        let words: BTreeSet<&str> = text.split(' ').collect();
-        words.iter().for_each(|word| *uses.entry(word).or_default() += 1);
-        kinds
-            .entry(text.split(' ').next().unwrap_or_default())
-            .or_default()
-            .push(words);
-    }
-    let common = |(kind, labels): (&str, Vec<BTreeSet<&str>>)| {
-        let is_common = |word: &&&str| uses[**word] > 1 && labels.iter().all(|label| label.contains(**word));
-        let words = labels[0].iter().filter(is_common).map(ToString::to_string);
-        (kind.to_owned(), words.collect())
-    };
-    kinds.into_iter().map(common).collect()
-}
-
-fn is_ballot(field: &str) -> bool {
-    let lower = field.to_lowercase();
-    lower == "n" || BALLOT_WORDS.iter().any(|word| lower.contains(word))
+/// Whether the label of a message has only its size and its bytes.
+pub fn is_undecoded(message: &Message, label: &str) -> bool {
+    message.text.is_none() && label.contains(&counted(message.bytes, "byte"))
 }
 
 /// The label of each message, with all its fields.
@@ -263,7 +229,16 @@ fn uninformative_fields(trace: &Trace, parsed: &[Parsed]) -> BTreeMap<String, St
         };
         let (lower, value) = (name.to_lowercase(), uses[0].1);
         let is_among = |names: &[&str]| names.contains(&lower.as_str());
-        let is_essential = is_ballot(name) || is_type_field(name) || proposed.contains(value);
+        let is_nested_elsewhere = value == "null"
+            && parsed
+                .iter()
+                .flat_map(Parsed::documents)
+                .any(|json| json.has_nested(name));
+        let is_essential = is_ballot(name)
+            || is_type_field(name)
+            || proposed.contains(value)
+            || value == "false"
+            || is_nested_elsewhere;
         if is_among(&NUMBER_FIELDS)
             || is_among(&SENDER_FIELDS) && depends_only_on(|message| message.from)
             || is_among(&RECEIVER_FIELDS) && depends_only_on(|message| message.to)
@@ -304,7 +279,7 @@ fn remove_wrapper(parsed: &mut [Parsed]) -> bool {
     true
 }
 
-/// Removes the empty values of the fields that all messages have, and returns whether there were any. An empty field
+/// Removes the fields that all messages have from the kinds that never use them, and returns whether there were any. An empty field
 /// of one kind of message stays, because a promise without a vote can be the bug. Nested objects stay whole, because a
 /// tuple with a missing part would be misread.
 fn remove_unused(parsed: &mut [Parsed]) -> bool {
@@ -313,15 +288,32 @@ fn remove_unused(parsed: &mut [Parsed]) -> bool {
         _ => BTreeSet::new(),
     };
     let shared = distinct(parsed).into_iter().map(names).reduce(|a, b| &a & &b);
-    let is_unused = |(name, value): &mut (String, Json)| {
-        shared.as_ref().is_some_and(|shared| shared.contains(name))
-            && matches!(value, Json::Scalar(text) if ["null", "\"\"", "0"].contains(&text.as_str()))
-    };
-    let removed = documents(parsed).map(|json| match json {
-        Json::Object(fields) => fields.extract_if(.., is_unused).count(),
-        _ => 0,
-    });
-    removed.sum::<usize>() > 0
+    let is_empty =
+        |value: &Json| matches!(value, Json::Scalar(text) if ["null", "\"\"", "0"].contains(&text.as_str()));
+    let mut kinds: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let without_schema = parsed.iter_mut().filter(|it| it.message.display.is_none());
+    for (prefix, documents) in without_schema.flat_map(|message| &mut message.parts) {
+        for json in documents {
+            let Json::Object(fields) = json else { continue };
+            let kind = fields.iter().find(|(name, _)| is_type_field(name)).cloned();
+            kinds.entry((*prefix, kind)).or_default().push(fields);
+        }
+    }
+    let mut removed = 0;
+    for objects in kinds.into_values() {
+        let mut unused = shared.clone().unwrap_or_default();
+        for (name, _) in objects
+            .iter()
+            .flat_map(|fields| fields.iter())
+            .filter(|(_, value)| !is_empty(value))
+        {
+            unused.remove(name);
+        }
+        for fields in objects {
+            removed += fields.extract_if(.., |(name, _)| unused.contains(name)).count();
+        }
+    }
+    removed > 0
 }
 
 #[cfg(test)]
@@ -339,6 +331,7 @@ mod tests {
             connection: None,
             sent: 0,
             copy_of: None,
+            display: None,
             fate: steps::Fate::Held,
         };
         Labels::new(&Trace {
@@ -386,6 +379,7 @@ mod tests {
             connection: None,
             sent: 0,
             copy_of: None,
+            display: None,
             fate: steps::Fate::Held,
         };
         let labels = Labels::new(&Trace {

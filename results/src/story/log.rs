@@ -1,12 +1,13 @@
 //! The log lines of a step: which of them a story shows, and in what form.
 
 use super::json::Json;
+use super::log_prefix::LogPrefix;
 use super::{Span, Story, Style, keys, values};
 use crate::log_file::without_escaped_codes;
 use history::exit::Severity;
 use regex::Regex;
 use std::sync::LazyLock;
-use steps::LogLine;
+use steps::{LogLine, Trace};
 
 /// Matches the date and time at the start of a log line. The step number says when the line was written.
 static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
@@ -39,12 +40,24 @@ impl<'a> Story<'a> {
         lines.into_iter().map(|(_, line)| line).collect()
     }
 
-    /// A log line without its timestamp.
+    /// A log line without its timestamp, and without the prefix that the lines have in common.
     pub fn log_line(&self, text: &str, step: usize, columns_max: usize) -> Vec<Span> {
-        let text = structured(text).unwrap_or_else(|| without_timestamp(text));
+        let text = self.log_prefix.strip(&readable(text));
         let text = keys::shorten(self.trace, &values::one_line(&text));
         values::fit(self.values.mark(&text, step, Style::Quiet), columns_max)
     }
+}
+
+pub(super) fn common_prefix(trace: &Trace) -> LogPrefix {
+    let lines = trace.steps.iter().flat_map(|step| &step.log);
+    let lines = lines.filter(|line| Severity::of(&line.text) < Severity::Exception);
+    LogPrefix::new(&Vec::from_iter(
+        lines.map(|line| (line.node, readable(&line.text))),
+    ))
+}
+
+fn readable(line: &str) -> String {
+    structured(line).unwrap_or_else(|| without_timestamp(line))
 }
 
 /// A log line without its colours and the time at its start.

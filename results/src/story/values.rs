@@ -8,6 +8,8 @@ use steps::{Outcome, Trace};
 /// Number of values that can have a colour.
 const COLOURS: usize = 4;
 const VALUE_CHARS_MAX: usize = 24;
+/// A longer run of letters, or a run with digits, is data, which may break anywhere.
+const WORD_CHARS_MAX: usize = 32;
 
 /// The meaning of a piece of text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -202,7 +204,8 @@ pub fn fit(spans: Vec<Span>, columns_max: usize) -> Vec<Span> {
     }
 }
 
-/// Breaks a text into lines of at most `columns_max`, at spaces if possible.
+/// Breaks a text into lines of at most `columns_max`: at spaces if possible, otherwise after punctuation. A word
+/// that does not fit makes its line longer, up to [`WORD_CHARS_MAX`].
 pub fn wrap(spans: &[Span], columns_max: usize) -> Vec<Vec<Span>> {
     let chars = Vec::from_iter(
         spans
@@ -216,19 +219,34 @@ pub fn wrap(spans: &[Span], columns_max: usize) -> Vec<Vec<Span>> {
             used += char_columns(*c);
             used > columns_max
         });
-        let space = |end: usize| {
-            rest[..end]
-                .iter()
-                .rposition(|(c, _)| *c == ' ')
-                .filter(|at| 3 * at >= end)
-        };
-        let (line, next) =
-            rest.split_at(overflow.map_or(rest.len(), |end| space(end).map_or(end.max(1), |at| at + 1)));
+        let (line, next) = rest.split_at(overflow.map_or(rest.len(), |fitting| line_end(rest, fitting)));
         let span = |run: &[(char, Style)]| Span::new(String::from_iter(run.iter().map(|(c, _)| c)), run[0].1);
         lines.push(line.chunk_by(|a, b| a.1 == b.1).map(span).collect());
-        rest = next;
+        rest = &next[next.iter().take_while(|(c, _)| *c == ' ').count()..];
     }
     lines
+}
+
+/// The length of the first line of a text, of which `fitting` characters fit.
+fn line_end(text: &[(char, Style)], fitting: usize) -> usize {
+    let follows = |marks: &str, end: usize| text.get(end - 1).is_some_and(|(c, _)| marks.contains(*c));
+    let is_at_space = |end: &usize| follows(" ", *end) || follows(" ", end + 1);
+    let is_at_mark = |end: &usize| follows(",;|&=:/({[…", *end);
+    let mut earlier = (1..=fitting).rev();
+    let letters = text
+        .iter()
+        .take(WORD_CHARS_MAX)
+        .take_while(|(c, _)| c.is_ascii() && !c.is_ascii_digit())
+        .count();
+    earlier
+        .clone()
+        .find(is_at_space)
+        .or_else(|| earlier.clone().find(|end| follows(",;|&", *end)))
+        .or_else(|| earlier.find(is_at_mark))
+        .or_else(|| {
+            (fitting + 1..=letters).find(|end| *end == text.len() || is_at_space(end) || is_at_mark(end))
+        })
+        .unwrap_or(fitting.max(1))
 }
 
 /// The longest start of a text that fits. A value is never split.
@@ -280,6 +298,24 @@ mod tests {
         assert_eq!(marked("135 139", 4, 80), "<135> 139");
         let others = "1350 2135 n135 135x -135 135.2 0.135 a_135";
         assert_eq!(marked(others, 5, 80), others);
+    }
+
+    #[test]
+    fn a_line_breaks_between_words() {
+        let lines = |text: &str| {
+            Vec::from_iter(
+                wrap(&[Span::plain(text)], 12)
+                    .concat()
+                    .into_iter()
+                    .map(|span| span.text),
+            )
+        };
+        assert_eq!(lines("a leaderCommit=3 b"), ["a ", "leaderCommit=", "3 b"]);
+        assert_eq!(
+            lines("AppendEntriesReply v=[(1,100),(2,200)]"),
+            ["AppendEntriesReply", "v=[(1,100),", "(2,200)]"]
+        );
+        assert_eq!(lines(&"a".repeat(100))[0].len(), 12);
     }
 
     #[test]

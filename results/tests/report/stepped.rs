@@ -281,7 +281,7 @@ fn hostile_text_is_text_in_every_document() {
     for text in [&block, &page, &issue, &summary] {
         assert!(text.contains("/script") && !text.contains(['\u{1b}', '\u{0}', '\u{202e}']));
     }
-    assert!(block.lines().all(|line| line.chars().count() < 240), "{block}");
+    assert!(block.lines().all(|line| line.chars().count() < 480), "{block}");
     assert!(!page.contains("<img src=x") && !page.contains("<script>alert") && !page.contains("</style><"));
     assert!(page.len() < crate::script::ordinary() + 150_000, "{}", page.len());
     diagram::slices(&page).for_each(|slice| drop(roxmltree::Document::parse(slice).unwrap()));
@@ -401,4 +401,44 @@ fn no_wrong_index_causes_a_panic() {
         }
     }
     assert!(shown > 100 && refused > 100, "{shown}, {refused}");
+}
+
+#[test]
+fn the_last_field_of_a_long_message_is_in_the_terminal_and_in_the_diagram() {
+    let mut trace = Round::decided_twice(Wire::Json);
+    for (n, message) in trace.messages.iter_mut().enumerate() {
+        let entries =
+            vec![format!(r#"{{"term":{n},"index":{n},"command":"SET x {n}","client":{n}}}"#); 12].join(",");
+        message.text = Some(format!(
+            r#"{{"type":"AppendEntries","term":{n},"leaderId":"localhost:500{n}","prevLogIndex":{n},"prevLogTerm":{n},
+            "entries":[{entries}],"leaderCommit":{n}}}"#
+        ));
+    }
+    let documents = documents(&trace);
+    // The whole message, which a pointer reveals, has `:` in place of `=`.
+    for text in [documents.block, diagram::slices(&documents.page).collect()] {
+        let labels = text.matches("prevLogIndex=").count();
+        assert!(labels > 4 && text.contains("more…"), "{text}");
+        assert_eq!(
+            ["entries=", "leaderCommit="].map(|field| text.matches(field).count()),
+            [labels; 2],
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_secret_with_its_field_name_is_also_redacted_under_its_field_number() {
+    let mut trace = Round::decided_twice(Wire::Json);
+    trace.messages[0].text = Some(r##"/S/Join {"#1":"hunter2"}"##.to_owned());
+    trace.messages[0].display = Some(r#"Join {"pin":"hunter2"}"#.to_owned());
+    let redaction = Redaction::parse(r#"pin":"\w+"#).unwrap();
+    let documents = documents_of_file(&serde_json::to_string(&trace).unwrap(), redaction);
+    let results = serde_json::to_string(&documents.results).unwrap();
+    assert!(documents.block.contains("Join"));
+    assert!(
+        [documents.block, documents.page, results]
+            .iter()
+            .all(|text| !text.contains("hunter2"))
+    );
 }

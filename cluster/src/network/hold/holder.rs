@@ -44,6 +44,17 @@ enum Held {
     },
 }
 
+impl SentMessage {
+    /// Identifies the TCP connection in both directions, also if it leads from a node to itself.
+    pub fn duplex_connection(&self) -> Option<(EndpointId, u64)> {
+        let mut number = self.connection?;
+        if number & OWN_CONNECTIONS != 0 {
+            number = OWN_CONNECTIONS | u64::from((number as u32).min((number as u32).rotate_left(16)));
+        }
+        Some((self.from.min(self.to), number))
+    }
+}
+
 impl Holder {
     pub fn new(client: EndpointId) -> Holder {
         Holder {

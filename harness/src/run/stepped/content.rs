@@ -1,9 +1,10 @@
 //! The readable form of each message, without secrets. `steps::payload` knows the formats.
 
 use cluster::network::{MessageId, SentMessage};
+use prost_reflect::MethodDescriptor;
 use protocols::secret::mask;
 use std::collections::HashMap;
-use steps::payload::{self, Stream};
+use steps::payload::{self, GrpcCalls, Stream};
 
 /// The most characters of a text that a trace keeps.
 const TEXT_CHARS_MAX: usize = 2000;
@@ -14,32 +15,52 @@ const TEXT_CHARS_MAX: usize = 2000;
 pub struct Contents {
     /// By connection and sender.
     streams: HashMap<(u64, usize), Stream>,
+    calls: HashMap<(usize, u64), GrpcCalls>,
     texts: HashMap<MessageId, String>,
+    /// The texts of gRPC for readers.
+    displays: HashMap<MessageId, String>,
+}
+
+/// The fields of a [`steps::Message`] with these names.
+pub struct Content {
+    pub text: Option<String>,
+    pub display: Option<String>,
+    pub hex: Option<String>,
 }
 
 impl Contents {
-    pub fn add(&mut self, sent: &SentMessage) {
-        let text = match sent.connection {
-            Some(number) => self
-                .streams
-                .entry((number, sent.from))
-                .or_default()
-                .text(&sent.payload),
+    /// `methods` is the schema of gRPC messages.
+    pub fn add(&mut self, sent: &SentMessage, methods: &[MethodDescriptor]) {
+        let text = match sent.connection.zip(sent.duplex_connection()) {
+            Some((number, duplex)) => {
+                let stream = self.streams.entry((number, sent.from)).or_default();
+                let text = stream.text(&sent.payload);
+                let display = self.calls.entry(duplex).or_default().describe(stream, methods);
+                self.displays.extend(display.map(|display| (sent.id, display)));
+                text
+            }
             None => payload::text(&sent.payload),
         };
         self.texts.extend(text.map(|text| (sent.id, text)));
     }
 
-    /// The `text` and the `hex` of a message in the trace.
-    pub fn of(&self, sent: &SentMessage) -> (Option<String>, Option<String>) {
-        let (text, lossy) = (self.texts.get(&sent.id), String::from_utf8_lossy(&sent.payload));
+    pub fn of(&self, sent: &SentMessage) -> Content {
+        let text = self.texts.get(&sent.id);
+        let long_text = text.filter(|text| text.chars().nth(TEXT_CHARS_MAX).is_some());
+        let display = self.displays.get(&sent.id).or(long_text);
         let has_secret = |text: &str| mask(text) != text;
-        let has_hex =
-            !payload::is_text(&sent.payload) && !has_secret(&lossy) && !text.is_some_and(|it| has_secret(it));
-        (
-            text.map(|text| masked(text)),
-            has_hex.then(|| payload::hex(&sent.payload)),
-        )
+        let has_hex = !payload::is_text(&sent.payload)
+            && !has_secret(&String::from_utf8_lossy(&sent.payload))
+            && !text.iter().chain(&display).any(|it| has_secret(it));
+        Content {
+            text: text.map(|text| masked(text)),
+            display: display.map(|text| payload::abridged(&mask(text), TEXT_CHARS_MAX)),
+            hex: has_hex.then(|| payload::hex(&sent.payload)),
+        }
+    }
+
+    pub fn has_grpc(&self) -> bool {
+        !self.displays.is_empty()
     }
 }
 
@@ -50,4 +71,34 @@ pub fn text(payload: &[u8]) -> Option<String> {
 
 fn masked(text: &str) -> String {
     mask(text).chars().take(TEXT_CHARS_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn readers_see_the_end_of_a_long_message() {
+        let json = format!(
+            r#"{{"entries":[{}],"leaderCommit":7}}"#,
+            vec![r#"{"term":1}"#; 500].join(",")
+        );
+        let sent = SentMessage {
+            id: 0,
+            from: 0,
+            to: 1,
+            connection: Some(1),
+            payload: json.clone().into(),
+        };
+        let mut contents = Contents::default();
+        contents.add(&sent, &[]);
+        let content = contents.of(&sent);
+        assert_eq!(content.text.unwrap(), json[..TEXT_CHARS_MAX]);
+        assert!(
+            content
+                .display
+                .unwrap()
+                .ends_with(r#"{"term":1},"…"],"leaderCommit":7}"#)
+        );
+    }
 }

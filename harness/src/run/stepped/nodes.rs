@@ -5,7 +5,7 @@ mod output;
 mod start;
 mod wait;
 
-use super::content::Contents;
+use super::content::{Content, Contents};
 use super::spinning::Spinners;
 use crate::client::Framing;
 use crate::run::stepped::interruption::{Interruption, Stepped};
@@ -335,15 +335,20 @@ impl<'a> Nodes<'a> {
     /// The changes in the network since the last call. All messages have to pass here, so that they can be decoded.
     pub fn take_events(&self) -> HoldEvents {
         let events = self.network.take_events();
-        events
-            .sent
-            .iter()
-            .for_each(|sent| self.contents.borrow_mut().add(sent));
+        events.sent.iter().for_each(|sent| {
+            self.contents
+                .borrow_mut()
+                .add(sent, &self.cluster.system().proto_schema.methods)
+        });
         events
     }
 
-    /// The text of a message, and its first bytes in hexadecimal if it is binary.
-    pub fn content(&self, sent: &SentMessage) -> (Option<String>, Option<String>) {
+    /// Whether the nodes have called each other with gRPC since their last reset.
+    pub fn use_grpc(&self) -> bool {
+        self.contents.borrow().has_grpc()
+    }
+
+    pub fn content(&self, sent: &SentMessage) -> Content {
         self.contents.borrow().of(sent)
     }
 

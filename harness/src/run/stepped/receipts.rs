@@ -88,6 +88,7 @@ mod tests {
             connection: Some(1),
             sent: 0,
             copy_of: None,
+            display: None,
             fate: steps::Fate::Held,
         };
         let message = |(connection, text): &(u64, &str)| SentMessage {

@@ -37,7 +37,7 @@ pub struct ClusterStepper<'a> {
     pub plan: &'a Plan,
     pub stepping: &'a Stepping,
     pub cluster: &'a Cluster,
-    nodes: Nodes<'a>,
+    pub(super) nodes: Nodes<'a>,
     calls: Calls<'a>,
     operator: OperatorCalls,
     oracle: Oracle<'a>,

@@ -18,6 +18,7 @@ use tokio::sync::watch;
 pub struct Trial {
     pub report: SearchReport,
     pub has_finding: bool,
+    pub has_grpc: bool,
 }
 
 /// Searches a decree until each plan has been played, or for a few seconds, and a store until it is known whether the
@@ -57,5 +58,6 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     Ok(Trial {
         report: hunt.search.report(),
         has_finding: hunt.finding().is_some() || hunt.unconfirmed > 0,
+        has_grpc: stepper.nodes.use_grpc(),
     })
 }

@@ -1,6 +1,7 @@
-//! HTTP/2 without encryption (RFC 9113), and the messages of gRPC in it.
+//! HTTP/2 without encryption (RFC 9113). `grpc` reads the streams that are gRPC calls.
 
-use super::reader::{Error, Reader, Result, big_endian, ensure};
+use super::grpc::{Direction, Event, Part};
+use super::reader::{Error, Reader, Result, ensure};
 use super::stream::Format;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -9,16 +10,23 @@ const HEADERS: u8 = 1;
 const RST_STREAM: u8 = 3;
 const SETTINGS: u8 = 4;
 const CONTINUATION: u8 = 9;
+const END_STREAM: u8 = 0x01;
 const END_HEADERS: u8 = 0x04;
 const PADDED: u8 = 0x08;
 const PRIORITY: u8 = 0x20;
 /// The limit on a block of headers, on its text, and on the table that compresses headers.
 const HEADER_BYTES_MAX: usize = 64 << 10;
 
+/// The text, in parentheses, of a message that only maintains an HTTP/2 connection.
+pub const CONTROL_FRAMES: &str = "HTTP/2 frames without content";
+
 pub struct Http2 {
     table: loona_hpack::Decoder<'static>,
     /// The fragments of a block of headers that a later frame completes.
     block: Vec<u8>,
+    /// Whether that block is the last part of its stream.
+    block_ends_stream: bool,
+    grpc: Direction,
 }
 
 impl Default for Http2 {
@@ -28,6 +36,8 @@ impl Default for Http2 {
         Http2 {
             table,
             block: Vec::new(),
+            block_ends_stream: false,
+            grpc: Direction::default(),
         }
     }
 }
@@ -47,7 +57,8 @@ impl Http2 {
         }
     }
 
-    fn headers(&mut self) -> Result<String> {
+    fn headers(&mut self, stream: u64) -> Result<String> {
+        let mut path = None;
         let mut text = String::new();
         let block = std::mem::take(&mut self.block);
         let decoded = self.table.decode_with_cb(&block, |name, value| {
@@ -59,22 +70,33 @@ impl Http2 {
                 &*String::from_utf8_lossy(&value),
             ) {
                 (":status", "200") | ("grpc-status", "0") | ("grpc-message", "") => {}
-                (":path" | ":status", value) => text.insert_str(0, &format!("{value} ")),
+                ("content-type", value) if value.starts_with("application/grpc") => self.grpc.open(stream),
+                (":path", value) => path = Some(value.to_owned()),
+                (":status", value) => text.insert_str(0, &format!("{value} ")),
                 (name, _) if name.starts_with(':') => {}
                 (name, value) => text.extend(super::http::own_header(name, value)),
             }
         });
-        decoded.map(|()| text).map_err(|_| Error::Invalid)
+        decoded.map_err(|_| Error::Invalid)?;
+        let whole = path
+            .as_ref()
+            .map_or_else(|| text.clone(), |path| format!("{path} {text}"));
+        self.grpc.add(stream, Part::Headers { path, text });
+        if self.block_ends_stream {
+            self.grpc.add(stream, Part::End);
+        }
+        Ok(whole)
     }
 }
 
 impl Format for Http2 {
     fn read(&mut self, input: &mut Reader<'_>) -> Result<String> {
         if input.skip(PREFACE) {
+            self.grpc.is_client = true;
             return Ok(String::new());
         }
         let (length, kind, flags) = (input.big_endian(3)?, input.byte()?, input.byte()?);
-        let (_stream, mut content) = (input.take(4)?, input.take(length)?);
+        let (stream, mut content) = (input.big_endian(4)?, input.take(length)?);
         if matches!(kind, DATA | HEADERS) && flags & PADDED != 0 {
             let (padding, rest) = content.split_first().ok_or(Error::Invalid)?;
             content = &rest[..rest
@@ -86,36 +108,45 @@ impl Format for Http2 {
             content = content.get(5..).ok_or(Error::Invalid)?;
         }
         match kind {
-            DATA if !content.is_empty() => {
-                let text = grpc(content).or_else(|| super::body(content));
-                Ok(text.unwrap_or_else(|| super::spelled(content)) + "\n")
+            DATA => {
+                let text = self.grpc.read(stream, content);
+                if flags & END_STREAM != 0 {
+                    self.grpc.add(stream, Part::End);
+                }
+                Ok(match text {
+                    Some(text) => text,
+                    None if content.is_empty() => String::new(),
+                    None => super::body(content).unwrap_or_else(|| super::spelled(content)) + "\n",
+                })
             }
             HEADERS | CONTINUATION => {
+                if kind == HEADERS {
+                    self.block_ends_stream = flags & END_STREAM != 0;
+                }
                 self.block.extend(content);
                 ensure(self.block.len() <= HEADER_BYTES_MAX)?;
                 if flags & END_HEADERS == 0 {
                     return Ok(String::new());
                 }
-                self.headers()
+                self.headers(stream)
             }
-            RST_STREAM => Ok("(request cancelled)\n".to_owned()),
+            RST_STREAM => {
+                self.grpc.add(stream, Part::Reset);
+                Ok("(request cancelled)\n".to_owned())
+            }
             _ => Ok(String::new()),
         }
     }
 
     fn framing(&self) -> &'static str {
-        "HTTP/2 frames without content"
+        if self.grpc.has_partial_message() {
+            "part of a message"
+        } else {
+            CONTROL_FRAMES
+        }
     }
-}
 
-/// The text of uncompressed gRPC messages. Each follows a zero byte and its length.
-fn grpc(mut data: &[u8]) -> Option<String> {
-    let mut lines = Vec::new();
-    while let Some(([0, length @ ..], rest)) = data.split_first_chunk::<5>() {
-        let (message, rest) = rest.split_at_checked(usize::try_from(big_endian(length)).ok()?)?;
-        let protobuf = super::protobuf::message(message).map(|message| message.to_string());
-        lines.push(protobuf.or_else(|| super::body(message))?);
-        data = rest;
+    fn take_events(&mut self) -> Vec<Event> {
+        std::mem::take(&mut self.grpc.events)
     }
-    data.is_empty().then(|| lines.join("\n"))
 }

@@ -3,6 +3,7 @@
 //! Many formats describe a type only once on a connection, so a message can need all earlier messages.
 
 use super::gob::Gob;
+use super::grpc::Event;
 use super::http2::Http2;
 use super::java::Java;
 use super::pickle::Pickle;
@@ -12,7 +13,7 @@ use super::websocket::WebSocket;
 /// The most bytes of an unfinished item that are kept.
 const PENDING_BYTES_MAX: usize = 256 << 10;
 /// Items beyond this much text are read, but not shown.
-const TEXT_BYTES_MAX: usize = 8 << 10;
+pub(super) const TEXT_BYTES_MAX: usize = 8 << 10;
 
 /// A format whose content is a sequence of items, such as objects or frames.
 pub(super) trait Format: Send {
@@ -22,6 +23,11 @@ pub(super) trait Format: Send {
 
     /// The text of a message whose items have no text.
     fn framing(&self) -> &'static str;
+
+    /// The parts of gRPC calls among the items since the last call.
+    fn take_events(&mut self) -> Vec<Event> {
+        Vec::new()
+    }
 }
 
 /// The format of values that begins with these bytes.
@@ -73,6 +79,8 @@ pub struct Stream {
     format: Option<Box<dyn Format>>,
     /// The beginning of an item that a later message completes.
     pending: Vec<u8>,
+    /// The parts of gRPC calls in the last message.
+    pub(super) events: Vec<Event>,
 }
 
 impl Stream {
@@ -83,6 +91,7 @@ impl Stream {
 
     /// Like [`Stream::text`], but `None` if the connection has no format in which messages depend on each other.
     pub fn follow(&mut self, payload: &[u8]) -> Option<String> {
+        self.events.clear();
         let mut format = self.format.take().or_else(|| protocol(payload))?;
         let mut bytes = std::mem::take(&mut self.pending);
         bytes.extend(payload);
@@ -95,6 +104,7 @@ impl Stream {
             (true, true) => format!("({})", format.framing()),
             (true, false) => "(part of a message)".to_owned(),
         };
+        self.events = format.take_events();
         (self.format, self.pending) = (Some(format), rest.to_vec());
         Some(text)
     }

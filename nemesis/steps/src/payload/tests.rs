@@ -80,6 +80,7 @@ fn damaged_messages_cause_no_panic_and_no_long_text() {
                 "{}",
                 hex(&bytes)
             );
+            GrpcCalls::default().describe(&stream, &[]);
             guess(&[bytes]);
         }
     }

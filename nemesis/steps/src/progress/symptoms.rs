@@ -58,7 +58,11 @@ fn symptoms(trace: &Trace) -> Vec<(u64, Symptom)> {
         });
     let arrivals = steps.filter_map(|step| trace.delivered(step));
     let messages = arrivals.map(|index| &trace.messages[index]).map(|message| {
-        let text = message.text.clone().or(message.hex.clone()).unwrap_or_default();
+        let text = message
+            .shown()
+            .cloned()
+            .or(message.hex.clone())
+            .unwrap_or_default();
         let node = name(message.from);
         (Content::of(message).type_hash(), Symptom::Message { node, text })
     });

@@ -218,6 +218,7 @@ impl<R: Replica> Cluster<R> {
             connection,
             sent: self.trace.steps.len(),
             copy_of: None,
+            display: None,
             fate: Fate::Held,
         });
         self.packets.push(packet);

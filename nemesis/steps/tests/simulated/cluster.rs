@@ -270,6 +270,7 @@ impl Cluster {
             connection,
             sent,
             copy_of: None,
+            display: None,
             fate,
         });
         self.packets.push(packet);

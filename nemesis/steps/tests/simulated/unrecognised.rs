@@ -94,6 +94,7 @@ impl Cluster {
             connection,
             sent: self.trace.steps.len(),
             copy_of: None,
+            display: None,
             fate: Fate::Held,
         });
     }

@@ -2,7 +2,7 @@
 
 use super::packets::{Flow, Packet};
 use rustc_hash::FxHashMap;
-use steps::payload::Stream;
+use steps::payload::{GrpcCalls, Stream};
 
 /// A format shows in the first segments of a connection, after a handshake at most.
 const FIRST_SEGMENTS: usize = 4;
@@ -14,6 +14,8 @@ const DISTANCE_MAX: u32 = 1 << 20;
 #[derive(Default)]
 pub struct Streams {
     directions: FxHashMap<Flow, Direction>,
+    /// By the direction from the endpoint with the lower index.
+    calls: FxHashMap<Flow, GrpcCalls>,
     /// The texts of dropped segments, which TCP sends again, by their sequence number.
     dropped: FxHashMap<(Flow, u32), String>,
 }
@@ -49,6 +51,13 @@ impl Streams {
         let text = (direction.misses < FIRST_SEGMENTS)
             .then(|| direction.stream.follow(new))
             .flatten();
+        let duplex = std::cmp::min_by_key(packet.flow, packet.flow.reversed(), |flow| flow.from);
+        let text = self
+            .calls
+            .entry(duplex)
+            .or_default()
+            .describe(&direction.stream, &[])
+            .or(text);
         direction.misses = if text.is_some() { 0 } else { direction.misses + 1 };
         if packet.is_dropped {
             self.dropped

@@ -290,6 +290,7 @@ impl Round {
             connection: None,
             sent: self.trace.steps.len() - 1,
             copy_of: None,
+            display: None,
             fate: Fate::Held,
         });
     }

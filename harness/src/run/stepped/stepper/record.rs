@@ -1,6 +1,7 @@
 //! Adds a step to the trace, with its messages, responses, log lines and finding.
 
 use super::ClusterStepper;
+use crate::run::stepped::content::Content;
 use crate::run::stepped::handshakes;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::network::{HoldEvents, SentMessage};
@@ -83,13 +84,14 @@ impl ClusterStepper<'_> {
             .filter(|&node| self.nodes.is_paused(node) || self.trace.spinning.contains(&node))
             .collect();
         for sent in events.sent {
-            let (text, hex) = self.nodes.content(&sent);
+            let Content { text, display, hex } = self.nodes.content(&sent);
             self.ids.push(sent.id);
             self.trace.messages.push(Message {
                 from: sent.from,
                 to: sent.to,
                 hex,
                 text,
+                display,
                 bytes: sent.payload.len(),
                 connection: sent.connection.filter(|_| sent.from != sent.to),
                 sent: step,
