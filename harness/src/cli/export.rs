@@ -76,7 +76,7 @@ pub struct InitOptions {
     #[arg(default_value = ".")]
     pub directory: PathBuf,
 
-    /// Write a descriptor, a client program in this language and an example server; http, resp,
+    /// Write a descriptor, a client program in this language and an example server; http, grpc, resp,
     /// sql, text, command and terminal need no client program. On a terminal, `harness init` asks for missing options
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "ci")]
     pub lang: Option<Language>,
@@ -92,8 +92,8 @@ pub struct InitOptions {
     pub service: Vec<String>,
 
     /// Command that starts a node of your system, such as 'mydb --listen {ip}:7000 --dir {data}';
-    /// {node} is its name, {first} the address of the first node [default: the example server]
-    #[arg(long, value_name = "COMMAND", requires = "lang", allow_hyphen_values = true)]
+    /// {node} is its name, {first} the address of the first node. Quotes work as in a shell [default: the example server]
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["ci", "examples"], allow_hyphen_values = true)]
     pub start: Option<String>,
 
     /// URL that returns 2xx when a node is ready, such as http://{ip}:8000/health; with --lang resp
@@ -153,6 +153,14 @@ pub struct InitOptions {
     /// program or the descriptor's workloads with --lang
     #[arg(long)]
     pub print: bool,
+
+    /// The gRPC method that the user has chosen for each function.
+    #[arg(skip)]
+    pub methods: std::collections::BTreeMap<&'static str, String>,
+
+    /// The subdirectory for the new programs, with a final slash. Empty if their names are free in the project.
+    #[arg(skip)]
+    pub programs: &'static str,
 }
 
 /// The values of `--lang`: languages of client programs, and protocols that need none.
@@ -172,6 +180,8 @@ pub enum Language {
     Java,
     /// HTTP requests in the descriptor, without a client program
     Http,
+    /// gRPC requests in the descriptor, from the project's .proto files; needs --start. The default if there are such files
+    Grpc,
     /// Redis commands (RESP) in the descriptor, without a client program
     Resp,
     /// SQL statements in the descriptor, for servers with the protocol of PostgreSQL or MySQL,

@@ -1,6 +1,6 @@
 //! `harness init`: creates the first files of a project. Existing files are never overwritten.
 //!
-//! Read next: `lang` for a descriptor with a client program, `protocol` and `text` for a descriptor that needs none,
+//! Read next: `lang` for a descriptor with a client program, `protocol`, `grpc` and `text` for a descriptor that needs none,
 //! `compose` for a descriptor from a Compose file, `ci` for a CI job, `questions` for the interactive
 //! prompts, `check` for the check of the new descriptor.
 
@@ -8,14 +8,16 @@ mod check;
 mod ci;
 mod compose;
 mod examples;
+mod grpc;
 mod lang;
 mod own_model;
 mod protocol;
 mod questions;
+mod start;
 mod text;
 
 use super::{print, refuse};
-use crate::cli::InitOptions;
+use crate::cli::{InitOptions, Language};
 use crate::process::terminal;
 use anyhow::{Context, Result, bail};
 use std::fs::{File, Permissions};
@@ -23,6 +25,10 @@ use std::io::{ErrorKind, Write, stderr, stdin};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::ExitCode;
+
+const CHOICES: &str = "use --lang python, go, shell, rust or java for a descriptor and a client program, --lang http, \
+     grpc, resp, sql, text, command or terminal for a descriptor alone, --compose FILE for one from a Compose file, \
+     --ci github, gitlab or kubernetes for a CI job, or --examples for the files of the tutorials";
 
 pub fn init(options: &InitOptions) -> Result<ExitCode> {
     if options.clients_do.is_some() && options.start.is_none() && options.compose.is_none() {
@@ -40,14 +46,22 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
     let mut options = match (is_complete, terminal::is_interactive()) {
         (true, _) => options.clone(),
         (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr())?,
-        (false, false) => {
-            return Ok(refuse(
-                "nothing to write: use --lang python, go, shell, rust or java for a descriptor and a client \
-                 program, --lang http, resp, sql, text, command or terminal for a descriptor alone, \
-                 --compose FILE for one from a Compose file, --ci github, gitlab or kubernetes for a CI \
-                 job, or --examples for the files of the tutorials",
-            ));
-        }
+        (false, false) => match (
+            grpc::Project::find(&options.directory).has_methods(),
+            &options.start,
+        ) {
+            (true, Some(_)) => InitOptions {
+                lang: Some(Language::Grpc),
+                ..options.clone()
+            },
+            (true, None) => {
+                return Ok(refuse(format!(
+                    "nothing to write: {}. Otherwise {CHOICES}",
+                    grpc::NEEDS_START
+                )));
+            }
+            (false, _) => return Ok(refuse(format!("nothing to write: {CHOICES}"))),
+        },
     };
     if let Err(error) = ci::check(&options) {
         return Ok(refuse(error));
@@ -59,6 +73,7 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
         let address = questions::ask_repository(&mut stdin().lock(), &mut stderr())?;
         options.install = address.as_deref().map(ci::install_from);
     }
+    options.programs = lang::program_directory(&options);
     print(&create(&options)?);
     match options.lang {
         // The image of a Compose file may have to be built or fetched first.
@@ -83,7 +98,7 @@ fn create(options: &InitOptions) -> Result<String> {
             }
             ci::job(server, options)
         }
-        (_, Some(language)) if options.print => lang::example(language),
+        (_, Some(language)) if options.print => lang::example(language, options),
         (Some(_), _) if !directory.is_dir() => {
             bail!("the directory {} does not exist", directory.display())
         }

@@ -1,7 +1,9 @@
 //! What a descriptor can describe: interfaces, client programs, hooks, roles and workloads.
 
 mod ambiguous_responses;
+mod chosen;
 mod clients;
+mod grpc;
 mod hooks;
 mod interfaces;
 mod keyless;

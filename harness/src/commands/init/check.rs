@@ -1,4 +1,4 @@
-//! Checks a new descriptor like `harness doctor`, if the required programs are installed.
+//! Checks a new descriptor like `harness doctor`, if it can work as it is.
 
 use super::super::{doctor, print};
 use super::lang;
@@ -31,8 +31,7 @@ fn doctor_arguments(options: &InitOptions) -> Vec<String> {
     arguments
 }
 
-/// Builds the client program if necessary. Returns a description of the first missing program, if
-/// any.
+/// Builds the client program if necessary. Returns the reason why the check cannot succeed yet, if any.
 ///
 /// # Errors
 /// When the build fails.
@@ -48,6 +47,10 @@ fn find_missing(language: Language, options: &InitOptions) -> Result<Option<Stri
             visible(&program, 200)
         )));
     }
+    // Redis commands and SQL statements fit any server of their protocol.
+    if options.start.is_some() && !matches!(language, Language::Resp | Language::Sql) {
+        return Ok(Some("first adapt the requests to your system".to_owned()));
+    }
     let Some(build) = lang::build_command(language) else {
         return Ok(None);
     };
@@ -57,10 +60,11 @@ fn find_missing(language: Language, options: &InitOptions) -> Result<Option<Stri
             "{compiler}, which builds the client program, is not on the PATH"
         )));
     }
-    let directory = options.directory.display();
+    let path = lang::build_directory(options);
+    let directory = path.display();
     let status = std::process::Command::new("sh")
         .args(["-c", build])
-        .current_dir(&options.directory)
+        .current_dir(&path)
         .status()
         .with_context(|| format!("cannot build the client program in {directory}: {build}"))?;
     if !status.success() {

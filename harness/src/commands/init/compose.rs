@@ -31,7 +31,7 @@ pub fn create(file: &Path, options: &InitOptions) -> Result<String> {
             .iter()
             .map(|(name, text)| (*name, (*text).to_owned())),
     );
-    lang::write_files(&options.directory, &files)?;
+    lang::write_files(options, &files)?;
     Ok(next_steps(&files, operations.are_written, options))
 }
 

@@ -2,15 +2,16 @@
 //! both.
 //!
 //! With `--start`, the descriptor is for the user's own system instead of the example. Nodes that
-//! speak HTTP, RESP, SQL or text need no client program. The templates are in `templates/lang/`.
+//! speak HTTP, gRPC, RESP, SQL or text need no client program. The templates are in `templates/lang/`.
 
+use super::grpc::{self, Project};
 use super::text::{self, Channel};
-use super::{protocol, write_new};
+use super::{protocol, start, write_new};
 use crate::cli::{InitOptions, Language};
 use crate::plan::workload;
 use anyhow::{Context, Result, bail};
-use descriptor::System;
 use descriptor::compose::Protocol;
+use descriptor::{Settings, System};
 use std::path::{Path, PathBuf};
 
 const DESCRIPTOR: &str = include_str!("../../../templates/lang/system.toml");
@@ -39,6 +40,8 @@ enum Client {
     Harness(Protocol),
     /// Directly from the harness, as lines of text or as commands.
     Text(Channel),
+    /// Directly from the harness, with the methods of the project's `.proto` files.
+    Grpc,
 }
 
 fn client(language: Language) -> Client {
@@ -83,6 +86,7 @@ fn client(language: Language) -> Client {
             Some("javac Client.java"),
         ),
         Language::Http => Client::Harness(Protocol::Http),
+        Language::Grpc => Client::Grpc,
         Language::Resp => Client::Harness(Protocol::Resp),
         Language::Sql => Client::Harness(Protocol::Sql),
         Language::Text => Client::Text(Channel::Tcp),
@@ -101,59 +105,108 @@ fn client_of_database(language: Language, database: Option<Protocol>) -> Client 
 
 /// Returns the path of the descriptor, in a form that `harness test` accepts.
 pub fn descriptor_path(options: &InitOptions) -> PathBuf {
-    Path::new(".").join(&options.directory).join("system.toml")
+    Path::new(".")
+        .join(&options.directory)
+        .join("system.toml")
+        .components()
+        .collect()
+}
+
+/// The value for [`InitOptions::programs`]. The build of a client program would overwrite its output, so that name counts too.
+pub fn program_directory(options: &InitOptions) -> &'static str {
+    let mut names = Vec::new();
+    if let Some(Client::Program { file, build, .. }) = options.lang.map(client) {
+        names.push(file);
+        names.extend(build.map(|_| {
+            if file.ends_with(".java") {
+                "Client.class"
+            } else {
+                "client"
+            }
+        }));
+    }
+    if options.start.is_none() && options.compose.is_none() {
+        names.push("server.py");
+    }
+    let is_taken = |name: &&str| options.directory.join(name).symlink_metadata().is_ok();
+    if names.iter().any(is_taken) {
+        "harness-programs/"
+    } else {
+        ""
+    }
+}
+
+/// The directory in which the client program is built.
+pub fn build_directory(options: &InitOptions) -> PathBuf {
+    options.directory.join(options.programs).components().collect()
+}
+
+/// The path of a new file.
+fn path_of(file: &str, options: &InitOptions) -> PathBuf {
+    let subdirectory = if file == "system.toml" {
+        ""
+    } else {
+        options.programs
+    };
+    options.directory.join(subdirectory).join(file)
 }
 
 /// Returns the command that compiles the client program, if necessary.
 pub fn build_command(language: Language) -> Option<&'static str> {
     match client(language) {
         Client::Program { build, .. } => build,
-        Client::Harness(_) | Client::Text(_) => None,
+        Client::Harness(_) | Client::Text(_) | Client::Grpc => None,
     }
 }
 
 /// Returns the example client program, or the workloads of the descriptor that replace it.
-pub fn example(language: Language) -> Result<String> {
+pub fn example(language: Language, options: &InitOptions) -> Result<String> {
     match client(language) {
         Client::Program { text, .. } => Ok(text.to_owned()),
         Client::Harness(protocol) => protocol::example(protocol),
         Client::Text(channel) => text::workload(channel, "register"),
+        Client::Grpc => Project::find(&options.directory).workload(options),
     }
 }
 
 /// Writes the files. Returns their descriptions and the next steps for the user.
 pub fn write(language: Language, options: &InitOptions) -> Result<String> {
-    let directory = &options.directory;
+    let project = if options.start.is_some() {
+        Project::find(&options.directory)
+    } else {
+        Project::default()
+    };
     let database = options.ready.as_deref().and_then(database_protocol);
     let client = client_of_database(language, database);
-    let mut files = vec![("system.toml", descriptor(client, options)?)];
+    let mut files = vec![("system.toml", descriptor(client, &project, options)?)];
     if let Client::Program { file, text, .. } = client {
         files.push((file, text.to_owned()));
     }
     if options.start.is_none() && !matches!(client, Client::Harness(Protocol::Resp)) {
         files.push(("server.py", SERVER.to_owned()));
     }
-    write_files(directory, &files)?;
-    Ok(next_steps(client, &files, options))
+    write_files(options, &files)?;
+    Ok(next_steps(client, &files, &project, options))
 }
 
 /// Writes either all files or none.
-pub fn write_files(directory: &Path, files: &[(&str, String)]) -> Result<()> {
-    if let Some((existing, _)) = files.iter().find(|(name, _)| directory.join(name).exists()) {
+pub fn write_files(options: &InitOptions, files: &[(&str, String)]) -> Result<()> {
+    let directory = &options.directory;
+    if let Some((existing, _)) = files.iter().find(|(name, _)| path_of(name, options).exists()) {
         bail!(
             "{} exists already; use another directory, or --print for the client program alone",
-            directory.join(existing).display()
+            path_of(existing, options).display()
         );
     }
     std::fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
     for (index, (name, text)) in files.iter().enumerate() {
-        let path = directory.join(name);
+        let path = path_of(name, options);
         // If this fails, so does the write.
         let _ = path.parent().map(std::fs::create_dir_all);
         if let Err(error) = write_new(&path, text, "another program has just created it") {
             for (written, _) in &files[..index] {
                 // The first error is the one to report.
-                let _ = std::fs::remove_file(directory.join(written));
+                let _ = std::fs::remove_file(path_of(written, options));
             }
             return Err(error);
         }
@@ -166,26 +219,26 @@ pub fn write_files(directory: &Path, files: &[(&str, String)]) -> Result<()> {
 pub fn own_workloads(
     language: Language,
     database: Option<Protocol>,
-    workload: Option<&str>,
+    options: &InitOptions,
     port: Option<&str>,
 ) -> Result<(String, Option<(&'static str, &'static str)>)> {
     let client = client_of_database(language, database);
     let file = match client {
         Client::Program { file, text, .. } => Some((file, text)),
-        Client::Harness(_) | Client::Text(_) => None,
+        Client::Harness(_) | Client::Text(_) | Client::Grpc => None,
     };
-    Ok((workloads(client, workload, false, port)?, file))
+    Ok((workloads(client, options, false, port)?, file))
 }
 
 /// Returns the descriptor of the example, or of the system that `--start` names.
-fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
+fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Result<String> {
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
     let is_redis = matches!(client, Client::Harness(Protocol::Resp));
     let (name, description, command, ready) = match (&options.start, &options.ready) {
         (Some(start), ready) if ready.is_some() || !matches!(client, Client::Harness(Protocol::Sql)) => (
             system_name(&options.directory),
             start.as_str(),
-            start.split_whitespace().collect::<Vec<_>>(),
+            start::words(start, &options.directory)?,
             ready.as_deref().unwrap_or_default(),
         ),
         _ if matches!(client, Client::Harness(Protocol::Sql)) => bail!(
@@ -195,23 +248,32 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
         _ if matches!(client, Client::Text(_)) => bail!(
             "this --lang has no example server; name yours, as in --start 'mydb {{index}} {{port}}' --port 7000"
         ),
+        _ if matches!(client, Client::Grpc) => bail!(grpc::NEEDS_START),
         _ if is_redis => (
             "example".to_owned(),
             "a single redis-server from the PATH",
-            REDIS.split_whitespace().collect(),
+            REDIS.split_whitespace().map(str::to_owned).collect(),
             "resp://{ip}:6379",
         ),
         _ => (
             "example".to_owned(),
             "the example server of harness init",
-            vec!["python3", "{dir}/server.py", "{ip}", "{first}", "{data}"],
+            [
+                "python3",
+                &format!("{{dir}}/{}server.py", options.programs),
+                "{ip}",
+                "{first}",
+                "{data}",
+            ]
+            .map(str::to_owned)
+            .into(),
             "http://{ip}:8000/ready",
         ),
     };
     let has_peers = command
         .iter()
         .any(|word| word.contains("{peers}") || word.contains("{others}"));
-    let command: Vec<String> = command.into_iter().map(quoted).collect();
+    let command: Vec<String> = command.iter().map(|word| quoted(word)).collect();
     let port = match ready {
         "" => Some(options.port.as_deref().unwrap_or(DEFAULT_PORT)),
         url => port(url),
@@ -248,8 +310,10 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
             None => bail!("--ready {ready} has no port; write resp://{{ip}}:6379"),
         },
     };
-    let workload = options.clients_do.as_deref();
-    let workloads = workloads(client, workload, options.start.is_none(), port)?;
+    let workloads = match client {
+        Client::Grpc => project.workload(options)?,
+        _ => workloads(client, options, options.start.is_none(), port)?,
+    };
     let text = DESCRIPTOR
         .replace("{workloads}", &workloads)
         .replace("{name}", &quoted(&name))
@@ -262,18 +326,30 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
         )
         .replace("{tables}", &tables)
         .replace("{ready}", &ready)
-        .replace("{description}", &quoted(description))
+        .replace("{description}", &(quoted(description) + &project.keys()))
         .replace("{command}", &format!("[{}]", command.join(", ")));
-    System::parse(&text, "the new descriptor")?;
+    System::parse_in(
+        &options.directory.to_string_lossy(),
+        &text,
+        "the new descriptor",
+        &Settings::default(),
+    )?;
     Ok(text)
 }
 
 /// The command for a single Redis node that acknowledges writes only when they are on disk.
 const REDIS: &str = "redis-server --bind {ip} --port 6379 --protected-mode no --dir {data} --appendonly yes --appendfsync always";
 
-fn workloads(client: Client, workload: Option<&str>, is_example: bool, port: Option<&str>) -> Result<String> {
+fn workloads(client: Client, options: &InitOptions, is_example: bool, port: Option<&str>) -> Result<String> {
+    let workload = options.clients_do.as_deref();
     let command = match client {
-        Client::Program { command, .. } => command,
+        Client::Program { command, .. } => command.replace(
+            "{dir}",
+            format!("{{dir}}/{}", options.programs).trim_end_matches('/'),
+        ),
+        Client::Grpc => bail!(
+            "--compose cannot write gRPC requests; omit --lang, then add `proto` and the output of --lang grpc --print"
+        ),
         Client::Text(channel) => return text::workload(channel, workload.unwrap_or("register")),
         Client::Harness(protocol) => {
             return match workload {
@@ -317,10 +393,14 @@ pub fn system_name(directory: &Path) -> String {
 }
 
 /// Describes the new files, and the commands to run next.
-fn next_steps(client: Client, files: &[(&str, String)], options: &InitOptions) -> String {
+fn next_steps(client: Client, files: &[(&str, String)], project: &Project, options: &InitOptions) -> String {
     let written = list_files(files, options, |file| describe(file, client, options));
     if options.start.is_some() {
-        return format!("{written}\nCheck the descriptor:\n{}", doctor_and_test(options));
+        let offer = project.offer(matches!(client, Client::Grpc));
+        return format!(
+            "{written}{offer}\nCheck the descriptor:\n{}",
+            doctor_and_test(options)
+        );
     }
     let (build, descriptor) = (build_step(options), descriptor_path(options));
     let descriptor = descriptor.display();
@@ -336,19 +416,13 @@ pub fn list_files(
     options: &InitOptions,
     describe: impl Fn(&str) -> String,
 ) -> String {
-    let entry = |file| {
-        format!(
-            "{}\n  {}\n",
-            options.directory.join(file).display(),
-            describe(file)
-        )
-    };
+    let entry = |file| format!("{}\n  {}\n", path_of(file, options).display(), describe(file));
     files.iter().map(|(file, _)| entry(file)).collect()
 }
 
 /// The line with the command that compiles the client program; empty if it needs no build.
 fn build_step(options: &InitOptions) -> String {
-    let directory = options.directory.display();
+    let directory = build_directory(options).display().to_string();
     let build = options.lang.and_then(build_command);
     build.map_or(String::new(), |build| format!("  (cd {directory} && {build})\n"))
 }
@@ -374,6 +448,9 @@ fn describe(file: &str, client: Client, options: &InitOptions) -> String {
         }
         ("system.toml", Client::Harness(Protocol::Http) | Client::Text(_)) => {
             "the descriptor: how to start the nodes; replace the made-up requests and responses".to_owned()
+        }
+        ("system.toml", Client::Grpc) => {
+            "the descriptor: how to start the nodes; correct the guessed requests and responses".to_owned()
         }
         ("system.toml", Client::Harness(_)) => {
             "the descriptor: how to start the nodes, with usual statements or commands; adapt them if \

@@ -26,7 +26,7 @@ pub fn create(options: &InitOptions) -> Result<String> {
         (file, model.to_owned()),
         ("server.py", SERVER.to_owned()),
     ];
-    write_files(&options.directory, &files)?;
+    write_files(options, &files)?;
     let path = |name: &str| options.directory.join(name).display().to_string();
     let mut text = format!(
         "Wrote {} (the workload), {} (the model) and {} (an example service).\n\nNext:\n",

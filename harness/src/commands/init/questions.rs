@@ -1,11 +1,13 @@
 //! The interactive prompts of `harness init`, which ask for missing options. After an invalid answer the
 //! question is repeated, up to a limit.
 
+use super::grpc::Project;
 use super::lang::DEFAULT_PORT;
 use crate::cli::{InitOptions, Language, parse_workload};
 use crate::plan::workload;
 use anyhow::{Result, anyhow, bail};
 use clap::ValueEnum;
+use descriptor::proto::method_name;
 use descriptor::suggest;
 use std::io::{BufRead, Read, Write};
 
@@ -32,31 +34,64 @@ pub fn ask_missing(
         "Language of the client program, or the interface of your nodes if they need none? {}",
         languages.join(", ")
     );
-    options.lang = Some(ask(&question, "python", answers, screen, |answer| {
+    let project = Project::find(&options.directory);
+    let default = if project.has_methods() { "grpc" } else { "python" };
+    options.lang = Some(ask(&question, default, answers, screen, |answer| {
         Language::from_str(answer, true).map_err(|_| suggest::unknown("language", answer, &languages).into())
     })?);
     let question = "Command that starts a node of your system? {ip} is its address, {data} its data directory,\n  {node} its \
                     name, {first} the address of the first node";
-    let start = ask(question, EXAMPLE, answers, screen, |answer| Ok(answer.to_owned()))?;
+    let is_grpc = options.lang == Some(Language::Grpc);
+    let default = options
+        .start
+        .as_deref()
+        .unwrap_or(if is_grpc { "" } else { EXAMPLE });
+    let start = ask(question, default, answers, screen, |answer| {
+        super::start::words(answer, &options.directory).map(|_| answer.to_owned())
+    })?;
     if start == EXAMPLE {
         return Ok(options);
     }
     options.start = Some(start);
     if matches!(
         options.lang,
-        Some(Language::Text | Language::Command | Language::Terminal)
+        Some(Language::Grpc | Language::Text | Language::Command | Language::Terminal)
     ) {
         let question = "Port on which a node listens? {index} is the number of the node";
-        options.port = Some(ask(question, DEFAULT_PORT, answers, screen, |answer| {
-            Ok(answer.to_owned())
-        })?);
-    } else {
+        options.port = Some(ask(
+            question,
+            options.port.as_deref().unwrap_or(DEFAULT_PORT),
+            answers,
+            screen,
+            |answer| Ok(answer.to_owned()),
+        )?);
+    } else if options.ready.is_none() && options.port.is_none() {
         options.ready = Some(ask_ready_url(options.lang, answers, screen)?);
     }
     let known = workload::ALL.map(|kind| kind.name);
     let question = format!("Workload? {}", known.join(", "));
-    let workload = ask(&question, "register", answers, screen, parse_workload)?;
+    let workload = ask(
+        &question,
+        options.clients_do.as_deref().unwrap_or("register"),
+        answers,
+        screen,
+        parse_workload,
+    )?;
     options.clients_do = Some(workload);
+    if is_grpc {
+        write!(screen, "{}", project.offer(true))?;
+        for function in Project::kind(&options)?.functions {
+            let guess = method_name(project.guess(function)?);
+            let method = ask(
+                &format!("Method for {function}?"),
+                &guess,
+                answers,
+                screen,
+                |answer| Ok(method_name(project.schema.unary_method(answer)?)),
+            )?;
+            options.methods.insert(function, method);
+        }
+    }
     Ok(options)
 }
 
@@ -143,13 +178,31 @@ mod tests {
     use clap::Parser;
 
     fn answer(answers: &str) -> (Result<InitOptions>, String) {
-        let cli = crate::cli::Cli::try_parse_from(["harness", "init"]).unwrap();
+        answer_in(tempfile::tempdir().unwrap().path(), answers)
+    }
+
+    fn answer_in(project: &std::path::Path, answers: &str) -> (Result<InitOptions>, String) {
+        let cli = crate::cli::Cli::try_parse_from(["harness", "init", project.to_str().unwrap()]).unwrap();
         let crate::cli::Command::Init(options) = cli.command else {
             panic!("expected init");
         };
         let mut screen = Vec::new();
         let options = ask_missing(&options, &mut answers.as_bytes(), &mut screen);
         (options, String::from_utf8(screen).unwrap())
+    }
+
+    #[test]
+    fn the_methods_of_a_project_are_offered() {
+        let project = tempfile::tempdir().unwrap();
+        let proto =
+            "syntax = 'proto3'; message M {} service S { rpc Get(M) returns (M); rpc Put(M) returns (M); }";
+        std::fs::write(project.path().join("s.proto"), proto).unwrap();
+        let (options, screen) = answer_in(project.path(), "\ndb\n\n\nPut\nS/Put\nS/Put\n");
+        assert_eq!(options.unwrap().methods["read"], "S/Put");
+        assert!(
+            screen.contains("Method for read? [S/Get]") && screen.contains("did you mean `S/Put`?"),
+            "{screen}"
+        );
     }
 
     #[test]
@@ -168,8 +221,9 @@ mod tests {
         let options = options.unwrap();
         assert_eq!((options.lang, options.start), (Some(Language::Python), None));
         assert!(
-            screen
-                .contains("python, go, shell, rust, java, http, resp, sql, text, command, terminal [python]"),
+            screen.contains(
+                "python, go, shell, rust, java, http, grpc, resp, sql, text, command, terminal [python]"
+            ),
             "{screen}"
         );
     }

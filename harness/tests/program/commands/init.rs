@@ -218,6 +218,38 @@ fn a_new_descriptor_is_valid_or_not_written() {
 }
 
 #[test]
+fn the_files_of_a_project_do_not_stop_init() {
+    for (language, own, command) in [("python", "client.py", "client.py"), ("go", "client", "client")] {
+        let place = Place::new();
+        let own = place.write(own, "mine");
+        let directory = place.directory.path();
+        let output = place.run(&[
+            "init",
+            directory.to_str().unwrap(),
+            "--lang",
+            language,
+            "--start",
+            "sh -c 'echo {index} | db'",
+        ]);
+        assert_eq!(output.status.code(), Some(0), "{}", err(&output));
+        assert_eq!(fs::read_to_string(own).unwrap(), "mine");
+        assert_eq!(
+            fs::read_dir(directory.join("harness-programs")).unwrap().count(),
+            1
+        );
+        let text = fs::read_to_string(directory.join("system.toml")).unwrap();
+        assert!(
+            text.contains(&format!("{{dir}}/harness-programs/{command}")),
+            "{text}"
+        );
+        assert!(
+            text.contains(r#"command = ["sh", "-c", "echo {index} | db"]"#),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn a_list_of_the_nodes_has_a_default() {
     let place = Place::new();
     let directory = place.directory.path().join("mydb").display().to_string();
@@ -372,8 +404,8 @@ fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
     assert!(text.trim_end().ends_with("checks passed."), "{text}");
     // The node exits at once. The files remain, and the error is reported.
     let start = |program: &str| {
-        let arguments = ["--start", program, "--ready", "http://{ip}:7000/up"];
-        place.run(&[&["init", "--lang", "http", &directory(program)][..], &arguments].concat())
+        let arguments = ["--start", program, "--ready", "resp://{ip}:7000"];
+        place.run(&[&["init", "--lang", "resp", &directory(program)][..], &arguments].concat())
     };
     let wrong = start("false");
     assert_eq!(wrong.status.code(), Some(255), "{}{}", out(&wrong), err(&wrong));

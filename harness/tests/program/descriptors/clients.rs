@@ -219,6 +219,8 @@ fn init_overwrites_nothing_and_writes_all_or_none() {
     let place = Place::new();
     let directory = place.directory.path().to_str().unwrap().to_owned();
     place.write("client.py", "mine");
+    std::fs::create_dir(place.directory.path().join("harness-programs")).unwrap();
+    place.write("harness-programs/client.py", "mine too");
     let refused = place.run(&["init", "--lang", "python", &directory]);
     assert_eq!(refused.status.code(), Some(255));
     assert!(

@@ -56,7 +56,7 @@ pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<Operation
         _ => String::new(),
     };
     let protocol = guess.as_ref().and_then(Guess::database);
-    let (workloads, client) = lang::own_workloads(language, protocol, workload, port.as_deref())?;
+    let (workloads, client) = lang::own_workloads(language, protocol, options, port.as_deref())?;
     let workloads = format!("# The operations of the clients.\n{workloads}");
     Ok(Operations {
         sections: ClientSections {
