@@ -14,7 +14,7 @@ use super::Task;
 use crate::search::groups::Groups;
 use crate::{AnyAnalysis, Budget, Diagnoses, Settings, ShrinkBudget};
 use candidates::Candidates;
-use history::{History, Operation};
+use history::{History, NEVER, Operation};
 use std::collections::BTreeSet;
 
 /// Operation numbers, ascending, each with the operation that replaces it.
@@ -55,12 +55,16 @@ pub(crate) fn diagnose(
         };
         // A failure that is itself the wrong response would become legal without taking effect.
         let violations = analysis.violations.iter().filter(|it| it.key == key);
+        let core = violations.clone().flat_map(|it| &it.core);
+        let ends = core.map(|it| history.operations[it.operation as usize].complete);
+        let until = ends.filter(|end| *end != NEVER).max().unwrap_or(0);
         let others = violations.filter(|it| !revise::shows_failure(task.model, it) && it.stream.is_none());
         let members = BTreeSet::from_iter(others.flat_map(|it| &it.core).map(|it| it.operation));
         numbers.retain(|number| !members.contains(number));
         let budget = budget.at_most_steps(share + STEPS_PER_OPERATION * numbers.len() as u64);
         let mut is_legal = |changes: &Changes| trial(key, changes, &budget);
-        if let Some(failed) = needed::find(history, Candidates::new(history, &numbers), &mut is_legal) {
+        if let Some(failed) = needed::find(history, Candidates::new(history, &numbers), until, &mut is_legal)
+        {
             if !failed.is_unlikely {
                 revise::object(task, key, &failed, analysis, diagnoses);
                 has_changed = true;

@@ -9,13 +9,14 @@ use crate::FailedUpdates;
 use history::{History, Operation};
 
 const NEEDED_MAX: usize = 16;
-/// With more candidates left, one example is enough, unless refusals remain to be tested.
+/// With more candidates left, the updates up to the counterexample are enough, unless refusals remain to be tested.
 const FEW_CANDIDATES: usize = 64;
 
-/// `None` if the object is illegal whatever the candidates did.
+/// `None` if the object is illegal whatever the candidates did. `until` is the last event of its counterexample.
 pub(super) fn find(
     history: &History,
     candidates: Candidates,
+    until: u32,
     is_legal: &mut dyn FnMut(&Changes) -> Option<bool>,
 ) -> Option<FailedUpdates> {
     let mut search = Search {
@@ -23,7 +24,7 @@ pub(super) fn find(
         is_legal,
         needed: Vec::new(),
     };
-    let end = search.run(&candidates);
+    let end = search.run(&candidates, until);
     let mut updates = Vec::from_iter(search.needed.iter().map(|(number, _)| *number));
     updates.sort_unstable();
     let (is_complete, is_unlikely) = match end {
@@ -57,7 +58,7 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// `None` at a limit.
-    fn run(&mut self, Candidates { refused, doubtful }: &Candidates) -> Option<End> {
+    fn run(&mut self, Candidates { refused, doubtful }: &Candidates, until: u32) -> Option<End> {
         let all = [refused.as_slice(), doubtful].concat();
         let mut rest = if !doubtful.is_empty() && self.suffices(doubtful)? {
             doubtful.as_slice()
@@ -80,7 +81,8 @@ impl Search<'_> {
             if rest.is_empty() || self.suffices(&[])? {
                 return Some(End::Legal);
             }
-            if (FEW_CANDIDATES..=doubtful.len()).contains(&rest.len()) {
+            let is_past = self.history.operations[rest[0] as usize].invoke > until;
+            if is_past && (FEW_CANDIDATES..=doubtful.len()).contains(&rest.len()) {
                 break;
             }
         }

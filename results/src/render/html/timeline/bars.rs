@@ -165,6 +165,12 @@ impl Drawing<'_> {
                 ));
             }
         }
+        // The label of a failed operation is struck through, which is hard to read.
+        let outcome = if bar.is_listed && bar.operation.outcome == Outcome::Fail {
+            "ok"
+        } else {
+            outcome
+        };
         let class = format!("op-text {weight} {outcome} {}", bar.colour);
         Label {
             kind,
