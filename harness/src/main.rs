@@ -17,6 +17,7 @@ mod recorder;
 
 mod ui;
 
+mod analysis;
 mod client;
 
 mod run;
@@ -25,7 +26,6 @@ mod doctor;
 
 mod cli;
 
-mod analysis;
 mod batch;
 
 mod commands;
