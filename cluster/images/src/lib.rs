@@ -32,7 +32,6 @@ mod program;
 mod progress;
 mod source;
 mod store;
-pub mod testing;
 mod unpack;
 mod user;
 

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use images::testing::{Layer, TestImage, gzip};
 use images::{Problem, Source};
 use serde_json::json;
+use test_images::{Layer, TestImage, gzip};
 
 use super::{remove, source, store};
 
@@ -131,7 +131,7 @@ fn a_damaged_layer_is_noticed() {
     let other = TestImage::new(json!({})).layer(Layer::new().file("etc/passwd", 0o644, "changed"));
     let other_layout = directory.path().join("other");
     other.save_oci(&other_layout).unwrap();
-    let layer = images::testing::descriptor(&image.layers()[0]);
+    let layer = test_images::descriptor(&image.layers()[0]);
     let name = layer["digest"]
         .as_str()
         .unwrap()

@@ -4,9 +4,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use images::testing::{Layer, TestImage};
 use images::{Options, Source, Store};
 use serde_json::json;
+use test_images::{Layer, TestImage};
 
 use super::{options, store};
 

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use images::testing::{Layer, TestImage};
 use images::{Limits, Options, Problem};
 use serde_json::json;
+use test_images::{Layer, TestImage};
 
 use super::{options, source, store, unpack};
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use images::testing::{Layer, TestImage};
 use serde_json::json;
+use test_images::{Layer, TestImage};
 
 use super::{source, store, unpack};
 

@@ -14,10 +14,10 @@ mod server;
 use std::path::Path;
 use std::time::Duration;
 
-use images::testing::{Layer, TestImage};
 use images::{Image, ImageError, Options, RegistryFiles, Source, Store};
 use serde_json::json;
 use tempfile::TempDir;
+use test_images::{Layer, TestImage};
 
 /// A store without engines or credentials, and with minimal retry delays.
 fn store(directory: &Path) -> Store {

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use images::testing::{Layer, TestImage};
 use images::{Image, ImageError, Options, RegistryFiles};
 use serde_json::json;
+use test_images::{Layer, TestImage};
 
 use super::server::{Response, Server, part, parts};
 use super::{options, store};

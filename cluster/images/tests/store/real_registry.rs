@@ -8,9 +8,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 use test_support::{DOCKER_REGISTRY, OPENSSL, require};
 
-use images::testing::{Layer, TestImage, descriptor, gzip};
 use images::{Options, RegistryFiles, Source};
 use serde_json::{Value, json};
+use test_images::{Layer, TestImage, descriptor, gzip};
 
 use super::{options, store};
 

@@ -4,9 +4,9 @@ use std::fs;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use images::testing::{Layer, TestImage, descriptor, gzip};
 use images::{ImageError, Options, Problem, Source};
 use serde_json::json;
+use test_images::{Layer, TestImage, descriptor, gzip};
 
 use super::server::{Request, Response, Server, part, parts};
 use super::{options, remove, store};

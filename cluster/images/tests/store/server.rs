@@ -6,7 +6,7 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use images::testing::{TestImage, descriptor};
+use test_images::{TestImage, descriptor};
 
 /// A request: path with query, and headers in lower case.
 #[derive(Debug, Clone)]

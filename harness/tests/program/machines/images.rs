@@ -5,11 +5,11 @@ mod layout;
 mod official;
 
 use crate::place::{HARNESS, Place, assert_valid_history, err, hunt_violation, out};
-use images::testing::{Layer, TestImage};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output};
+use test_images::{Layer, TestImage};
 use test_support::{ETCD, FUSE, MARIADB, NAMESPACES, REDIS, ROOT_USER, UIDMAP, require};
 
 /// Programs that scripts in images use.

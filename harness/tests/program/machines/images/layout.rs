@@ -1,13 +1,13 @@
 //! Builds an image from this machine's programs, with the paths, user and configuration of another image.
 
 use crate::place::{err, out};
-use images::testing::{Layer, TestImage};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
+use test_images::{Layer, TestImage};
 
 pub struct Layout {
     /// The image's files, as symbolic links to this machine's files.

@@ -1,28 +1,13 @@
-//! Builds small images for tests, including the tests of other crates.
-//!
-//! ```
-//! use images::testing::{Layer, TestImage};
-//!
-//! let directory = tempfile::tempdir()?;
-//! let layer = Layer::new().directory("data", 0o750, 999).file("bin/run", 0o755, "#!/bin/sh\n");
-//! let image = TestImage::new(serde_json::json!({ "Cmd": ["/bin/run"] })).layer(layer);
-//! image.save(&directory.path().join("test.tar"))?;
-//!
-//! let source: images::Source = directory.path().join("test.tar").display().to_string().parse()?;
-//! let image = images::Store::at(&directory.path().join("store")).fetch(&source, None, &())?;
-//! assert_eq!(image.config.command, ["/bin/run"]);
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
+//! Builds small container images for the tests of `images` and `harness`.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
 
+use images::Platform;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
-
-use crate::Platform;
-use crate::digest::Digest;
 
 /// A layer builder. Files are added in order. A whiteout `.wh.NAME` hides a file from earlier layers.
 pub struct Layer {
@@ -139,11 +124,7 @@ impl TestImage {
 
     /// The config file. Its digest is the image ID.
     pub fn config_file(&self) -> Vec<u8> {
-        let digests: Vec<String> = self
-            .layers
-            .iter()
-            .map(|layer| Digest::of(layer).to_string())
-            .collect();
+        let digests: Vec<String> = self.layers.iter().map(|layer| digest(layer)).collect();
         let file = json!({
             "architecture": self.platform.architecture,
             "os": self.platform.os,
@@ -155,7 +136,7 @@ impl TestImage {
 
     /// The ID, `sha256:…`.
     pub fn id(&self) -> String {
-        Digest::of(&self.config_file()).to_string()
+        digest(&self.config_file())
     }
 
     /// Writes the image as `docker save` does.
@@ -184,8 +165,7 @@ impl TestImage {
         let blobs = directory.join("blobs/sha256");
         fs::create_dir_all(&blobs)?;
         let add = |content: &[u8]| {
-            let digest = Digest::of(content);
-            fs::write(blobs.join(digest.hex()), content)?;
+            fs::write(blobs.join(sha256(content)), content)?;
             io::Result::Ok(descriptor(content))
         };
         let manifest = self.manifest(&self.layers);
@@ -227,7 +207,7 @@ fn layer_type(layer: &[u8]) -> &'static str {
 
 /// Digest and size of a part, for manifests and indexes.
 pub fn descriptor(content: &[u8]) -> Value {
-    json!({ "digest": Digest::of(content).to_string(), "size": content.len() })
+    json!({ "digest": digest(content), "size": content.len() })
 }
 
 /// Compresses with gzip.
@@ -238,4 +218,12 @@ pub fn gzip(content: &[u8]) -> Vec<u8> {
         .read_to_end(&mut compressed)
         .expect("writing to a buffer cannot fail");
     compressed
+}
+
+fn digest(content: &[u8]) -> String {
+    format!("sha256:{}", sha256(content))
+}
+
+fn sha256(content: &[u8]) -> String {
+    String::from_iter(Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")))
 }
