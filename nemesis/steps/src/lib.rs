@@ -10,6 +10,7 @@
 
 mod content;
 mod fill;
+mod handshake;
 pub mod payload;
 mod progress;
 mod recovery;
@@ -22,6 +23,7 @@ mod stepper;
 mod trace;
 mod trial;
 
+pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay};

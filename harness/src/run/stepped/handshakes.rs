@@ -1,13 +1,9 @@
-//! Recognises the handshakes with which well-known libraries open a connection, and the control frames of HTTP/2.
+//! Picks out the handshakes with which well-known libraries open a connection, and the control frames of HTTP/2.
 //!
 //! Like the handshake of TCP, they are delivered at once and left out of the trace. Otherwise the search would take
 //! them for the first phase of a proposal.
 
 use cluster::network::SentMessage;
-
-/// The header that Java's `ObjectInputStream` waits for.
-const JAVA_STREAM_HEADER: &[u8] = b"\xac\xed\x00\x05";
-const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// Removes a handshake from the messages of a step. `is_blocked` says whether a message of an earlier step is held
 /// ahead of a message.
@@ -16,48 +12,18 @@ pub fn take(sent: &mut Vec<SentMessage>, is_blocked: impl Fn(&SentMessage) -> bo
         let is_ahead =
             |other: &SentMessage| (other.from, other.connection) == (message.from, message.connection);
         message.connection.is_some()
-            && (is_handshake(&message.payload) || is_http2_control(&message.payload))
+            && steps::is_bare_handshake(&message.payload)
             && !sent[..position].iter().any(is_ahead)
             && !is_blocked(message)
     })?;
     Some(sent.remove(position))
 }
 
-/// Whether the content is a handshake and nothing else: of Java's object streams, Go's `rpc.DialHTTP` or a WebSocket.
-fn is_handshake(payload: &[u8]) -> bool {
-    let Some((head, "")) = str::from_utf8(payload)
-        .ok()
-        .and_then(|text| text.split_once("\r\n\r\n").or_else(|| text.split_once("\n\n")))
-    else {
-        return payload == JAVA_STREAM_HEADER;
-    };
-    let is_upgrade = |line: &str| line.eq_ignore_ascii_case("upgrade: websocket");
-    head.starts_with("CONNECT ") && head.contains(" HTTP/1.")
-        || head == "HTTP/1.0 200 Connected to Go RPC"
-        || head.lines().any(is_upgrade)
-}
-
-/// Whether the content has only frames that maintain an HTTP/2 connection: SETTINGS, PING and WINDOW_UPDATE.
-fn is_http2_control(payload: &[u8]) -> bool {
-    let mut rest = payload.strip_prefix(HTTP2_PREFACE).unwrap_or(payload);
-    while let Some((&[0, 0, length, kind, flags, stream @ ..], body)) = rest.split_first_chunk::<9>() {
-        let is_control = match (kind, flags, stream) {
-            (4, 0 | 1, [0, 0, 0, 0]) => length % 6 == 0,
-            (6, 0 | 1, [0, 0, 0, 0]) => length == 8,
-            (8, 0, _) => length == 4,
-            _ => false,
-        };
-        match body.get(usize::from(length)..) {
-            Some(next) if is_control => rest = next,
-            _ => return false,
-        }
-    }
-    rest.is_empty() && !payload.is_empty()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const JAVA_STREAM_HEADER: &[u8] = b"\xac\xed\x00\x05";
 
     fn message(connection: Option<u64>, payload: &[u8]) -> SentMessage {
         SentMessage {

@@ -6,7 +6,6 @@
 //! The `handshake` of a connection is no phase.
 
 mod experiment;
-mod handshake;
 mod labels;
 mod profile;
 mod stages;

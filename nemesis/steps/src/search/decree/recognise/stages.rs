@@ -5,9 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::handshake;
 use super::profile::{ACCEPT, PREPARE};
 use crate::content::{self, Content};
+use crate::handshake;
 use crate::trace::{Action, Fate, Message, Trace};
 
 /// The most guesses that get an experiment.

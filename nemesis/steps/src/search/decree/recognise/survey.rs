@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::handshake;
 use super::profile::{POLL_MS_MAX, Profile};
 use super::stages::Stages;
 use crate::content::Content;
+use crate::handshake;
 use crate::search::Played;
 use crate::search::decree::round::Round;
 use crate::trace::{Action, Fate, Message};

@@ -1,8 +1,8 @@
 //! Recognises the requests and responses of a round, from the step that caused each message and from its shape.
 
-use super::handshake;
 use super::profile::{ACCEPT, PREPARE, Profile};
 use crate::content::Content;
+use crate::handshake;
 use crate::trace::{Action, Fate, Message, Trace};
 
 /// The part that a message plays.
