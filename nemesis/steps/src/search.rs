@@ -189,7 +189,7 @@ impl Search {
             (Log(own), Log(old), Log(new)) => own.join(old, new, &before.options),
             _ => unreachable!("a fork keeps its strategy"),
         }
-        merge_fields!(self, before, after: majorities, report);
+        merge_fields!(self, before, after: majorities, report; except options, rng, strategy);
     }
 
     /// Makes the last round with a finding smaller, by playing it with fewer moves. A move adapts to the nodes, so

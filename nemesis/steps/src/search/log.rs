@@ -134,7 +134,7 @@ impl LogSearch {
         if let Theme::Plan(plan, _) = before.agenda.clone().next(options, &before.profile) {
             self.agenda.release(plan);
         }
-        merge_fields!(self, before, after: profile, pace, report, agenda);
+        merge_fields!(self, before, after: profile, pace, report, agenda; except moves);
         if !after.moves.is_empty() {
             self.moves.clone_from(&after.moves);
         }

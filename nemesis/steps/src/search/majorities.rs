@@ -118,6 +118,6 @@ fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
 
 impl Merge for Majorities {
     fn merge(&mut self, before: &Majorities, after: &Majorities) {
-        merge_fields!(self, before, after: report, steps, checking_steps, dispensable);
+        merge_fields!(self, before, after: report, steps, checking_steps, dispensable; except known_symptoms);
     }
 }

@@ -36,10 +36,12 @@ impl<T: Clone> Merge for Vec<T> {
     }
 }
 
-/// Merges the named fields of a struct.
+/// Merges the named fields of a struct. All other fields follow `except`, so that a forgotten field does not compile. The
+/// caller merges those itself, or no copy changes them.
 macro_rules! merge_fields {
-    ($own:ident, $before:ident, $after:ident: $($field:ident),+) => {
-        $($own.$field.merge(&$before.$field, &$after.$field);)+
-    };
+    ($own:ident, $before:ident, $after:ident: $($field:ident),+ $(; except $($other:ident),+)?) => {{
+        let Self { $($field,)+ $($($other: _,)+)? } = $own;
+        $($field.merge(&$before.$field, &$after.$field);)+
+    }};
 }
 pub(super) use merge_fields;

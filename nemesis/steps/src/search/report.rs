@@ -296,13 +296,16 @@ fn counted(number: usize, noun: &str) -> String {
 
 impl Merge for SearchReport {
     fn merge(&mut self, before: &SearchReport, after: &SearchReport) {
-        merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared);
+        merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared;
+            except clusters, log, progress, has_too_many_stalls, protocol, plans_reached, plans_missed,
+            plans_not_played, plans_skipped, contests, unstructured_rounds, restarts_without_data);
     }
 }
 
 impl Merge for LogReport {
     fn merge(&mut self, before: &LogReport, after: &LogReport) {
-        merge_fields!(self, before, after: leader_changes, acknowledged_writes, writes_read_again);
+        merge_fields!(self, before, after: leader_changes, acknowledged_writes, writes_read_again;
+            except is_leaderless, plans_begun, election_timeout_ms, response_time_ms);
     }
 }
 

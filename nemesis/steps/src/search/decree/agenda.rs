@@ -234,7 +234,8 @@ impl Agenda {
 
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
-        merge_fields!(self, before, after: trials, walks, contests, unstructured);
+        merge_fields!(self, before, after: trials, walks, contests, unstructured;
+            except surveys, experiments, rounds_since_survey, situations, running, has_leases, lease_rounds);
         for (situation, rounds) in &after.situations {
             let old = before.situations.get(situation).unwrap_or(&0);
             self.situations.entry(*situation).or_default().merge(old, rounds);

@@ -207,6 +207,7 @@ impl Agenda {
 
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
-        merge_fields!(self, before, after: turns, work, reached, turns_with_leader, has_seen_snapshot);
+        merge_fields!(self, before, after: turns, work, reached, turns_with_leader, has_seen_snapshot;
+            except running, surveys, services);
     }
 }

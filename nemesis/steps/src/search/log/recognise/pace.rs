@@ -129,7 +129,8 @@ impl Pace {
 
 impl Merge for Pace {
     fn merge(&mut self, before: &Pace, after: &Pace) {
-        merge_fields!(self, before, after: polling, blocking, is_known, responses_ms);
+        merge_fields!(self, before, after: polling, blocking, is_known, responses_ms;
+            except serves_late, first_timeout_ms, timeouts_ms);
         self.first_timeout_ms = self.first_timeout_ms.or(after.first_timeout_ms);
         let mut known = before.timeouts_ms.iter().peekable();
         for new in after

@@ -97,7 +97,8 @@ impl Merge for ReplyWaits {
 
 impl Merge for Polling {
     fn merge(&mut self, before: &Polling, after: &Polling) {
-        merge_fields!(self, before, after: is_ruled_out, calls_at_leaders, samples, misses, replies);
+        merge_fields!(self, before, after: is_ruled_out, calls_at_leaders, samples, misses, replies;
+            except longest_ms, replies_by_type);
         self.longest_ms = self.longest_ms.max(after.longest_ms);
         for (kind, waits) in &after.replies_by_type {
             let known = before.replies_by_type.get(kind).copied().unwrap_or_default();

@@ -217,7 +217,8 @@ impl Profile {
 /// Surveys and trials of signs are played alone, so their results need no merging.
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
-        merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections);
-        merge_fields!(self, before, after: changes_after_resets, first_elections, walks);
+        merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections,
+            changes_after_resets, first_elections, walks;
+            except nodes, is_leaderless, victories, tried_sign, sign_trials);
     }
 }
