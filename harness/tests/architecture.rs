@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The workspace crates that each crate may depend on, including in tests and benches.
-const ALLOWED: [(&str, &[&str]); 19] = [
+const ALLOWED: [(&str, &[&str]); 20] = [
     ("workspace-hack", &[]),
     ("harness-client", &[]),
     ("test-support", &[]),
@@ -30,7 +30,8 @@ const ALLOWED: [(&str, &[&str]); 19] = [
         "cluster",
         &["history", "descriptor", "disk", "protocols", "test-support"],
     ),
-    ("images", &["history", "test-support"]),
+    ("images", &["history", "test-images", "test-support"]),
+    ("test-images", &["images"]),
     (
         "nemesis",
         &["cluster", "descriptor", "disk", "history", "test-support"],
@@ -56,6 +57,7 @@ const ALLOWED: [(&str, &[&str]); 19] = [
             "workspace-hack",
             "nemesis",
             "paxos",
+            "test-images",
             "test-support",
             "results",
             "steps",
