@@ -82,6 +82,8 @@ requirements! {
         Debian("golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev");
     ETCD_RAFT: "etcd's raft", File("/usr/share/gocode/src/go.etcd.io/etcd/raft"), Debian("golang-etcd-server-dev");
     CANONICAL_RAFT: "Canonical's raft", File("/usr/include/raft/uv.h"), Debian("libraft-dev libuv1-dev");
+    DQLITE: "dqlite", File("/usr/share/gocode/src/github.com/canonical/go-dqlite"),
+        Debian("golang-github-canonical-go-dqlite-dev libdqlite-dev libsqlite3-dev");
     JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
     NFTABLES: "nft", Program("nft"), Debian("nftables");
     NODE: "Node", Program("node"), Debian("nodejs");

@@ -3,7 +3,9 @@
 
 use crate::place::{Place, ROOT, assert_valid_history, out};
 use crate::stepped::logs::subject;
-use test_support::{CANONICAL_RAFT, ETCD_RAFT, GO, HASHICORP_RAFT, NAMESPACES, OMNIPAXOS, OPENRAFT, require};
+use test_support::{
+    CANONICAL_RAFT, DQLITE, ETCD_RAFT, GO, HASHICORP_RAFT, NAMESPACES, OMNIPAXOS, OPENRAFT, require,
+};
 
 fn assert_valid_unless_reads_are_local(system: &str) {
     let place = Place::new();
@@ -123,4 +125,14 @@ fn soak_the_findings_in_canonical_raft_replay() {
             ("old-term-0.13.json --set pre_vote=true", 0, ""),
         ],
     );
+}
+
+#[test]
+#[ignore = "needs namespaces, Go, dqlite"]
+fn soak_the_service_on_dqlite_builds_and_serves() {
+    require(&[NAMESPACES, GO, DQLITE]);
+    let place = Place::new();
+    let test = subject(&place, "dqlite") + " --workload register --nemesis none --op-limit 400 --rate 100";
+    let (_, results) = place.run_test(&Vec::from_iter(test.split(' ')));
+    assert_valid_history(&results, &["read", "write"]);
 }

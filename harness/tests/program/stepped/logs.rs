@@ -21,6 +21,10 @@ pub fn subject(place: &Place, name: &str) -> String {
     let compile = match name {
         "multipaxos" => format!("cc -o {build}/multipaxos multipaxos.c"),
         "canonical-raft" => format!("cc -o {build}/kv *.c -lraft -luv"),
+        "dqlite" => format!(
+            "GOCACHE={GO_CACHE} GO111MODULE=off GOPATH=/usr/share/gocode CGO_LDFLAGS_ALLOW=-Wl,-z,now \
+             go build -tags libsqlite3,nosqlite3 -o {build}/kv ."
+        ),
         "raft" => format!("GOCACHE={GO_CACHE} go build -o {build}/raft ."),
         _ => format!("GOCACHE={GO_CACHE} GO111MODULE=off GOPATH=/usr/share/gocode go build -o {build}/kv ."),
     };
