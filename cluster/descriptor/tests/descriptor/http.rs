@@ -319,3 +319,19 @@ fn the_matching_rule_is_described() {
     }
     assert_eq!(deciding(302, "{}"), None);
 }
+
+#[test]
+fn an_error_with_the_status_of_a_success_quotes_its_body() {
+    let text = r#"
+        name = "kv"
+        description = "errors in the body"
+        node = { command = ["kv"], ports = [80] }
+        [workload.decree.propose]
+        method = "PUT"
+        url = "http://{ip}:80/{key}/{value}"
+        answers = [{ status = 200, match = "busy", outcome = "fail" }, { status = 200, outcome = "ok", value = "" }]
+    "#;
+    let system = System::parse(text, "kv.toml").unwrap();
+    let completion = requests(&system, "decree")["propose"].judge(200, b"too busy");
+    assert_eq!(completion.error.unwrap(), "status 200: too busy");
+}

@@ -157,6 +157,11 @@ impl AnswerRules {
                 ));
             };
             let mut completion = rule.complete(body.json(), &summary, argument);
+            // The status of a success does not describe an error.
+            let is_in_body = matches!(response.status, Status::Http(200..300) | Status::Exit(0));
+            if is_in_body && completion.error.as_ref() == Some(&summary) && !response.excerpt().is_empty() {
+                completion.error = Some(format!("{summary}: {}", response.excerpt()));
+            }
             if completion.kind == CompletionKind::Ok
                 && let Some(captured) = rule.captured(response)
             {
