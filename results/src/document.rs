@@ -32,12 +32,14 @@ mod losses;
 mod machine_limit;
 mod mistakes;
 mod nemesis;
+mod next_step;
 pub mod observations;
 mod origin;
 mod other_findings;
 mod outcome;
 pub(crate) mod phases;
 mod primary;
+mod protocol_rules;
 mod remarks;
 pub mod replays;
 pub mod restarts;
@@ -48,7 +50,6 @@ mod spans;
 mod stepped;
 mod undecided;
 mod unknown_updates;
-mod untested;
 mod verdict;
 pub mod versions;
 mod violation;
@@ -138,9 +139,12 @@ pub struct Results {
     /// What the search of the stepped rounds recognised and reached. Absent if the run has no search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<steps::SearchReport>,
-    /// The rules of the protocol, and whether the stepped rounds have tested them. Absent without a search, or if it has a finding.
+    /// The rules of the protocol, each with the stepped rounds that have exercised it. Absent without a search, or if it has a finding.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub protocol_rules: Vec<steps::Coverage>,
+    /// The further search that would cover most. Absent if none would add anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_search: Option<steps::NextSearch>,
     /// The stalls and crashes that the search has found besides the finding in `steps`. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_findings: Vec<steps::OtherFinding>,

@@ -5,6 +5,7 @@
 //!
 //! Read next: `faults` for the rule of evidence.
 
+use crate::table;
 use history::exit::{Ending, NodeExit};
 use history::fault::DiskEffect;
 use history::text::{listed, seconds, times, visible};
@@ -14,7 +15,7 @@ use history::{Fault, History};
 /// Code of a crash that makes a run invalid.
 pub const CODE: &str = "crash";
 /// Name of the rule that no node exited unexpectedly.
-pub const RULE: &str = "no-unexpected-exit";
+pub const RULE: &str = table::NO_UNEXPECTED_EXIT;
 
 /// Signals for invalid instructions, memory accesses and arithmetic, which always indicate a bug.
 const BUG_SIGNALS: [(i32, &str); 4] = [(4, "SIGILL"), (7, "SIGBUS"), (8, "SIGFPE"), (11, "SIGSEGV")];

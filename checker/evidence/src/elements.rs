@@ -4,12 +4,12 @@
 //! queue may equally have lost the message, and the history cannot distinguish the two cases. Only an
 //! at-most-once queue may lose a message together with the response to its dequeue.
 
-use crate::{Failure, Rule, recorded};
+use crate::{Failure, Rule, recorded, table};
 use checker::AnyAnalysis;
 use history::History;
 use history::text::counted;
 
-pub(crate) const NAME: &str = "elements-accounted-for";
+pub(crate) const NAME: &str = table::ELEMENTS_ACCOUNTED_FOR;
 
 /// Checks that no element is missing. `None` for models without removal.
 pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option<Rule> {

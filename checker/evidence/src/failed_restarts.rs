@@ -7,11 +7,7 @@ use history::timeline::FaultSpan;
 
 /// All recorded exits, each with its time in nanoseconds.
 pub fn exit_records(history: &History) -> impl Iterator<Item = (u64, ExitRecord)> {
-    let notes = history
-        .extension_notes()
-        .iter()
-        .filter(|note| note.kind == ExitRecord::NOTE);
-    notes.filter_map(|note| Some((note.time_ns, note.value().ok()?)))
+    crate::notes::EXIT.timed(history)
 }
 
 /// The first failed restart of a node of a fault that could not be healed, with its time in nanoseconds.

@@ -5,7 +5,7 @@
 
 use crate::coverage::{Coverage, KindCoverage, Recovery, exposure};
 use crate::progress::failover_time;
-use crate::{Failure, Rule, crashes, failed_restarts, list};
+use crate::{Failure, Rule, crashes, failed_restarts, list, table};
 use history::History;
 use history::text::fault::noun;
 use history::text::{count, names, seconds, visible};
@@ -21,7 +21,7 @@ const NO_FAULT: &str = "no fault was active";
 
 /// Each requested kind of fault had an observable effect at least once.
 pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
-    const NAME: &str = "faults-took-effect";
+    const NAME: &str = table::FAULTS_TOOK_EFFECT;
     let kinds = coverage.kinds.iter();
     let unconfirmed = kinds.filter(|it| requested.contains(&it.kind) && it.confirmed == 0);
     let (unobservable, missing): (Vec<_>, Vec<_>) = unconfirmed.partition(|it| it.is_unobservable);
@@ -68,7 +68,7 @@ fn one_line(reason: &str, chars_max: usize) -> String {
 }
 
 /// Name of the rule that enough faults had an observable effect, and that all of them were healed.
-pub const CONFIRMED: &str = "faults-confirmed";
+pub const CONFIRMED: &str = table::FAULTS_CONFIRMED;
 
 /// The first fault that could not be healed, as after a failed restart. Upgrades have a separate rule.
 pub fn unhealed_fault(coverage: &Coverage) -> Option<&FaultSpan> {
@@ -146,7 +146,7 @@ fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Opt
 /// A kind of fault is exempt if it never left a quorum, or never for long enough for a failover. Client
 /// faults are exempt too, because stopped clients send no requests.
 pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
-    const NAME: &str = "worked-under-faults";
+    const NAME: &str = table::WORKED_UNDER_FAULTS;
     let kinds: Vec<&KindCoverage> = coverage
         .kinds
         .iter()
@@ -229,7 +229,7 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
             ),
         ),
     };
-    Some(Rule::of_system(Failure::Stall, "recovered", ok, value))
+    Some(Rule::of_system(Failure::Stall, table::RECOVERED, ok, value))
 }
 
 /// No node exited unexpectedly, except during a disk fault.

@@ -1,10 +1,10 @@
 //! Rules about final reads, for models that can only be checked at the end of a run.
 
-use crate::{Failure, Rule, list};
+use crate::{Failure, Rule, list, table};
 use history::History;
 use history::text::counted;
 
-const NAME: &str = "final-reads";
+const NAME: &str = table::FINAL_READS;
 
 /// Each node served a final read of an eventually consistent object.
 pub fn every_node_read(history: &History) -> Rule {

@@ -6,12 +6,12 @@
 
 use crate::final_responses::FinalResponses;
 use crate::recorded::{self, last_phase};
-use crate::{Coverage, Failure, Rule, operations};
+use crate::{Coverage, Failure, Rule, operations, table};
 use checker::AnyAnalysis;
 use history::text::{counted, seconds};
 use history::{History, Note, Phase, StopReason, timeline};
 
-pub(crate) const NAME: &str = "run-finished";
+pub(crate) const NAME: &str = table::RUN_FINISHED;
 
 /// Whether a history is still being written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -159,7 +159,7 @@ fn missed_by_interrupt(history: &History) -> Option<&'static str> {
         match crate::search_report(history) {
             None => Some("the end of its steps"),
             Some(report) => {
-                (!report.plans_not_played.is_empty()).then_some("the search had played each plan")
+                (!report.plans_not_played.is_empty()).then_some("the search had aimed at each protocol rule")
             }
         }
     }

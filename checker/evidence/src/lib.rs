@@ -7,7 +7,8 @@
 //! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
 //! minimums. The crate `results` derives the verdict.
 //!
-//! Read next: [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
+//! Read next: [`table`] for the list of rules, [`notes`] for the stored findings,
+//! [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
 //! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
 pub mod coverage;
@@ -19,6 +20,7 @@ mod final_reads;
 mod final_responses;
 mod finished;
 mod locks;
+pub mod notes;
 mod operations;
 mod operator;
 mod progress;
@@ -29,6 +31,7 @@ mod silent_nodes;
 mod standstill;
 mod strictness;
 mod subscribers;
+pub mod table;
 #[cfg(test)]
 mod tests;
 mod upgrades;
@@ -39,16 +42,17 @@ pub use elements::missing;
 pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
-pub use operator::{OperatorNote, futile_operator_requests};
+pub use notes::OperatorNote;
+pub use operator::futile_operator_requests;
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
 pub use recorded::search_report;
 pub use rounds::{
-    FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED, is_clear_stall, no_stepped_rounds, other_findings,
-    protocol_rules, stepped_stall,
+    is_clear_stall, next_search, no_stepped_rounds, other_findings, protocol_rules, stepped_stall,
 };
 pub use rule::{Failure, Rule, not_applicable};
 pub use strictness::Strictness;
+pub use table::{FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED};
 
 use checker::{AnyAnalysis, Capability, Verdict};
 use history::text::{count, visible};
@@ -152,7 +156,7 @@ fn checker_finished(analysis: &AnyAnalysis) -> Rule {
         (false, true) => "the whole history was decided".to_owned(),
         (false, false) => "the history was not decided".to_owned(),
     };
-    Rule::new("checker-finished", is_finished, value)
+    Rule::new(table::CHECKER_FINISHED, is_finished, value)
 }
 
 /// Joins names from the system under test: `propose, read`.

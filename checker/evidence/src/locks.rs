@@ -3,12 +3,12 @@
 //! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, but does not fail the
 //! rule.
 
-use crate::{Failure, Rule, recorded};
+use crate::{Failure, Rule, recorded, table};
 use checker::{AnyModel, Capability};
 use history::text::counted;
 use history::{History, Outcome};
 
-const NAME: &str = "locks-free";
+const NAME: &str = table::LOCKS_FREE;
 
 #[derive(Clone, Copy, Default)]
 struct Lock {

@@ -1,6 +1,6 @@
 //! Rules about operations: whether they succeeded, overlapped, and have known outcomes.
 
-use crate::{Coverage, Rule, list};
+use crate::{Coverage, Rule, list, table};
 use checker::{AnyModel, Capability};
 use history::functions::{self, Effect};
 use history::text::{listed, visible};
@@ -15,7 +15,7 @@ const ATTEMPTS_MIN: usize = 10;
 
 /// Each function of the workload succeeded in the main phase.
 pub fn every_function_worked(history: &History, coverage: &Coverage) -> Rule {
-    const NAME: &str = "every-operation-worked";
+    const NAME: &str = table::EVERY_OPERATION_WORKED;
     if coverage.functions.is_empty() {
         return Rule::new(NAME, false, "there were no operations");
     }
@@ -50,7 +50,7 @@ pub fn nothing_answered(history: &History) -> Option<Rule> {
     };
     let has_success = history.operations.iter().any(|it| it.outcome == Outcome::Ok);
     (!has_success).then(|| {
-        Rule::new("something-judged", false, value).suspecting_system_if(!history.operations.is_empty())
+        Rule::new(table::SOMETHING_JUDGED, false, value).suspecting_system_if(!history.operations.is_empty())
     })
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
 /// The rule does not apply to models that can be checked without overlap: eventually consistent objects,
 /// models that are checked for anomalies, and unique IDs.
 pub fn overlap(model: AnyModel, coverage: &Coverage) -> Rule {
-    const NAME: &str = "operations-overlap";
+    const NAME: &str = table::OPERATIONS_OVERLAP;
     if model.has(Capability::Eventual) || model.has(Capability::Anomalies) || model.has(Capability::OrderFree)
     {
         return Rule::not_applicable(NAME, "this model does not need overlap");
@@ -84,7 +84,7 @@ pub fn outcomes_known(coverage: &Coverage) -> Rule {
     // No fault explains these.
     let (unknown, all) = (coverage.calm.info, coverage.calm.total());
     Rule::new(
-        "outcomes-known",
+        table::OUTCOMES_KNOWN,
         coverage.unknown_share < UNKNOWN_SHARE_MAX && coverage.main.total() > 0,
         format!(
             "{:.1} % of operations have an unknown outcome",

@@ -3,11 +3,11 @@
 //! Read next: `coverage::progress` for the measurements.
 
 use crate::coverage::{Failover, Progress, Stall};
-use crate::{Failure, Rule};
+use crate::{Failure, Rule, table};
 use history::text::{count, names, seconds, times, visible};
 
 /// Name of the rule.
-pub const NAME: &str = "progress";
+pub const NAME: &str = table::PROGRESS;
 
 /// Describes the longest period without a success while a majority was up and connected.
 pub fn stall(progress: &Progress) -> Option<String> {

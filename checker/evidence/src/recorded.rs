@@ -24,11 +24,7 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
 
 /// What the search of stepped rounds has reported. `None` if the history has no such note.
 pub fn search_report(history: &History) -> Option<steps::SearchReport> {
-    let mut notes = history.extension_notes().iter();
-    notes
-        .rfind(|note| note.kind == steps::SearchReport::NOTE)?
-        .value()
-        .ok()
+    crate::notes::SEARCH.last(history)
 }
 
 /// Whether only the primary serves clients.

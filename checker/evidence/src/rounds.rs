@@ -2,41 +2,36 @@
 //! because the cluster of a round is too short-lived for those rules.
 
 use crate::recorded::search_report;
-use crate::{Failure, Rule};
+use crate::{Failure, Rule, notes, table};
 use history::text::{count, counted, listed, visible};
 use history::{Cause, History, Operation, Outcome};
-use steps::{MISFIT_NOTE, OtherFinding, Shortfall, StallNote, UNCONFIRMED_NOTE, UNRELIABLE_NOTE};
+use steps::{OtherFinding, Shortfall, StallNote};
 
 /// The rules of the protocol that the stepped rounds have tested, and those that they have not.
 pub fn protocol_rules(history: &History) -> Vec<steps::Coverage> {
-    let notes = history
-        .extension_notes()
-        .iter()
-        .filter(|note| note.kind == steps::Coverage::NOTE);
-    notes
-        .filter_map(|note| note.value::<Vec<_>>().ok())
-        .flatten()
-        .collect()
+    notes::COVERAGE.all(history).flatten().collect()
 }
 
-/// Fails if the search of a replicated log has reached few of its plans.
+/// The search that the run has proposed as the next step.
+pub fn next_search(history: &History) -> Option<steps::NextSearch> {
+    notes::NEXT_SEARCH.last(history)
+}
+
+/// Fails if the search of a replicated log has ended too early for a verdict.
 pub fn plans_reached(history: &History) -> Option<Rule> {
-    Some(Rule::new(
-        "stepped-plans-reached",
-        false,
-        search_report(history)?.few_plans()?,
-    ))
+    let report = search_report(history).filter(|it| it.sufficiency().needs_rounds())?;
+    let value = format!(
+        "the search ended after only {}",
+        counted(report.rounds, "stepped round")
+    );
+    Some(Rule::new(table::STEPPED_PLANS_REACHED, false, value))
 }
-
-/// Name of the rule that a step file fits its program.
-pub const STEPS_FIT: &str = "steps-fit";
 
 /// Fails if the replay of a step file has tested nothing.
 pub fn steps_fit(history: &History) -> Option<Rule> {
-    let mut notes = history.extension_notes().iter();
-    let reason: String = notes.rfind(|note| note.kind == MISFIT_NOTE)?.value().ok()?;
+    let reason = notes::MISFIT.last(history)?;
     Some(Rule::new(
-        STEPS_FIT,
+        table::STEPS_FIT,
         false,
         format!(
             "the step file does not fit this program: {}",
@@ -45,49 +40,38 @@ pub fn steps_fit(history: &History) -> Option<Rule> {
     ))
 }
 
-/// Name of the rule that a step file was replayed as often as its reliability needs.
-pub const STEPS_REPEATED: &str = "steps-repeated";
-
 /// Fails if a step file may have passed by luck.
 pub fn steps_repeated(history: &History) -> Option<Rule> {
-    let mut notes = history.extension_notes().iter();
-    let reason: String = notes.rfind(|note| note.kind == UNRELIABLE_NOTE)?.value().ok()?;
+    let reason = notes::UNRELIABLE.last(history)?;
     Some(Rule::new(
-        STEPS_REPEATED,
+        table::STEPS_REPEATED,
         false,
         format!("the step file may have passed by luck: {}", visible(&reason, 400)),
     ))
 }
 
-/// Name of the rule that no finding of a stepped round is in doubt.
-pub const FINDINGS_CONFIRMED: &str = "findings-confirmed";
-
 /// Fails if a stepped round had a finding that could be neither confirmed nor explained.
 pub fn findings_confirmed(history: &History) -> Option<Rule> {
-    let notes = history
-        .extension_notes()
-        .iter()
-        .filter(|note| note.kind == UNCONFIRMED_NOTE);
-    let doubts = Vec::from_iter(notes.map(|note| visible(&note.value::<String>().unwrap_or_default(), 500)));
-    (!doubts.is_empty())
-        .then(|| Rule::of_system(Failure::Suspected, FINDINGS_CONFIRMED, false, doubts.join("; ")))
+    let doubts = Vec::from_iter(notes::UNCONFIRMED.all(history).map(|doubt| visible(&doubt, 500)));
+    (!doubts.is_empty()).then(|| {
+        Rule::of_system(
+            Failure::Suspected,
+            table::FINDINGS_CONFIRMED,
+            false,
+            doubts.join("; "),
+        )
+    })
 }
 
 /// Why a run had no stepped rounds. The text can quote the tested system: escape it.
 pub fn no_stepped_rounds(history: &History) -> Option<String> {
-    history
-        .extension_notes()
-        .iter()
-        .rfind(|note| note.kind == steps::UNSTEPPED_NOTE)?
-        .value()
-        .ok()
+    notes::UNSTEPPED.last(history)
 }
 
 /// The stall of a stepped round. If stepping never worked, the stall counts only if no update ever succeeded.
 /// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
-    let mut notes = history.extension_notes().iter();
-    let stall: StallNote = notes.rfind(|note| note.kind == StallNote::NOTE)?.value().ok()?;
+    let stall = notes::STALL.last(history)?;
     let is_success =
         |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
     let is_refuted = stall.is_doubtful && history.operations.iter().any(is_success);
@@ -96,12 +80,8 @@ pub fn stepped_stall(history: &History) -> Option<StallNote> {
 
 /// The findings of the search besides the headline. No stall counts if the harness could not send a request.
 pub fn other_findings(history: &History) -> Vec<OtherFinding> {
-    let notes = history
-        .extension_notes()
-        .iter()
-        .filter(|note| note.kind == OtherFinding::NOTE);
-    notes
-        .filter_map(|note| note.value::<OtherFinding>().ok())
+    notes::OTHER_FINDING
+        .all(history)
         .filter(|it| it.symptom.is_none() || !has_stepped_cause(history, &[Cause::NotSent]))
         .collect()
 }
@@ -149,9 +129,12 @@ pub fn stalled(history: &History, stall: &StallNote) -> Rule {
 
 /// The search of stepped rounds has held a message. A run with a main phase does not depend on that.
 pub fn messages_held(history: &History, has_main_phase: bool) -> Option<Rule> {
-    const NAME: &str = "stepped-messages-held";
+    const NAME: &str = table::STEPPED_MESSAGES_HELD;
     let report = search_report(history)?;
-    let shortfall = report.shortfall().filter(|it| *it == Shortfall::NoMessages)?;
+    let shortfall = report
+        .sufficiency()
+        .shortfall()
+        .filter(|it| *it == Shortfall::NoMessages)?;
     let value = report.explain(shortfall);
     Some(if has_main_phase {
         Rule::not_applicable(NAME, value)
@@ -164,7 +147,7 @@ pub fn messages_held(history: &History, has_main_phase: bool) -> Option<Rule> {
 pub fn decided(history: &History) -> Rule {
     let (decided, rounds) = count_decided(history, false);
     let value = sentence(decided, rounds, "round");
-    Rule::new("rounds-decided", decided > 0 && decided * 2 >= rounds, value)
+    Rule::new(table::ROUNDS_DECIDED, decided > 0 && decided * 2 >= rounds, value)
         .suspecting_system_if(rounds > 0 && has_mostly_failed(history))
 }
 
@@ -183,11 +166,11 @@ fn has_mostly_failed(history: &History) -> bool {
 /// In a quarter of the rounds of a search, or in the round of a step file, two operations returned a decided value. A
 /// run with a main phase does not depend on that.
 pub fn stepped(history: &History, has_main_phase: bool) -> Rule {
-    const NAME: &str = "stepped-rounds-decided";
+    const NAME: &str = table::STEPPED_ROUNDS_DECIDED;
     let (decided, rounds) = count_decided(history, true);
     let value = sentence(decided, rounds, "stepped round");
     let has_few = search_report(history)
-        .is_some_and(|it| it.rounds > 0 && it.shortfall() == Some(Shortfall::FewDecisions));
+        .is_some_and(|it| it.rounds > 0 && it.sufficiency().shortfall() == Some(Shortfall::FewDecisions));
     let is_enough = decided > 0 && !has_few;
     if has_main_phase && !is_enough {
         Rule::not_applicable(NAME, value)
@@ -199,7 +182,7 @@ pub fn stepped(history: &History, has_main_phase: bool) -> Rule {
 /// The search of a store has read an acknowledged write after a change of leader. After a step file, some key has had
 /// two successful operations. A run with a main phase does not depend on that.
 pub fn writes_read(history: &History, has_main_phase: bool) -> Rule {
-    const NAME: &str = "stepped-writes-read";
+    const NAME: &str = table::STEPPED_WRITES_READ;
     let (is_enough, value) = match search_report(history).and_then(|report| Some((report.log?, report))) {
         Some((log, report)) if log.writes_read_again == 0 => {
             (false, report.explain(Shortfall::NoLeaderChange))

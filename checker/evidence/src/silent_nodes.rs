@@ -1,7 +1,7 @@
 //! The rule that no node stops responding in a run without faults. Runs with faults instead check that every
 //! node recovered.
 
-use crate::{Failure, Rule, recorded};
+use crate::{Failure, Rule, recorded, table};
 use history::text::{names, seconds};
 use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
@@ -60,7 +60,7 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
         names(&silent),
         seconds(since_ns)
     );
-    Some(Rule::of_system(Failure::Stall, "recovered", false, value))
+    Some(Rule::of_system(Failure::Stall, table::RECOVERED, false, value))
 }
 
 #[cfg(test)]

@@ -4,16 +4,16 @@
 //! A single queue whose leader is gone can stall while all other queues work. Its operations then have
 //! unknown outcomes, which make any history legal.
 
-use crate::{Failure, Rule, operations, recorded};
+use crate::{Failure, Rule, operations, recorded, table};
 use checker::AnyModel;
 use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) const NAME: &str = "objects-answered";
+pub(crate) const NAME: &str = table::OBJECTS_ANSWERED;
 /// The name of the failed rule for a file of another tool. Such a file may end at any time, so only
 /// `--evidence strict` counts the rule.
-const NAME_IN_FILES: &str = "answered-at-the-end";
+const NAME_IN_FILES: &str = table::ANSWERED_AT_THE_END;
 
 /// An object is stalled at the end if at least this many consecutive operations got no valid response.
 const UNANSWERED_MIN: usize = 3;

@@ -1,17 +1,15 @@
-//! The choice of rules that a run has to pass: `--evidence`.
-
-use crate::{Rule, elements, finished, standstill};
+//! The choice of rules that a run has to pass: `--evidence`. `table` has the level of each rule.
 
 /// How much evidence a run without violations needs before it counts as valid.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Strictness {
+    /// The check finished, and at least one operation succeeded.
+    Off,
+    /// The run and the check finished, and each kind of operation succeeded.
+    Relaxed,
     /// All rules.
     #[default]
     Strict,
-    /// The run and the check finished, and each kind of operation succeeded.
-    Relaxed,
-    /// The check finished, and at least one operation succeeded.
-    Off,
 }
 
 impl Strictness {
@@ -25,50 +23,5 @@ impl Strictness {
             Strictness::Relaxed => "relaxed",
             Strictness::Off => "off",
         }
-    }
-
-    /// Whether a run has to pass the rule with this name.
-    pub fn counts(self, rule: &str) -> bool {
-        match self {
-            Strictness::Strict => true,
-            Strictness::Relaxed => matches!(
-                rule,
-                "checker-finished"
-                    | "something-judged"
-                    | crate::FINDINGS_CONFIRMED
-                    | crate::STEPS_FIT
-                    | crate::STEPS_REPEATED
-                    | "every-operation-worked"
-                    | "final-reads"
-                    | "upgrades-succeeded"
-                    | finished::NAME
-                    | standstill::NAME
-                    | elements::NAME
-            ),
-            // Objects that only guarantee a final state are checked by their final reads alone. For all other
-            // objects, any prefix of a run can be checked.
-            Strictness::Off => matches!(
-                rule,
-                "checker-finished"
-                    | "something-judged"
-                    | crate::FINDINGS_CONFIRMED
-                    | crate::STEPS_FIT
-                    | crate::STEPS_REPEATED
-                    | "final-reads"
-                    | standstill::NAME
-                    | elements::NAME
-            ),
-        }
-    }
-
-    /// Lists the failed rules that this level ignores, if any.
-    pub fn remark(self, rules: &[Rule]) -> Option<String> {
-        let ignored: Vec<&str> = rules
-            .iter()
-            .filter(|rule| !rule.ok && !self.counts(&rule.rule))
-            .map(|rule| rule.value.as_str())
-            .collect();
-        (!ignored.is_empty())
-            .then(|| format!("Ignored by --evidence {}: {}.", self.name(), ignored.join("; ")))
     }
 }

@@ -1,11 +1,11 @@
 //! The rule that subscribers received events. Without events, no guarantee about events can be violated.
 
-use crate::Rule;
+use crate::{Rule, table};
 use checker::{AnyModel, Capability};
 use history::History;
 use history::text::{count, counted};
 
-const NAME: &str = "events-received";
+const NAME: &str = table::EVENTS_RECEIVED;
 /// Minimum number of events. Fewer events are too few to test a stream.
 const EVENTS_MIN: usize = 10;
 

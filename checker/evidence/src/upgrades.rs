@@ -1,6 +1,6 @@
 //! The rule that upgraded nodes start with their new version.
 
-use crate::{Failure, Rule};
+use crate::{Failure, Rule, table};
 use history::text::visible;
 use history::timeline::FaultSpan;
 
@@ -21,7 +21,7 @@ pub fn succeeded(faults: &[FaultSpan]) -> Option<Rule> {
     // A version may refuse the data of another version on purpose.
     Some(Rule::of_system(
         Failure::Suspected,
-        "upgrades-succeeded",
+        table::UPGRADES_SUCCEEDED,
         trouble.is_none(),
         value,
     ))

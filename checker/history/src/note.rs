@@ -164,6 +164,8 @@ pub struct ExtensionNote {
     pub kind: String,
     /// The content, as JSON text.
     pub json: String,
+    /// The line in the file, from 1.
+    pub line: usize,
 }
 
 impl ExtensionNote {

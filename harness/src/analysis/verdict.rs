@@ -23,6 +23,7 @@ pub fn check(
     watch: &Watch,
 ) -> Result<RunAnalysis> {
     let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
+    evidence::notes::check(&history).map_err(anyhow::Error::msg)?;
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
         history.forget_source_lines();

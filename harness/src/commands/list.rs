@@ -146,11 +146,15 @@ fn nemeses() -> List {
 }
 
 fn checks() -> List {
+    let properties = PROPERTIES
+        .iter()
+        .map(|(name, requirement)| cells(&[name, requirement]));
+    let rules = evidence::table::RULES
+        .iter()
+        .map(|rule| cells(&[&rule.name.replace('-', " "), rule.requirement]));
     List {
         columns: &[("check", "name"), ("requirement", "description")],
-        rows: CHECKS
-            .map(|(name, requirement)| cells(&[name, requirement]))
-            .into(),
+        rows: properties.chain(rules).collect(),
     }
 }
 
@@ -196,7 +200,8 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 26] = [
+/// The checks besides the evidence rules.
+const PROPERTIES: [(&str, &str); 2] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -204,99 +209,6 @@ const CHECKS: [(&str, &str); 26] = [
     (
         "seen in the end",
         "eventually consistent objects: each final read shows every acknowledged update, and nothing that was never added",
-    ),
-    (
-        "final reads",
-        "eventually consistent objects: a final read succeeded on every node",
-    ),
-    (
-        "checker finished",
-        "the checker reached a verdict for every object within its limits",
-    ),
-    (
-        "something judged",
-        "the history has at least one operation with a result to check",
-    ),
-    ("events received", "watches: subscriptions received events"),
-    (
-        "run finished",
-        "the run was not cut off, and the system answered final reads",
-    ),
-    (
-        "every operation worked",
-        "each kind of operation succeeded in the main phase",
-    ),
-    (
-        "faults took effect",
-        "each requested kind of fault was active and had an observable effect",
-    ),
-    (
-        "faults confirmed",
-        "active faults had an observable effect, such as dropped packets or an exited process",
-    ),
-    (
-        "upgrades succeeded",
-        "every node that was upgraded started with its next version",
-    ),
-    (
-        "worked under faults",
-        "each kind of operation succeeded during each kind of fault, unless there was no quorum",
-    ),
-    (
-        "progress",
-        "each kind of operation kept succeeding while a majority was up and connected",
-    ),
-    (
-        "rounds decided",
-        "in a run of rounds, at least half of them decided a value that a second operation returned too",
-    ),
-    (
-        "stepped rounds decided",
-        "in a run with only stepped rounds, a quarter of them decided a value that a second operation returned too",
-    ),
-    (
-        "stepped writes read",
-        "in a run of a key-value store with only stepped rounds, an acknowledged write was read after a leader change",
-    ),
-    (
-        "stepped plans reached",
-        "in a run of a key-value store with only stepped rounds, the search reached a third of its plans",
-    ),
-    (
-        "stepped messages held",
-        "in a run with only stepped rounds, the nodes sent each other a message that could be held",
-    ),
-    (
-        "findings confirmed",
-        "each finding of a stepped round that was in doubt recurred undisturbed, or was caused by the harness",
-    ),
-    (
-        "recovered",
-        "every node answered within --recovery-time after the last fault; without faults, no node stopped answering",
-    ),
-    (
-        "objects answered",
-        "every object answered at the end, so no object was stuck while others worked",
-    ),
-    (
-        "elements accounted for",
-        "queues and stacks: no confirmed element is missing that an operation of unknown outcome may have taken",
-    ),
-    (
-        "locks free",
-        "every lock could be acquired at the end, unless an operation of unknown outcome may hold it",
-    ),
-    (
-        "operations overlap",
-        "at least 5 % of operations overlapped another on the same object",
-    ),
-    (
-        "outcomes known",
-        "less than 30 % of operations have an unknown outcome, unless enough rounds were decided",
-    ),
-    (
-        "no unexpected exit",
-        "no node exited by itself, except during a disk fault",
     ),
 ];
 

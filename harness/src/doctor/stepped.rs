@@ -90,12 +90,12 @@ fn describe(trial: &Trial, report: &mut Report) {
     let summary = visible(&search.summary(), 300);
     if trial.has_finding {
         report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");
-    } else if let Some(shortfall) = search.shortfall() {
+    } else if let Some(shortfall) = search.sufficiency().shortfall() {
         let reason = search.explain(shortfall);
-        return match (search.log, search.lasting_shortfall()) {
-            (Some(_), None) => report.note(&format!("so far, {reason}; `harness test` tries for longer")),
+        return match (search.log, search.sufficiency().needs_rounds()) {
+            (Some(_), true) => report.note(&format!("so far, {reason}; `harness test` tries for longer")),
             // Many stores have no leader that could change.
-            (Some(_), Some(_)) => report.note(&format!(
+            (Some(_), false) => report.note(&format!(
                 "the test will look for a stall, and then turn to timed faults, because {reason}"
             )),
             (None, _) => report.warn(&fallback(&reason), &Evidence::default()),
@@ -106,9 +106,9 @@ fn describe(trial: &Trial, report: &mut Report) {
             .log
             .is_some_and(|log| log.leader_changes > 0 || log.is_leaderless)
     {
-        if search.plans_reached.is_empty() && !trial.has_finding {
+        if search.rules.is_none_or(|it| it.exercised == 0) && !trial.has_finding {
             report.note(&format!(
-                "the search can aim: {summary}. This short trial has reached no plan; `harness test` tries for longer"
+                "the search can aim: {summary}. This short trial has exercised no protocol rule; `harness test` tries for longer"
             ));
         } else {
             report.pass(&format!("the search can aim: {summary}"));

@@ -65,6 +65,9 @@ impl Plan {
             config.steps = StepsChoice::Auto;
             notes.push(stepping::fallback(reason));
         }
+        if let Some(stepping) = &mut stepping {
+            stepping.restrict_further_faults(capabilities);
+        }
         let inputs = self.schedule_inputs(stepping.as_ref());
         let schedule = if note.is_some() || obstacle.is_some() {
             schedule::new(&config, &inputs)?

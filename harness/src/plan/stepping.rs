@@ -1,11 +1,13 @@
 //! Whether a run has stepped rounds, and how long they last.
 //!
 //! Read next: `options` for the faults that they may use, `demands` for step files, `crate::run::stepped` for the rounds
-//! themselves.
+//! themselves, `additions` for the options of a further search.
 
+mod additions;
 mod demands;
 mod options;
 
+pub use additions::restrict_additions;
 pub use options::{breaks_connections, search_options};
 
 use super::Mode;
@@ -46,6 +48,8 @@ pub struct Stepping {
     pub is_requested: bool,
     /// Whether the requested faults include duplicates. Steps have them even where timed faults cannot.
     may_duplicate: bool,
+    /// The items for `--nemesis` that this run lacks, and that a further search on this machine could use.
+    further_faults: Vec<&'static str>,
 }
 
 #[derive(Clone, Debug)]
@@ -120,6 +124,7 @@ impl Stepping {
                 _ if is_store => key_base(config),
                 _ => key_base(config) + 1,
             },
+            further_faults: additions::further_faults(config, &task, is_store),
             task,
             update,
             is_store,

@@ -61,8 +61,8 @@ use round::Found;
 use search::Hunt;
 use stepper::ClusterStepper;
 use steps::{
-    Coverage, Finding, LogReport, OtherFinding, Search, SearchReport, Shortfall, StallNote, Trace,
-    UNSTEPPED_NOTE,
+    Coverage, Finding, LogReport, NextSearch, OtherFinding, Search, SearchReport, Shortfall, StallNote,
+    Sufficiency, Trace, UNSTEPPED_NOTE,
 };
 use tokio::sync::watch;
 
@@ -109,6 +109,8 @@ struct Played {
     has_unconfirmed: bool,
     /// See [`Hunt::end`].
     end: Option<std::time::Duration>,
+    /// The duration of the search.
+    elapsed: std::time::Duration,
 }
 
 impl SteppedRounds<'_> {
@@ -203,23 +205,21 @@ impl SteppedRounds<'_> {
         hunt.run(&|_, report, state| {
             self.progress
                 .longest(budget.last_check(state), Some(budget.longest(state)));
-            if !is_whole_run && start.elapsed() > budget.patience() && report.shortfall().is_some() {
-                return true;
-            }
             self.progress.round(report.rounds as u64 + 1);
-            report
-                .lasting_shortfall()
-                .is_some_and(|it| it == Shortfall::NoMessages || !is_whole_run)
+            match report.sufficiency() {
+                Sufficiency::Futile(shortfall) => shortfall == Shortfall::NoMessages || !is_whole_run,
+                Sufficiency::Starting(_) => !is_whole_run && start.elapsed() > budget.patience(),
+                _ => false,
+            }
         });
         let report = SearchReport {
             clusters: (hunt.clusters > 1).then_some(hunt.clusters),
             has_too_many_stalls: hunt.findings.has_too_many_stalls(),
             ..hunt.search.report()
         };
-        let shortfall = if self.stepping.is_store {
-            report.shortfall()
-        } else {
-            report.lasting_shortfall()
+        let shortfall = match report.sufficiency() {
+            Sufficiency::Starting(_) if !self.stepping.is_store => None,
+            sufficiency => sufficiency.shortfall(),
         };
         let has_stopped = is_whole_run || *self.stop.borrow() || hunt.obstacle.is_some();
         if hunt.finding() == Some(Finding::Violation) {
@@ -237,6 +237,7 @@ impl SteppedRounds<'_> {
         let (found, others) = hunt.findings.split();
         Played {
             end,
+            elapsed: start.elapsed(),
             is_doubtful: !hunt.has_served || report.rounds_with_messages == 0,
             found,
             others,
@@ -265,11 +266,23 @@ impl SteppedRounds<'_> {
         if let Some(report) = played.report.as_ref().filter(|report| report.rounds > 0) {
             recorder.note_extension(SearchReport::NOTE, report);
         }
-        let is_fruitless = played.report.as_ref().is_some_and(SearchReport::is_fruitless);
+        let is_fruitless = played
+            .report
+            .as_ref()
+            .is_some_and(|it| !it.sufficiency().supports_verdict());
         if let Some(search) = played.search.filter(|_| story.is_none() || played.is_doubtful)
             && !(is_fruitless && played.obstacle.is_some())
         {
-            recorder.note_extension(Coverage::NOTE, &search.coverage());
+            let mut rules = search.coverage();
+            let stores_state =
+                (0..self.plan.nodes.len()).any(|node| self.cluster.node_files().stores_state(node));
+            stepping::restrict_additions(self.plan, self.stepping, stores_state, &mut rules);
+            recorder.note_extension(Coverage::NOTE, &rules);
+            if played.obstacle.is_none()
+                && let Some(next) = NextSearch::after(&search.report(), played.elapsed, &rules)
+            {
+                recorder.note_extension(NextSearch::NOTE, &next);
+            }
         }
         self.print_notes(story.as_ref());
         ends_run |= played.has_unconfirmed && self.stepping.is_whole_run;

@@ -4,6 +4,7 @@ mod bug_reports;
 mod consistency;
 mod documents;
 mod earlier;
+mod earlier_steps;
 mod explanations;
 mod exports;
 pub mod file_explanations;

@@ -14,24 +14,11 @@ from mutants import HERE, find_mutation, read_list
 from runners import Simulated
 
 LIST = HERE.parent / "src/search/log/plans/sequence/list.txt"
-HEADER = "# Chosen with benchmark/choose_sequences.py. Each line has the moves of a round, and the rules that depend on it.\n"
+HEADER = "# Chosen with benchmark/choose_sequences.py. Each line has the moves of a round.\n"
 
 # A mutant has the weight 1 in the style in which it is proven harmful. It may be harmful in these styles too.
 FURTHER_STYLES = {"datagrams": 0.25, "queues": 0.25, "connections": 0.25}
 PLANTED_STYLES = {"ticks": 4, "multi-paxos": 4, "textbook": 2, "loop": 2, "deadlines": 1.5, "serves-late": 1}
-# The mutants against these rules are easier than the planted bugs, and alone would make the rules count as tested too soon.
-PLANTED_RULES = {
-    "figure-8": "figure-8",
-    "commit-old-term": "figure-8",
-    "keep-old-ballot": "figure-8",
-    "stale-match": "comeback",
-    "stale-append-response": "comeback",
-    "stale-accepted": "comeback",
-    "stale-vote": "late-votes",
-    "vote-at-follower": "late-votes",
-    "vote-not-stored": "tie-with-restart",
-    "reply-before-sync": "forgotten-write",
-}
 
 
 def targets(runner: Simulated) -> Iterator[dict[str, object]]:
@@ -40,11 +27,11 @@ def targets(runner: Simulated) -> Iterator[dict[str, object]]:
             mutation = find_mutation(mutant)[1]
             for style, weight in (FURTHER_STYLES | {mutant.style: 1}).items():
                 subject = runner.subject(replace(mutant, style=style))
-                yield {"subject": subject, "name": mutation.place, "rule": mutation.rule, "weight": weight}
+                yield {"subject": subject, "name": mutation.place, "weight": weight}
     for bug in runner.planted("planted"):
         kind, style, name = bug.split("/")
         if kind == "logs" and style in PLANTED_STYLES:
-            yield {"subject": bug, "name": name, "rule": PLANTED_RULES.get(name), "weight": PLANTED_STYLES[style]}
+            yield {"subject": bug, "name": name, "weight": PLANTED_STYLES[style]}
 
 
 def main() -> None:

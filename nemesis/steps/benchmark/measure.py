@@ -10,8 +10,9 @@ from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
 
-from mutants import Mutant, find_mutation, read_list
+from mutants import read_list
 from runners import Bug, Job, Real, Result, Simulated
+from thresholds import print_errors, print_thresholds
 
 MARKS = (30, 100, 300)
 # The work of each run in a comparison of parts: about 100 rounds of a log.
@@ -55,10 +56,6 @@ def print_misses(runs: Runs) -> None:
     for name, rows in group(runs, sys.maxsize).items():
         if count_finds(rows) < len(rows):
             print(f"found in {count_finds(rows)} of {len(rows)} runs: {name}")
-    missed = [(job.bug, result) for job, result in runs if isinstance(job.bug, Mutant) and not result.is_found]
-    if missed:
-        named = sum(find_mutation(bug)[1].rule not in result.tested for bug, result in missed)
-        print(f'{named} of {len(missed)} runs that missed a mutant name its rule under "Not tested"')
 
 
 def compare_parts(runner: Simulated, jobs: list[Job], parts: list[str]) -> None:
@@ -99,6 +96,8 @@ def main() -> None:
             runs = run(runner, jobs)
             print_shares(runs, arguments.rounds)
             print_misses(runs)
+            print_thresholds(runs)
+            print_errors(runs)
 
 
 if __name__ == "__main__":

@@ -37,15 +37,22 @@ class Job:
 
 
 @dataclass(frozen=True)
+class RuleRounds:
+    occurred: int
+    exercised: int
+    enough: int
+
+
+@dataclass(frozen=True)
 class Result:
     is_found: bool
     rounds: int
-    # The names of the rules that the run calls tested.
-    tested: frozenset[str]
+    # By the name of the rule. A real run with a finding has none.
+    rules: dict[str, RuleRounds]
 
 
-def tested(rules: list[dict[str, Any]]) -> frozenset[str]:
-    return frozenset(rule["plan"] for rule in rules if not rule.get("gap"))
+def rule_rounds(rules: list[dict[str, Any]]) -> dict[str, RuleRounds]:
+    return {rule["plan"]: RuleRounds(**rule["rounds"]) for rule in rules if rule["plan"] and "rounds" in rule}
 
 
 class Simulated:
@@ -77,7 +84,7 @@ class Simulated:
                 if not (line := process.stdout.readline()):
                     raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
                 result = json.loads(line)
-                yield Result(result["is_found"], result["rounds"], tested(result["rules"]))
+                yield Result(result["is_found"], result["rounds"], rule_rounds(result["rules"]))
 
 
 class Real:
@@ -121,4 +128,4 @@ class Real:
             has_failed = trace.get("exit") or (trace.get("progress_check") or {}).get("is_stall")
             is_found = bool(results["violations"] or is_deep and has_failed)
             rounds = (results.get("search") or {}).get("rounds", 0)
-            yield Result(is_found, rounds, tested(results.get("protocol_rules") or []))
+            yield Result(is_found, rounds, rule_rounds(results.get("protocol_rules") or []))

@@ -28,7 +28,9 @@ pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay};
 pub use script::{Demand, Script, ScriptError};
-pub use search::{Coverage, Gap, PartyMove, Sequence};
+pub use search::{
+    Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
+};
 pub use search::{
     FewerMoves, Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude,
 };

@@ -1,8 +1,9 @@
 //! The search for a finding: chooses the steps of one round after another.
 //!
 //! `decree` aims at the phases of single-decree Paxos, and `log` at the changes of leader in a replicated log. Both
-//! check the progress of `majorities`. The `report` says what the rounds have achieved, `coverage` what they have not
-//! tested, and `merge` combines the rounds of several clusters.
+//! check the progress of `majorities`. `coverage` counts the rules that the rounds have exercised, the `report` sums
+//! up, and `sufficiency` decides whether that was enough. `next` proposes a further search.
+//! `merge` combines the rounds of several clusters.
 //! `docs/internals/stepping.md` has the reasons and the assumptions.
 
 mod coverage;
@@ -10,11 +11,15 @@ mod decree;
 mod log;
 mod majorities;
 mod merge;
+mod next;
 mod report;
+mod sufficiency;
 
-pub use coverage::{Coverage, Gap};
+pub use coverage::{Addition, Coverage, Depth, Gap, RuleRounds};
 pub use log::{FewerMoves, PartyMove, Sequence};
-pub use report::{LogReport, ProgressReport, Protocol, SearchReport, Shortfall};
+pub use next::NextSearch;
+pub use report::{LogReport, ProgressReport, Protocol, RuleTotals, SearchReport};
+pub use sufficiency::{Shortfall, Sufficiency};
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -24,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::{Finding, Symptom, Trace};
 use crate::trial::Clusters;
-use coverage::PlanResult;
+use coverage::Standing;
 use decree::DecreeSearch;
 use log::LogSearch;
 use majorities::Majorities;
@@ -134,12 +139,14 @@ impl Search {
         stepper.begin_round()?;
         let (options, rng) = (&self.next_options(), &mut self.rng);
         let mut played = Ok(());
+        let passed = self.majorities.report.passed;
         match &mut self.strategy {
             _ if options.proposers.is_empty() => {}
             Strategy::Decree(search) => search.play_round(stepper, options, &mut self.majorities, rng)?,
             // Its calls are in the history, so an unfinished round counts too.
             Strategy::Log(search) => played = search.play_round(stepper, options, &mut self.majorities, rng),
         }
+        self.majorities.served_rounds += usize::from(self.majorities.report.passed > passed);
         self.report.count(stepper.trace());
         self.majorities.learn_from(stepper, options);
         played
@@ -253,24 +260,31 @@ impl Search {
             report.progress = Some(self.majorities.report);
         }
         match &self.strategy {
-            Strategy::Decree(search) => search.fill(&mut report),
-            Strategy::Log(search) => search.fill(&mut report),
+            Strategy::Decree(search) => search.fill(&mut report, &self.options),
+            Strategy::Log(search) => search.fill(&mut report, &self.options),
         }
-        if report.log.is_some() || report.protocol.is_some() {
-            self.plans().iter().for_each(|plan| plan.add_to(&mut report));
-        }
+        let standings = self.standings();
+        report.rules = Some(RuleTotals {
+            possible: standings.iter().filter(|it| it.obstacle().is_none()).count(),
+            exercised: standings.iter().filter(|it| it.exercised > 0).count(),
+        });
         report
     }
 
-    /// For each rule of the protocol, whether the rounds so far have tested it.
+    /// For each rule of the protocol, how many rounds have exercised it.
     pub fn coverage(&self) -> Vec<Coverage> {
-        coverage::of(&self.plans(), &self.report(), &self.options)
+        coverage::rows(
+            &self.standings(),
+            self.majorities.served_rounds,
+            &self.report(),
+            &self.options,
+        )
     }
 
-    fn plans(&self) -> Vec<PlanResult> {
+    fn standings(&self) -> Vec<Standing> {
         match &self.strategy {
-            Strategy::Decree(search) => search.results(&self.options),
-            Strategy::Log(search) => search.results(&self.options),
+            Strategy::Decree(search) => search.standings(&self.options),
+            Strategy::Log(search) => search.standings(&self.options),
         }
     }
 }

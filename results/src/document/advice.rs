@@ -22,11 +22,11 @@ pub use options::Flag;
 
 use super::{Outcome, Results};
 use crate::text::line;
-use evidence::Rule;
 use evidence::coverage::Coverage;
+use evidence::{Rule, table};
 use history::History;
 use options::Options;
-pub(super) use options::run_command;
+pub(super) use options::{doctor_arguments, run_command};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -168,12 +168,13 @@ impl Run<'_> {
             return Some(advice);
         }
         match rule {
-            "outcomes-known" => operations::for_unknown_outcomes(self),
-            "something-judged" | "every-operation-worked" => operations::for_missing_functions(self),
-            "rounds-decided" | "stepped-rounds-decided" => operations::for_rounds(self, rule),
-            "stepped-messages-held" | "stepped-writes-read" => {
-                Some(AdviceRow::new("stepping", "", "--steps off"))
+            table::OUTCOMES_KNOWN => operations::for_unknown_outcomes(self),
+            table::SOMETHING_JUDGED | table::EVERY_OPERATION_WORKED => {
+                operations::for_missing_functions(self)
             }
+            table::ROUNDS_DECIDED | table::STEPPED_ROUNDS_DECIDED => operations::for_rounds(self, rule),
+            table::STEPPED_MESSAGES_HELD => Some(AdviceRow::new("stepping", "", "--steps off")),
+            table::STEPPED_WRITES_READ => operations::for_unread_writes(self),
             evidence::FINDINGS_CONFIRMED => Some(AdviceRow::new(
                 "step-file",
                 "",
@@ -189,13 +190,13 @@ impl Run<'_> {
                 "",
                 "correct the messages in the step file, or put the bug back and record new steps with --steps only",
             )),
-            "progress" | "worked-under-faults" => stalls::in_main_phase(self, rule),
-            "recovered" | "final-reads" | "objects-answered" => stalls::at_the_end(self),
+            table::PROGRESS | table::WORKED_UNDER_FAULTS => stalls::in_main_phase(self, rule),
+            table::RECOVERED | table::FINAL_READS | table::OBJECTS_ANSWERED => stalls::at_the_end(self),
             // A run without a final phase was cut off.
-            "run-finished" if self.results.stopped.is_none() => stalls::at_the_end(self),
-            "faults-took-effect" | "faults-confirmed" => faults::without_effect(self),
-            "operations-overlap" => load::for_overlap(self),
-            "events-received" => Some(AdviceRow::new("no-events", "", self.options.inspection())),
+            table::RUN_FINISHED if self.results.stopped.is_none() => stalls::at_the_end(self),
+            table::FAULTS_TOOK_EFFECT | table::FAULTS_CONFIRMED => faults::without_effect(self),
+            table::OPERATIONS_OVERLAP => load::for_overlap(self),
+            table::EVENTS_RECEIVED => Some(AdviceRow::new("no-events", "", self.options.inspection())),
             _ => None,
         }
     }

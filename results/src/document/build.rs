@@ -167,6 +167,7 @@ impl Results {
             reads_may_lag: history.setup.reads_may_lag,
             has_stepped_stall: evidence::stepped_stall(history).is_some(),
             protocol_rules: evidence::protocol_rules(history),
+            next_search: evidence::next_search(history),
             other_findings: evidence::other_findings(history),
             search: evidence::search_report(history),
             phases: phase_rows(history),

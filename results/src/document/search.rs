@@ -11,7 +11,7 @@ impl Results {
         let search = self.search.as_ref()?;
         let rounds = counted(self.stepped_rounds.unwrap_or(search.rounds), "stepped round");
         Some(match (search.log, &search.protocol) {
-            _ if search.shortfall() == Some(Shortfall::NoMessages) => {
+            _ if search.sufficiency().shortfall() == Some(Shortfall::NoMessages) => {
                 format!("{rounds}; no message between the nodes was seen")
             }
             (Some(log), _) if log.is_leaderless => format!("{rounds} of a store with no leader"),

@@ -9,7 +9,8 @@ use super::{FaultRow, Outcome, availability, core_operations};
 use crate::text::{self, count, counted};
 use checker::{AnyAnalysis, Capability, Diagnoses, Violation};
 use evidence::coverage::Coverage;
-use evidence::{Crash, Failure, Rule, Strictness, crashes};
+use evidence::table::CHECKER_FINISHED;
+use evidence::{Crash, Failure, Rule, Strictness, crashes, table};
 use history::History;
 use history::functions::{self, Effect};
 use schemars::JsonSchema;
@@ -37,9 +38,6 @@ pub const FINDING: &str = "finding";
 /// The most failed rules of the timed part that follow the story of a stall.
 const TIMED_FAILURES_MAX: usize = 3;
 
-/// The rule that the checker decided every object.
-const CHECKER_FINISHED: &str = "checker-finished";
-
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
 const CAUSES: [&[&str]; 9] = [
     &[crashes::RULE],
@@ -48,13 +46,17 @@ const CAUSES: [&[&str]; 9] = [
         evidence::STEPS_FIT,
         evidence::STEPS_REPEATED,
     ],
-    &["upgrades-succeeded", CHECKER_FINISHED, "something-judged"],
-    &["run-finished"],
-    &["recovered"],
-    &["progress"],
-    &["objects-answered"],
-    &["elements-accounted-for"],
-    &["every-operation-worked", "worked-under-faults"],
+    &[
+        table::UPGRADES_SUCCEEDED,
+        CHECKER_FINISHED,
+        table::SOMETHING_JUDGED,
+    ],
+    &[table::RUN_FINISHED],
+    &[table::RECOVERED],
+    &[table::PROGRESS],
+    &[table::OBJECTS_ANSWERED],
+    &[table::ELEMENTS_ACCOUNTED_FOR],
+    &[table::EVERY_OPERATION_WORKED, table::WORKED_UNDER_FAULTS],
 ];
 
 /// The rules whose failure a node that stays down does not explain.
@@ -63,7 +65,7 @@ const BEFORE_UNHEALED: [&str; 5] = [
     crashes::RULE,
     evidence::STEPS_FIT,
     evidence::STEPS_REPEATED,
-    "upgrades-succeeded",
+    table::UPGRADES_SUCCEEDED,
 ];
 
 fn cause_rank(rule: &Rule) -> Option<usize> {
@@ -164,8 +166,9 @@ pub fn decide(
     if history.setup.reads_may_lag && !analysis.model.has(Capability::DecidedOnce) {
         sentence += " Each read first waited for its node to catch up.";
     }
-    let few_plans = evidence::search_report(history).and_then(|report| report.few_plans());
-    for caveat in few_plans
+    let weakness = evidence::search_report(history).and_then(|report| report.weakness());
+    for caveat in weakness
+        .map(|it| format!("the search covered little: {it}"))
         .into_iter()
         .chain(evidence::futile_operator_requests(history))
     {
@@ -383,8 +386,8 @@ fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, Strin
         | evidence::FINDINGS_CONFIRMED
         | evidence::STEPS_FIT
         | evidence::STEPS_REPEATED
-        | "run-finished"
-        | "elements-accounted-for" => as_sentence(failed),
+        | table::RUN_FINISHED
+        | table::ELEMENTS_ACCOUNTED_FOR => as_sentence(failed),
         _ if cause_rank(failed).is_some() || failed.failure.is_some() => {
             format!("{}; no violation was found.", capitalized_value(failed))
         }
@@ -463,7 +466,7 @@ pub(crate) fn as_sentence(rule: &Rule) -> String {
 fn capitalized_value(rule: &Rule) -> String {
     match rule.rule.as_str() {
         // Do not capitalise a node name at the start of the sentence.
-        crashes::RULE | "upgrades-succeeded" if !rule.ok => rule.value.clone(),
+        crashes::RULE | table::UPGRADES_SUCCEEDED if !rule.ok => rule.value.clone(),
         _ => text::capitalized(&rule.value),
     }
 }

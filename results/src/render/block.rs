@@ -15,6 +15,8 @@ pub enum Block<'a> {
     Log(Option<String>, Vec<String>),
     /// A title, which may be empty, and items, each with a short label that may be empty.
     List(String, Vec<(String, String)>),
+    /// A sentence that introduces a command, and the arguments of `harness`, which may not be printable.
+    Command(String, Vec<String>),
     /// Numbered sentences.
     Reasons(Vec<String>),
     Operations(Vec<OperationLine<'a>>),

@@ -90,6 +90,12 @@ pub(super) fn blocks<'a>(blocks: impl IntoIterator<Item = Block<'a>>) -> Vec<Str
 fn block(block: Block<'_>) -> Vec<String> {
     match block {
         Block::Text(sentences) => sentences.iter().map(|sentence| prose(sentence)).collect(),
+        Block::Command(sentence, words) => {
+            vec![
+                prose(&sentence),
+                fenced(&format!("harness {}", visible(&command(&words), 2000))),
+            ]
+        }
         Block::Log(sentence, lines) => {
             let log = (!lines.is_empty()).then(|| code_block("", &lines.join("\n")));
             sentence.map(|it| prose(&it)).into_iter().chain(log).collect()

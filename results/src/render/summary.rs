@@ -9,11 +9,10 @@ use super::counterexample::Counterexample;
 use crate::document::{FaultRow, Outcome, Results, UnknownRow, as_sentence};
 use crate::text::{count, counted, fault, line, stretch, visible};
 use checker::AnyModel;
-use evidence::Rule;
+use evidence::{Rule, table};
 
 const CRASHES_MAX: usize = 3;
 const ERRORS_MAX: usize = 3;
-const TESTED_RULES_MAX: usize = 3;
 /// An error ends with the node's response, which is worth a second line.
 const ERROR_CHARS_MAX: usize = 140;
 
@@ -46,14 +45,19 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             blocks.extend(missing_evidence(results).into_iter().chain(steps(results)))
         }
         (Outcome::Valid, ..) if !results.is_step_replay() => {
-            blocks.push(Block::Text(results.untested_sentences()))
+            blocks.push(Block::Text(results.coverage_sentences()))
         }
         // Also a legal history in which a node crashed or a required rule failed.
         (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
     }
     if results.verdict == Outcome::Unknown && results.no_stepped_rounds.is_some() {
-        blocks.push(Block::Text(results.untested_sentences()));
+        blocks.push(Block::Text(results.coverage_sentences()));
     }
+    blocks.extend(
+        results
+            .next_step()
+            .map(|next| Block::Command(next.purpose, next.arguments)),
+    );
     blocks
 }
 
@@ -130,7 +134,7 @@ fn checker_limit<'a>(results: &Results, unknown: &UnknownRow) -> [Block<'a>; 4] 
     sentences.extend(objects.map(|object| format!("{}: {}", object.name(noun), object.sentence())));
     let more = unknown.undecided.saturating_sub(unknown.objects.len());
     sentences.extend((more > 0).then(|| format!("and {} more", count(more))));
-    let failed = failed_rules(results).filter(|rule| rule.rule != "checker-finished");
+    let failed = failed_rules(results).filter(|rule| rule.rule != table::CHECKER_FINISHED);
     let labels = std::iter::once("try").chain(std::iter::repeat("or"));
     let ways = labels.zip(&unknown.ways);
     let ways = ways.map(|(label, way)| (label.to_owned(), line(way)));
@@ -168,14 +172,11 @@ pub fn figures(results: &Results, is_verbose: bool) -> Vec<(&'static str, String
 
 /// What the stepped rounds have tested. The search's own counts are only for `-v`.
 fn search(results: &Results, is_verbose: bool) -> Vec<String> {
-    let tested = results
-        .tested_rules(TESTED_RULES_MAX)
-        .map(|rules| format!("tested {rules}"));
-    let mut lines = Vec::from_iter(results.search_summary().into_iter().chain(tested));
+    let mut lines = Vec::from_iter(results.search_summary());
     if is_verbose && !lines.is_empty() {
         lines.extend(results.search.as_ref().map(|search| line(&search.summary())));
         let mut rules = results.coverage.evidence.iter();
-        let decided = rules.find(|rule| rule.rule == "stepped-rounds-decided" && rule.asked);
+        let decided = rules.find(|rule| rule.rule == table::STEPPED_ROUNDS_DECIDED && rule.asked);
         lines.extend(decided.map(|rule| line(&rule.value)));
     }
     lines

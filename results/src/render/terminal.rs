@@ -143,6 +143,12 @@ impl Screen {
                     self.line(&format!("{INDENT}{label:>width$} "), &text);
                 }
             }
+            Block::Command(sentence, words) => {
+                self.line(INDENT, &sentence);
+                let start = format!("{INDENT}  harness");
+                self.lines
+                    .extend(wrap_command(&start, &words, INDENT.len() + 4, self.options.width));
+            }
             Block::Reasons(reasons) => {
                 for (number, reason) in (1..).zip(reasons) {
                     self.line(&format!("{INDENT}{number}  "), &reason);

@@ -16,15 +16,11 @@ const CHARS_MAX: usize = 60;
 pub struct FaultNames(BTreeMap<u32, FaultName>);
 
 impl FaultNames {
-    /// A fault with an unreadable name counts as its built-in fault, as in earlier versions.
     pub(crate) fn new(history: &History) -> FaultNames {
-        let notes = history.extension_notes().iter();
-        let notes = notes.filter(|note| note.kind == FaultName::NOTE);
-        let names = notes.filter_map(|note| {
-            let mut name: FaultName = note.value().ok()?;
+        let names = crate::notes::FAULT_NAME.all(history).map(|mut name| {
             name.kind = visible(&name.kind, CHARS_MAX);
             name.action = visible(&name.action, CHARS_MAX);
-            Some((name.id, name))
+            (name.id, name)
         });
         FaultNames(names.collect())
     }

@@ -87,21 +87,13 @@ pub struct Failover {
 
 impl Failover {
     /// The kind of the note with the failover time that a run has measured, in nanoseconds.
-    pub const NOTE: &str = "measured_failover_ns";
+    pub const NOTE: &str = crate::notes::FAILOVER.0;
 
     fn from_header(history: &History) -> Option<Failover> {
         let header = history.header.as_ref()?;
-        let measured = || {
-            history
-                .extension_notes()
-                .iter()
-                .rfind(|note| note.kind == Failover::NOTE)?
-                .value()
-                .ok()
-        };
         let may_take_ns = header
             .failover_ns
-            .or_else(measured)
+            .or_else(|| crate::notes::FAILOVER.last(history))
             .filter(|failover_ns| *failover_ns > 0)?;
         Some(Failover {
             system: header.system.clone(),

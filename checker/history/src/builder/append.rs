@@ -104,10 +104,10 @@ impl Builder {
         self.unmatched
             .append(next.unmatched, events as u32, self.line, &indices);
         history.notes.extend(next.history.notes);
-        history
-            .setup
-            .extension_notes
-            .extend(next.history.setup.extension_notes);
+        for mut note in next.history.setup.extension_notes {
+            note.line += self.line;
+            history.setup.extension_notes.push(note);
+        }
         for mut event in next.nemesis_events {
             event.number += events as u32;
             self.nemesis_events.push(event);

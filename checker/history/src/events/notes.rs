@@ -94,6 +94,7 @@ impl Decoder {
                     time_ns: fields.get(Role::Time).and_then(parse).unwrap_or(0),
                     kind: f.into_owned(),
                     json: value.to_owned(),
+                    line: self.builder.line,
                 });
                 return Ok(None);
             }

@@ -93,8 +93,8 @@ pub struct Budget {
 /// What a search has achieved, as far as its time depends on that.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SearchState {
-    /// Whether the verdict needs plans that have not been played yet.
-    pub lacks_plans: bool,
+    /// See [`steps::Sufficiency::needs_rounds`].
+    pub needs_rounds: bool,
     /// Whether each round builds the program.
     pub rebuilds: bool,
     /// When the first stall or crash was found.
@@ -181,7 +181,7 @@ impl Budget {
 
     /// A short run may take longer for its first plans, so that a busy machine does not change its verdict.
     fn plans_overtime(&self, state: SearchState) -> Duration {
-        match (state.lacks_plans, state.rebuilds) {
+        match (state.needs_rounds, state.rebuilds) {
             (false, _) => Duration::ZERO,
             (true, false) => self.first_plans,
             (true, true) => self.first_plans_with_builds,
@@ -311,7 +311,7 @@ mod tests {
     #[test]
     fn missing_plans_extend_the_search_until_it_has_a_finding() {
         let short = SearchState {
-            lacks_plans: true,
+            needs_rounds: true,
             ..SearchState::default()
         };
         assert_eq!(BUDGET.last_round(short), HOUR + FIRST_PLANS_OVERTIME);
@@ -334,14 +334,14 @@ mod tests {
         assert_eq!(BUDGET.last_check(SearchState::default()), HOUR + LAST_ROUND_TIME);
         assert_eq!(BUDGET.longest(SearchState::default()), HOUR + FINDING_TIME);
         for case in 0..64 {
-            let [lacks_plans, rebuilds, has_finding, has_refund, has_flag, is_slow] =
+            let [needs_rounds, rebuilds, has_finding, has_refund, has_flag, is_slow] =
                 [0, 1, 2, 3, 4, 5].map(|bit| case >> bit & 1 == 1);
             let budget = Budget {
                 shrink: has_flag.then_some(HOUR),
                 ..BUDGET
             };
             let state = SearchState {
-                lacks_plans,
+                needs_rounds,
                 rebuilds,
                 found_at: has_finding.then_some(HOUR),
                 refund: HOUR * u32::from(has_refund),

@@ -128,9 +128,8 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn is_over(&mut self, is_done: IsDone<'_>) -> bool {
         let report = self.search.report();
-        // For a decree, few plans are only a caveat.
-        self.state.lacks_plans =
-            report.log.is_some() && report.few_plans().is_some() && !report.plans_not_played.is_empty();
+        // For a decree, one round with two decisions suffices.
+        self.state.needs_rounds = report.log.is_some() && report.sufficiency().needs_rounds();
         self.state.rebuilds = self.stepper.rebuilds;
         let (elapsed, is_done) = (
             self.stepper.now() - self.start,
@@ -146,10 +145,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
                     .config
                     .round_limit
                     .is_some_and(|limit| self.rounds >= limit)
-                || is_done
-                    && !(self.state.rebuilds
-                        && self.state.lacks_plans
-                        && report.lasting_shortfall().is_none())
+                || is_done && !(self.state.rebuilds && self.state.needs_rounds)
         };
         is_late
             || self.unconfirmed >= UNCONFIRMED_MAX

@@ -12,7 +12,7 @@ use cluster::Cluster;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
-use steps::SearchReport;
+use steps::{SearchReport, Sufficiency};
 use tokio::sync::watch;
 
 pub struct Trial {
@@ -46,7 +46,7 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     hunt.run(&|search, report, _| {
         if stepping.is_store {
             // A test gives up by the same rule.
-            report.shortfall() == report.lasting_shortfall()
+            !matches!(report.sufficiency(), Sufficiency::Starting(_))
         } else {
             search.has_examined_protocol()
                 && (start.elapsed() >= TRIAL_TIME || report.plans_not_played.is_empty())

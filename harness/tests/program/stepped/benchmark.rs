@@ -19,7 +19,7 @@ fn soak_the_benchmark_counts_a_find_and_a_miss() {
     let mutant = "measure.py tuning 'raft/connections/on_request_vote: drop save.*always'";
     let short = run(&format!("{mutant} --seed 1 --rounds 1"));
     assert!(
-        short.contains("all 1 0 0.0%") && short.contains("1 of 1 runs that missed"),
+        short.contains("all 1 0 0.0%") && short.contains("0 of 1 misses"),
         "{short}"
     );
     let long = run(&format!("{mutant} --seed 1 --rounds 100"));

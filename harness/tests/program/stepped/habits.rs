@@ -228,11 +228,14 @@ fn one_state_file_for_all_nodes_is_named_but_a_common_log_is_not() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn soak_a_search_that_has_reached_few_plans_is_unknown() {
+fn soak_a_search_that_has_had_few_rounds_is_unknown() {
     let place = Place::new();
     // Each round waits for this hook in true time.
-    let hook = "[[node.hook]]\non = 'setup'\ncommand = ['sleep', '8']\n[workload.register]\n";
+    let hook = "[[node.hook]]\non = 'setup'\ncommand = ['sleep', '12']\n[workload.register]\n";
     let test = raft(&place, fixed_program(), &[], &[("[workload.register]\n", hook)]);
     let text = place.expect_words(2, &format!("{test} --steps only --time-limit 1 --seed 1"));
-    assert!(text.contains("possible plans; raise --time-limit"), "{text}");
+    assert!(
+        text.contains("the search ended after only") && text.contains("To cover more"),
+        "{text}"
+    );
 }

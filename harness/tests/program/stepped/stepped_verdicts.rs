@@ -32,17 +32,44 @@ fn a_valid_run_says_what_it_has_not_tested_in_the_summary_the_report_and_the_res
     );
     let (results, report) = (place.results(), place.read("report.html"));
     for line in [
-        "Not tested: restarts (no node may be killed; add `kill` to --nemesis)",
-        "use --node-count 5",
+        "Covered: ",
+        "Not tested: retries, admin requests, membership changes, restarts",
     ] {
         assert!(text.contains(line), "{text}");
     }
-    assert!(report.contains("<td>comeback</td><td>not tested: it needs five nodes"));
+    assert!(report.contains("<td>not tested: it needs five nodes; use --node-count 5"));
     assert_eq!(
         results["protocol_rules"][10]["gap"]["reason"],
         "it needs five nodes"
     );
     assert!(place.schema("results").is_valid(&results));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_proposed_command_runs_and_adds_only_faults_that_the_network_has() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    place.write("paxos.py", &example("paxos.py"));
+    let descriptor = place.write("paxos.toml", &example("paxos.toml"));
+    let options =
+        "--network proxy --nemesis partition --steps only --round-limit 4 --time-limit 5m --jobs 1 --seed 1";
+    let text = place.expect_words(0, &format!("test {descriptor} {options}"));
+    assert!(
+        text.contains("--round-limit ended this search") && !text.contains("plan"),
+        "{text}"
+    );
+    let summary = place.read("summary.md");
+    let command = summary
+        .lines()
+        .find_map(|line| line.strip_prefix("harness "))
+        .unwrap();
+    assert!(
+        command.contains("--nemesis partition,kill --steps only") && !command.contains("--seed"),
+        "{command}"
+    );
+    let (command, _) = command.split_once(" --round-limit").unwrap();
+    place.expect(0, &format!("{command} --round-limit 4 --jobs 1 --seed 1"));
 }
 
 #[test]
@@ -130,4 +157,46 @@ fn nodes_whose_health_check_waits_for_a_timer_are_stepped() {
             + "[node.ready]\nport = \"500{index}\"\nsend = \"HEALTH\\n\"\ncontains = \"READY\"\n"),
     );
     place.expect(0, &(test + &play(&place, &[CHECK])));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_follower_that_acknowledges_a_request_inside_its_snapshot_loses_a_write() {
+    let place = Place::new();
+    // The snapshot is only imitated: the entries up to `base` stay in the log.
+    let changes = [
+        ("self.commit_index = 0", "self.commit_index = self.base = 0"),
+        (
+            "        if term < self.term or prev > self.last_index",
+            "        if term == self.term and prev < self.base:
+            return self.send(sender, 'Appended', success=True, index=prev + len(entries))
+        if term < self.term or prev > self.last_index",
+        ),
+        (
+            "        if time.monotonic() >= node.deadline:",
+            "        if node.commit_index >= node.base + 5:
+            node.base = node.commit_index
+            print('took snapshot')
+        if time.monotonic() >= node.deadline:",
+        ),
+    ];
+    let search = " --steps only --round-limit 60 --time-limit 10m --jobs 1 --seed 2 --no-shrink";
+    place.expect(1, &(raft(&place, &changes) + search));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_leader_that_rejects_every_read_is_blamed_and_exercises_no_rule() {
+    let place = Place::new();
+    let rejects = (
+        r#"return f"VALUE {self.values[key]}" if key in self.values else "NOTHING""#,
+        "return 'UNKNOWN'",
+    );
+    let search = " --steps only --round-limit 4 --time-limit 5m --jobs 1 --seed 1";
+    let text = place.expect_words(2, &(raft(&place, &[rejects]) + search));
+    assert!(
+        text.contains("like this: the response `UNKNOWN`") && !text.contains("--steps off"),
+        "{text}"
+    );
+    assert_eq!(place.results()["search"]["rules"]["exercised"], 0);
 }

@@ -67,7 +67,6 @@ struct Selection {
 struct Target {
     subject: Subject,
     name: String,
-    rule: Option<String>,
     weight: f64,
 }
 
@@ -180,7 +179,6 @@ impl Selection {
         let target = |Target {
                           subject,
                           name,
-                          rule,
                           weight,
                       }| {
             let play = match subject {
@@ -195,12 +193,7 @@ impl Selection {
                     }
                 }
             }?;
-            Some(selection::Target {
-                name,
-                rule,
-                weight,
-                play,
-            })
+            Some(selection::Target { name, weight, play })
         };
         let mut targets = Vec::from_iter(self.targets.into_iter().filter_map(target));
         selection::improve(

@@ -24,7 +24,6 @@ pub type Play = Box<dyn FnMut(&Sequence) -> (bool, usize)>;
 
 pub struct Target {
     pub name: String,
-    pub rule: Option<String>,
     pub weight: f64,
     pub play: Play,
 }
@@ -186,19 +185,7 @@ pub fn improve(first: Vec<Sequence>, targets: &mut [Target], attempts: usize, se
     {
         eprintln!("missed with a chance of {miss:.1}: {}", target.name);
     }
-    let with_rules = |choice: &Choice| {
-        let mut rules = Vec::from_iter(
-            choice
-                .targets
-                .iter()
-                .filter_map(|&index| targets[index].rule.clone()),
-        );
-        rules.sort();
-        rules.dedup();
-        Sequence {
-            rules,
-            ..candidates[choice.candidate].sequence.clone()
-        }
-    };
-    list.iter().map(with_rules).collect()
+    list.iter()
+        .map(|choice| candidates[choice.candidate].sequence.clone())
+        .collect()
 }

@@ -1,28 +1,94 @@
-//! Which rules of the protocol the stepped rounds have tested, why not the others, and what to do about that.
+//! Judges finished rounds: in how many of them has each rule of the protocol been *exercised*?
+//!
+//! A round exercises a rule if the rule's situation occurred, and clients would then have seen the damage of a mistake.
+//! That depends only on the trace and on what was recognised in it. This module knows no agenda and no plan, so tuning the
+//! search cannot change how a round counts.
+//!
+//! `log` and `decree` have the rules and judge one round, the `tally` adds up the rounds, and `need` explains why a
+//! situation cannot occur. `progress` has the rule that both protocols share.
+
+pub(super) mod decree;
+pub(super) mod log;
+mod need;
+mod progress;
+mod tally;
+
+pub use need::Addition;
+pub(crate) use need::Need;
+pub(super) use tally::{Standing, Tally, rows};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::report::SearchReport;
-use crate::stepper::Options;
-
 const SEE_MANUAL: &str = "see `harness docs stepped-rounds`";
-const MORE_TIME: &str = "raise --time-limit";
+const MORE_ROUNDS: &str = "search for longer";
+/// The reason that runs without counts have stored for a rule with few rounds.
+const UNCOUNTED_FEW: &str = "too few rounds had the situation";
 
-/// Whether the stepped rounds have tested one rule.
+/// A rule of a protocol.
+#[derive(Debug)]
+pub(crate) struct Rule {
+    /// The name in `results.json`.
+    pub(crate) name: &'static str,
+    /// It completes "Not tested: ".
+    text: &'static str,
+    pub(crate) needs: &'static [Need],
+    /// The number of rounds that usually expose a bug against the rule. `benchmark/README.md` says how to calibrate it.
+    enough: usize,
+}
+
+/// A rule whose situation has occurred in a round.
+pub(crate) struct Occurrence {
+    rule: &'static Rule,
+    /// Whether the round would have shown the damage of a mistake.
+    is_exercised: bool,
+}
+
+/// How often the stepped rounds have exercised one rule of the protocol.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "RuleCoverage")]
 pub struct Coverage {
     /// The rule, as the situation that depends on it: `two candidates in one term`.
     pub rule: String,
-    /// The name of the plan for this rule, if there is one.
+    /// The short name of the rule, if it has one.
     pub plan: Option<String>,
-    /// Null if the rule was tested.
+    /// Absent for a limit of the search that is no rule, and in the runs of earlier versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rounds: Option<RuleRounds>,
+    /// Null if the rule has had enough rounds.
     pub gap: Option<Gap>,
 }
 
-/// Why a rule was not tested.
+/// The rounds of one rule.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RuleRounds {
+    /// The rounds in which the situation occurred.
+    pub occurred: usize,
+    /// The rounds in which clients would also have seen the damage of a mistake.
+    pub exercised: usize,
+    /// The number of such rounds that usually expose a bug against the rule.
+    pub enough: usize,
+}
+
+/// How well a rule was covered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Depth {
+    /// The rule has had the rounds that usually expose its bugs.
+    Enough,
+    /// The rule was exercised in fewer rounds.
+    Few,
+    /// The situation occurred, but no round would have shown the damage.
+    Unchecked,
+    /// The situation never occurred, or cannot occur in this run.
+    Untested,
+    /// The situation does not exist in this system.
+    NotApplicable,
+    /// The row is no rule, but a question that the search has left open, such as a suspected stall.
+    Open,
+}
+
+/// Why a rule has not had enough rounds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "CoverageGap")]
@@ -33,18 +99,57 @@ pub struct Gap {
     pub reason: String,
     /// Null if the rule does not apply to this system.
     pub remedy: Option<String>,
+    /// The options that, with further rounds, may close the gap. `None` if no command line can. It is not stored.
+    #[serde(skip)]
+    pub additions: Option<Vec<Addition>>,
 }
 
 impl Coverage {
     /// The kind of the notes in a history that each have a list of rules.
     pub const NOTE: &str = "coverage";
 
-    /// A rule that has no plan, and was not tested.
+    /// A question that the search has left open.
     pub fn untested(rule: &str, reason: &str, remedy: &str) -> Coverage {
         Coverage {
             rule: rule.to_owned(),
-            plan: None,
             gap: Some(Gap::new(reason, remedy)),
+            ..Coverage::default()
+        }
+    }
+
+    fn counted(rule: &str, occurred: usize, exercised: usize, enough: usize) -> Coverage {
+        let reason = match (occurred, exercised) {
+            (0, _) => "the situation never occurred",
+            (_, 0) => "the situation occurred, but no client would have seen a mistake",
+            _ => "only a few rounds",
+        };
+        Coverage {
+            rule: rule.to_owned(),
+            plan: None,
+            rounds: Some(RuleRounds {
+                occurred,
+                exercised,
+                enough,
+            }),
+            gap: (exercised < enough).then(|| Gap {
+                additions: Some(Vec::new()),
+                ..Gap::new(reason, MORE_ROUNDS)
+            }),
+        }
+    }
+
+    /// Classifies the row, also for a run that has stored no counts.
+    pub fn depth(&self) -> Depth {
+        let Some(gap) = &self.gap else {
+            return Depth::Enough;
+        };
+        match self.rounds {
+            _ if gap.remedy.is_none() => Depth::NotApplicable,
+            Some(RuleRounds { exercised: 1.., .. }) => Depth::Few,
+            Some(RuleRounds { occurred: 1.., .. }) => Depth::Unchecked,
+            None if gap.reason == UNCOUNTED_FEW => Depth::Few,
+            None if self.plan.is_none() => Depth::Open,
+            _ => Depth::Untested,
         }
     }
 }
@@ -53,6 +158,7 @@ impl Gap {
     fn new(reason: &str, remedy: &str) -> Gap {
         Gap {
             topic: None,
+            additions: None,
             reason: reason.to_owned(),
             remedy: Some(remedy.to_owned()),
         }
@@ -71,204 +177,4 @@ impl Gap {
             ..Gap::default()
         }
     }
-}
-
-/// What a plan needs of the run or of the system.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Need {
-    Crashes,
-    PowerFailures,
-    Duplicates,
-    Transfers,
-    Compactions,
-    Members,
-    Retries,
-    /// The majority of a leader has a voter that the majority of its rival lacks.
-    FiveNodes,
-    /// An election has to end before the new leader has replicated anything.
-    VisibleVictory,
-    /// Such a plan is always played, because the search can overlook a snapshot.
-    Snapshots,
-    SpareAcceptor,
-    /// A proposer asks for the vote of an acceptor that has not promised.
-    UnpromisedRequests,
-    /// A proposer tries a second ballot. Such a plan is always played, because the search can fail to provoke that.
-    SecondAttempts,
-    Datagrams,
-    LastingConnections,
-    QuorumReads,
-}
-
-impl Need {
-    /// Whether the options alone rule the need out.
-    pub(crate) fn is_denied_by(self, options: &Options) -> bool {
-        match self {
-            Need::Crashes => !options.may_crash(),
-            Need::PowerFailures => !(options.may_crash() && options.may_cut_power),
-            Need::Duplicates => !options.may_duplicate,
-            Need::Transfers => !options.requests.iter().any(|it| it.names_member),
-            Need::Compactions => options.requests.iter().all(|it| it.names_member),
-            Need::Members => options.removable.is_empty(),
-            Need::Retries => !options.may_retry,
-            _ => false,
-        }
-    }
-
-    fn gap(self) -> Gap {
-        const DESCRIBE: &str = "`harness docs stepped-rounds` says what to add to the descriptor";
-        match self {
-            Need::Crashes => Gap::new("no node may be killed", "add `kill` to --nemesis").about("restarts"),
-            Need::PowerFailures => {
-                Gap::new("it needs power failures", "add `disk` to --nemesis").about("syncs")
-            }
-            Need::Duplicates => Gap::new("it needs duplicates", "add `packet` to --nemesis"),
-            Need::Transfers => Gap::new("no request in [operator] has {member}", DESCRIBE)
-                .about("transfers of the leadership"),
-            Need::Compactions => Gap::new("[operator] has no request without {member}", DESCRIBE),
-            Need::Members => Gap::new("it needs [node.member], and `member` in --nemesis", DESCRIBE)
-                .about("membership changes"),
-            Need::Retries => Gap::new("it needs `retries = true` in the workload", DESCRIBE).about("retries"),
-            Need::FiveNodes => Gap::new("it needs five nodes", "use --node-count 5"),
-            Need::VisibleVictory => Gap::new(
-                "only a write shows that a node has won an election",
-                "let a new leader send a heartbeat at once",
-            ),
-            Need::Snapshots => Gap::new(
-                "none was seen",
-                "lower the threshold to 100 entries, and log \"installed snapshot\"",
-            )
-            .about("snapshots"),
-            Need::SpareAcceptor => Gap::new("it needs more acceptors", "raise --node-count"),
-            Need::UnpromisedRequests => {
-                Gap::not_applicable("no proposer has asked for a vote without that acceptor's promise")
-            }
-            Need::SecondAttempts => Gap::new(
-                "no proposer has tried a second ballot",
-                "if they should, write a step file",
-            ),
-            Need::Datagrams => Gap::not_applicable("it needs UDP"),
-            Need::LastingConnections => Gap::not_applicable("it needs lasting connections"),
-            Need::QuorumReads => Gap::not_applicable("it needs reads that ask the acceptors"),
-        }
-    }
-}
-
-/// What has become of a plan.
-pub(crate) struct PlanResult {
-    pub(crate) name: &'static str,
-    pub(crate) rule: &'static str,
-    pub(crate) fate: PlanFate,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) enum PlanFate {
-    Reached,
-    /// Reached, but too seldom to find most bugs against the rule.
-    Seldom,
-    /// With the probable cause.
-    Missed(Option<Need>),
-    NotPlayed,
-    RuledOut(Need),
-}
-
-impl PlanResult {
-    pub(super) fn add_to(&self, report: &mut SearchReport) {
-        let name = self.name.to_owned();
-        match self.fate {
-            PlanFate::Reached | PlanFate::Seldom => report.plans_reached.push(name),
-            PlanFate::Missed(_) => report.plans_missed.push(name),
-            PlanFate::NotPlayed => report.plans_not_played.push(name),
-            PlanFate::RuledOut(need) => drop(report.plans_skipped.insert(name, need.gap().reason)),
-        }
-    }
-
-    fn gap(&self, options: &Options) -> Option<Gap> {
-        Some(match self.fate {
-            PlanFate::Reached => return None,
-            PlanFate::RuledOut(Need::Crashes) if options.may_kill => {
-                Gap::new("the search could not restart a node", SEE_MANUAL).about("restarts")
-            }
-            PlanFate::RuledOut(need) | PlanFate::Missed(Some(need)) => need.gap(),
-            PlanFate::Missed(None) => Gap::new(
-                "the search could not steer the nodes there",
-                "try a longer run, or write a step file",
-            ),
-            PlanFate::Seldom => Gap::new("too few rounds had the situation", MORE_TIME),
-            PlanFate::NotPlayed => Gap::new("no time was left", MORE_TIME),
-        })
-    }
-}
-
-/// Lists one rule for each plan, followed by the progress rules.
-pub(super) fn of(plans: &[PlanResult], report: &SearchReport, options: &Options) -> Vec<Coverage> {
-    let unsteered = match report.lasting_shortfall() {
-        Some(shortfall) => Some(report.explain(shortfall)),
-        None if report.rounds > 0 && report.log.is_none() && report.protocol.is_none() => {
-            Some("the phases of Paxos were not recognised".to_owned())
-        }
-        None => None,
-    };
-    let unsteered = unsteered.map(|reason| Gap::new(&reason, SEE_MANUAL));
-    let mut rules = Vec::from_iter(plans.iter().map(|plan| Coverage {
-        rule: plan.rule.to_owned(),
-        plan: Some(plan.name.to_owned()),
-        gap: plan.gap(options).map(|gap| unsteered.clone().unwrap_or(gap)),
-    }));
-    rules.extend(of_progress(report, options));
-    rules
-}
-
-fn of_progress(report: &SearchReport, options: &Options) -> Vec<Coverage> {
-    const RULE: &str = "progress without a minority";
-    let (Some(progress), Some(quorums)) = (report.progress, &options.quorums) else {
-        let reason = if options.proposals_start_nodes || options.nodes_propose_unasked {
-            "no client can repeat a proposal"
-        } else {
-            "the faults or --evidence rule out liveness checks"
-        };
-        return vec![Coverage::untested(RULE, reason, SEE_MANUAL)];
-    };
-    let mut rules = vec![
-        if quorums.roles.iter().all(|(nodes, needed)| *needed >= nodes.len()) {
-            let (reason, remedy) = if quorums.roles.len() > 1 {
-                (
-                    "a majority of each role needs every node",
-                    "if the roles vote together, make them one role with [override.NODE]",
-                )
-            } else {
-                (
-                    "the system needs every node",
-                    "raise --node-count or `tolerated_failures` if it should survive a failure",
-                )
-            };
-            Coverage::untested(RULE, reason, remedy)
-        } else if progress.passed == 0 {
-            Coverage::untested(RULE, "no liveness check had a result", SEE_MANUAL)
-        } else {
-            Coverage {
-                rule: RULE.to_owned(),
-                ..Coverage::default()
-            }
-        },
-    ];
-    if progress.excused > 0 {
-        let remedy = "keep the state in files if a restarted node should serve";
-        rules.push(Coverage::untested(
-            "progress after a restart",
-            "a node stores nothing",
-            remedy,
-        ));
-    }
-    if progress.late > 0 {
-        let reason = format!(
-            "{} of {} liveness checks passed only after a jump of the clocks",
-            progress.late, progress.passed
-        );
-        rules.push(Coverage::untested(
-            "timely progress",
-            &reason,
-            "set `failover_ms` to the longest lease or back-off",
-        ));
-    }
-    rules
 }

@@ -26,14 +26,15 @@ mod unstructured;
 mod walk;
 
 pub(super) use conclusion::conclude;
+pub(super) use ledger::{Entry, Input, Meaning};
 
 use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::PlanResult;
+use super::coverage::{self, Need, Standing, Tally};
 use super::majorities::Majorities;
-use super::merge::Merge;
+use super::merge::{Merge, merge_fields};
 use super::{End, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped};
 use agenda::{Agenda, Theme};
@@ -46,12 +47,15 @@ use trials::Trial;
 const FIRST_CHECK: usize = 3;
 const SECOND_CHECK: usize = 20;
 const ROUNDS_PER_CHECK: usize = 5;
+/// Before this many rounds, it says nothing about a program that no proposer has shown a habit.
+const ROUNDS_FOR_HABITS: usize = 20;
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct DecreeSearch {
     profile: Profile,
     recognition: Recognition,
     agenda: Agenda,
+    tally: Tally,
     rounds: usize,
 }
 
@@ -63,11 +67,29 @@ impl DecreeSearch {
         majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
+        let knows_phases = self.profile.has_quorums() && !self.recognition.needs_experiment();
+        let mut journal = Vec::new();
+        self.play(stepper, options, majorities, rng, &mut journal)?;
+        if !knows_phases {
+            journal.clear();
+        }
+        self.tally.add(coverage::decree::judge(stepper.trace(), &journal));
+        Ok(())
+    }
+
+    fn play(
+        &mut self,
+        stepper: &mut impl Stepper,
+        options: &Options,
+        majorities: &mut Majorities,
+        rng: &mut ChaCha8Rng,
+        journal: &mut Vec<Entry>,
+    ) -> Result<(), Stopped> {
         let theme = self.next_theme(options, majorities);
         self.rounds += 1;
         let Some(theme) = theme else {
             let quorums = options.quorums.as_ref().expect("a check needs quorums");
-            let may_go_on = self.check_progress(stepper, (options, quorums), majorities, rng)?;
+            let may_go_on = self.check_progress(stepper, (options, quorums), majorities, rng, journal)?;
             return if may_go_on {
                 conclude(stepper, options)
             } else {
@@ -92,12 +114,13 @@ impl DecreeSearch {
         // A walk has its own last calls, and leaves too many messages to deliver them all.
         let is_complete = matches!(theme, Theme::Walk) && round.trace().results() >= 2;
         let ended = played.and_then(|()| if is_complete { Ok(()) } else { round.reveal() });
-        let (is_reached, situations) = (round.is_reached, round.ledger.situations);
+        let is_reached = round.is_reached;
+        *journal = round.ledger.journal;
         if matches!(ended, Err(End::Stopped)) {
             return Err(Stopped);
         }
         trial.is_reached = is_reached || stepper.trace().has_finding();
-        self.agenda.record(theme, trial.is_reached, situations);
+        self.agenda.record(theme, trial.is_reached);
         if let Theme::Plan(_) = theme {
             self.agenda.trials.record(trial);
         }
@@ -136,7 +159,7 @@ impl DecreeSearch {
         options: &Options,
         majorities: &Majorities,
     ) {
-        self.agenda.merge(&before.agenda, &after.agenda);
+        merge_fields!(self, before, after: agenda, tally; except profile, recognition, rounds);
         if let Some(theme) = before.next_theme(options, majorities) {
             self.agenda.release(theme);
         }
@@ -155,12 +178,16 @@ impl DecreeSearch {
         self.recognition.label_phases(&self.profile, trace);
     }
 
-    pub(super) fn fill(&self, report: &mut SearchReport) {
+    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
         report.protocol = self.recognition.protocol(&self.profile);
-        self.agenda.fill(report);
+        self.agenda.fill(report, options, &self.profile);
     }
 
-    pub(super) fn results(&self, options: &Options) -> Vec<PlanResult> {
-        self.agenda.results(options, &self.profile)
+    pub(super) fn standings(&self, options: &Options) -> Vec<Standing> {
+        let is_known = |need: Need| !need.is_inferred() || self.rounds >= ROUNDS_FOR_HABITS;
+        let lacks = |need| is_known(need) && self.profile.lacks(need, options);
+        coverage::decree::rules()
+            .map(|rule| self.tally.standing(rule, lacks))
+            .collect()
     }
 }

@@ -10,7 +10,6 @@
 //! | `recognise` | Holds the facts about the program. |
 //! | `execute` | Carries out moves. |
 //! | `round` | Draws the details of elections, writes and checks. |
-//! | `rules` | Says which situations a trace shows. |
 //! | `plans` | Chooses the moves of a round. |
 //! | `agenda`, `themes` | Choose and play the next round. |
 //! | `simplify` | Plays a round again with fewer moves. |
@@ -20,18 +19,18 @@ mod execute;
 mod plans;
 mod recognise;
 mod round;
-mod rules;
 mod simplify;
 mod themes;
 
 pub use plans::{PartyMove, Sequence};
+pub(super) use recognise::SnapshotSigns;
 pub use simplify::FewerMoves;
 
 use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::PlanResult;
+use super::coverage::{self, Need, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
 use super::{End, LogReport, Played, SearchReport};
@@ -52,6 +51,7 @@ pub(super) struct LogSearch {
     pace: Pace,
     report: LogReport,
     agenda: Agenda,
+    tally: Tally,
     /// The moves of the last round with a finding, unless that is a further stall.
     moves: Vec<PlayedMove>,
 }
@@ -76,6 +76,13 @@ impl LogSearch {
             rng,
         );
         let played = themes::play(&mut round, theme.clone());
+        let trace = round.player.trace();
+        self.tally.add(coverage::log::judge(round.ledger.record(trace)));
+        if !round.profile.has_sent_snapshot {
+            let signs = SnapshotSigns::new(trace);
+            round.profile.has_sent_snapshot =
+                (0..trace.steps.len()).any(|step| signs.receiver(step).is_some());
+        }
         if let Theme::Plan(plan, _) = theme {
             self.agenda
                 .record(plan, &round, matches!(played, Err(End::Stopped)));
@@ -134,7 +141,7 @@ impl LogSearch {
         if let Theme::Plan(plan, _) = before.agenda.clone().next(options, &before.profile) {
             self.agenda.release(plan);
         }
-        merge_fields!(self, before, after: profile, pace, report, agenda; except moves);
+        merge_fields!(self, before, after: profile, pace, report, agenda, tally; except moves);
         if !after.moves.is_empty() {
             self.moves.clone_from(&after.moves);
         }
@@ -149,18 +156,31 @@ impl LogSearch {
         simplify::simplify(self.moves.clone(), trace, &self.pace, clusters, report)
     }
 
-    pub(super) fn fill(&self, report: &mut SearchReport) {
+    pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {
         report.log = Some(LogReport {
             election_timeout_ms: self.pace.longest_timeout_ms().unwrap_or(0),
             response_time_ms: self.pace.response_ms(),
             is_leaderless: self.profile.is_leaderless,
-            plans_begun: self.agenda.plans_begun(),
+            plans_begun: self.report.plans_begun.min(coverage::log::rules(false).count()),
             ..self.report
         });
+        for standing in self.standings(options) {
+            let name = standing.rule.name;
+            report.add_plan(
+                name,
+                standing.obstacle(),
+                standing.occurred > 0,
+                self.agenda.has_played_for(name),
+            );
+        }
     }
 
-    pub(super) fn results(&self, options: &Options) -> Vec<PlanResult> {
-        self.agenda.results(options, &self.profile)
+    pub(super) fn standings(&self, options: &Options) -> Vec<Standing> {
+        // Before a script has tried to provoke a snapshot, the program is not to blame.
+        let is_known = |need| need != Need::Snapshots || self.profile.has_had_long_fill;
+        let lacks = |need| is_known(need) && self.profile.lacks(need, options);
+        let rules = coverage::log::rules(self.profile.is_leaderless);
+        rules.map(|rule| self.tally.standing(rule, lacks)).collect()
     }
 }
 

@@ -21,6 +21,8 @@ const FIRST_STEPS: usize = 200;
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(super) struct Majorities {
     pub(super) report: ProgressReport,
+    /// The rounds in which a check has passed.
+    pub(super) served_rounds: usize,
     /// Only the first process adds to these.
     pub(super) known_symptoms: KnownSymptoms,
     /// The steps of all rounds, and of their checks.
@@ -118,6 +120,7 @@ fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
 
 impl Merge for Majorities {
     fn merge(&mut self, before: &Majorities, after: &Majorities) {
-        merge_fields!(self, before, after: report, steps, checking_steps, dispensable; except known_symptoms);
+        merge_fields!(self, before, after: report, served_rounds, steps, checking_steps, dispensable;
+            except known_symptoms);
     }
 }

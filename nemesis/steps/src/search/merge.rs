@@ -1,5 +1,7 @@
 //! Combines what rounds on several clusters have learned. Each such round works on a copy of the search.
 
+use std::collections::BTreeMap;
+
 /// Knowledge that can adopt the changes of a copy.
 pub(super) trait Merge {
     /// Applies the change from `before` to `after`. Other copies may have changed `self` since `before`.
@@ -36,12 +38,23 @@ impl<T: Clone> Merge for Vec<T> {
     }
 }
 
+/// Counters by name.
+impl Merge for BTreeMap<String, usize> {
+    fn merge(&mut self, before: &Self, after: &Self) {
+        for (name, count) in after {
+            self.entry(name.clone())
+                .or_default()
+                .merge(before.get(name).unwrap_or(&0), count);
+        }
+    }
+}
+
 /// Merges the named fields of a struct. All other fields follow `except`, so that a forgotten field does not compile. The
 /// caller merges those itself, or no copy changes them.
 macro_rules! merge_fields {
     ($own:ident, $before:ident, $after:ident: $($field:ident),+ $(; except $($other:ident),+)?) => {{
         let Self { $($field,)+ $($($other: _,)+)? } = $own;
-        $($field.merge(&$before.$field, &$after.$field);)+
+        $(Merge::merge($field, &$before.$field, &$after.$field);)+
     }};
 }
 pub(super) use merge_fields;

@@ -5,14 +5,10 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::search::Shortfall;
+use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::trace::Trace;
-
-/// The fewest rounds that show that a search holds no message, and that it compares too few decisions.
-const ROUNDS_WITHOUT_MESSAGES: usize = 3;
-const ROUNDS_WITHOUT_DECISIONS: usize = 12;
-/// The fewest rounds that show that a search cannot change the leader.
-const ROUNDS_WITHOUT_LEADER_CHANGE: usize = 3;
 
 /// What the search of stepped rounds has recognised and reached.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -38,6 +34,9 @@ pub struct SearchReport {
     pub has_too_many_stalls: bool,
     /// Null if the search has not recognised two phases.
     pub protocol: Option<Protocol>,
+    /// The protocol rules that the run and the system allow. Absent in the runs of earlier versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rules: Option<RuleTotals>,
     /// The plans that have reached their situation.
     pub plans_reached: Vec<String>,
     /// The plans that were played, but have never reached their situation.
@@ -56,6 +55,15 @@ pub struct SearchReport {
     pub restarts_without_data: Vec<String>,
 }
 
+/// Numbers of protocol rules, without the rule about progress.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RuleTotals {
+    /// The rules whose situation can occur.
+    pub possible: usize,
+    /// The rules that at least one round has exercised.
+    pub exercised: usize,
+}
+
 /// What the rounds of a replicated log have tested.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -69,7 +77,7 @@ pub struct LogReport {
     pub acknowledged_writes: usize,
     /// The acknowledged writes whose key was read after a later change of leader. Without a leader: at another node.
     pub writes_read_again: usize,
-    /// The plans in which a leader was elected, whether or not they have reached their situation.
+    /// The rounds in which a leader was elected, up to the number of rules.
     pub plans_begun: usize,
     /// The longest election timeout, in milliseconds on the nodes' clocks. 0 if no node has timed out.
     pub election_timeout_ms: u64,
@@ -107,17 +115,6 @@ pub struct Protocol {
     pub auxiliary_requests: usize,
 }
 
-/// A reason why the rounds of a search have tested nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shortfall {
-    /// The nodes did not talk to each other over the network.
-    NoMessages,
-    /// Fewer than a quarter of the rounds had two decisions to compare.
-    FewDecisions,
-    /// No acknowledged write was read after a change of leader.
-    NoLeaderChange,
-}
-
 impl SearchReport {
     /// The kind of the note in a history that has a report.
     pub const NOTE: &str = "search";
@@ -128,85 +125,20 @@ impl SearchReport {
         self.rounds_compared += usize::from(trace.results() >= 2);
     }
 
-    /// `None` if the rounds count as a test.
-    pub fn shortfall(&self) -> Option<Shortfall> {
-        if self.rounds > 0 && self.rounds_with_messages == 0 {
-            Some(Shortfall::NoMessages)
-        } else if let Some(log) = self.log {
-            (log.writes_read_again == 0).then_some(Shortfall::NoLeaderChange)
-        } else {
-            let is_short = self.rounds_compared == 0 || 4 * self.rounds_compared < self.rounds;
-            is_short.then_some(Shortfall::FewDecisions)
+    pub(crate) fn add_plan(&mut self, name: &str, obstacle: Option<Need>, is_reached: bool, is_played: bool) {
+        let name = name.to_owned();
+        match obstacle {
+            Some(need) => drop(self.plans_skipped.insert(name, need.gap().reason)),
+            None if is_reached => self.plans_reached.push(name),
+            None if is_played => self.plans_missed.push(name),
+            None => self.plans_not_played.push(name),
         }
     }
 
-    /// The shortfall, if it has lasted for so many rounds that further rounds would not help.
-    pub fn lasting_shortfall(&self) -> Option<Shortfall> {
-        self.shortfall().filter(|shortfall| match shortfall {
-            Shortfall::NoMessages => self.rounds >= ROUNDS_WITHOUT_MESSAGES,
-            Shortfall::FewDecisions => self.rounds >= ROUNDS_WITHOUT_DECISIONS,
-            Shortfall::NoLeaderChange => self.rounds >= ROUNDS_WITHOUT_LEADER_CHANGE,
-        })
-    }
-
-    /// Whether the rounds have tested next to nothing.
-    pub fn is_fruitless(&self) -> bool {
-        self.shortfall().is_some() || self.log.is_some() && self.plans_reached.is_empty()
-    }
-
-    /// Says that the search has begun fewer than a third of the plans that it could play, with the remedy.
-    pub fn few_plans(&self) -> Option<String> {
-        let (reached, missed) = (self.plans_reached.len(), self.plans_missed.len());
-        let possible = reached + missed + self.plans_not_played.len();
-        let remedy = if 2 * missed > possible {
-            "`harness docs steps` says what keeps the search from steering a program"
-        } else {
-            "raise --time-limit"
-        };
-        // A correct system may never get into some situations, so a plan need not be reached to count here.
-        let begun = reached.max(self.log.map_or(0, |log| log.plans_begun));
-        (self.lasting_shortfall().is_none() && 3 * begun < possible).then(|| {
-            format!(
-                "the stepped rounds reached only {reached} of {}; {remedy}",
-                counted(possible, "possible plan")
-            )
-        })
-    }
-
-    /// The shortfall in words.
-    pub fn explain(&self, shortfall: Shortfall) -> String {
-        match shortfall {
-            Shortfall::NoMessages => {
-                "no message between the nodes was seen; only TCP and UDP can be held, not \
-                                      Unix sockets, pipes or shared files"
-                    .to_owned()
-            }
-            Shortfall::FewDecisions => format!(
-                "only {} of {} had two decisions to compare",
-                self.rounds_compared,
-                counted(self.rounds, "stepped round")
-            ),
-            Shortfall::NoLeaderChange => match self.log.unwrap_or_default() {
-                LogReport {
-                    acknowledged_writes: 0,
-                    ..
-                } => "no write succeeded in the stepped rounds",
-                LogReport {
-                    is_leaderless: true, ..
-                } => "no read succeeded at another node in the stepped rounds",
-                LogReport {
-                    leader_changes: 0, ..
-                } => "the stepped rounds could not change the leader",
-                _ => "no read succeeded after a leader change in the stepped rounds",
-            }
-            .to_owned(),
-        }
-    }
-
-    /// `3 acceptors; phases PREPARE, ACCEPT; 11 of 12 plans reached; 40 walks`
+    /// `3 acceptors; phases PREPARE, ACCEPT; 40 walks`
     pub fn summary(&self) -> String {
         let mut parts = Vec::new();
-        if self.shortfall() == Some(Shortfall::NoMessages) {
+        if self.sufficiency().shortfall() == Some(Shortfall::NoMessages) {
             return "no message between the nodes was seen".to_owned();
         }
         if let Some(log) = self.log {
@@ -215,29 +147,11 @@ impl SearchReport {
             let protocol = self.protocol.as_ref().map(Protocol::summary);
             parts.push(protocol.unwrap_or_else(|| "the phases of Paxos were not recognised".to_owned()));
         }
-        parts.extend(self.plans());
         parts.extend((self.contests > 0).then(|| counted(self.contests, "walk")));
         let unstructured = counted(self.unstructured_rounds, "round");
         parts.extend((self.unstructured_rounds > 0).then(|| format!("{unstructured} of random steps")));
         parts.extend(self.progress.map(ProgressReport::summary));
         parts.join("; ")
-    }
-
-    fn plans(&self) -> Option<String> {
-        let (reached, missed, later, skipped) = (
-            self.plans_reached.len(),
-            self.plans_missed.len(),
-            self.plans_not_played.len(),
-            self.plans_skipped.len(),
-        );
-        let all = reached + missed + later + skipped;
-        let mut text = format!("{reached} of {} reached", counted(all, "plan"));
-        for (count, fate) in [(missed, "missed"), (later, "not played"), (skipped, "ruled out")] {
-            if count > 0 {
-                text += &format!(", {count} {fate}");
-            }
-        }
-        (all > 0).then_some(text)
     }
 }
 
@@ -290,22 +204,22 @@ impl Protocol {
     }
 }
 
-fn counted(number: usize, noun: &str) -> String {
+pub(super) fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 impl Merge for SearchReport {
     fn merge(&mut self, before: &SearchReport, after: &SearchReport) {
         merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared;
-            except clusters, log, progress, has_too_many_stalls, protocol, plans_reached, plans_missed,
+            except clusters, log, progress, has_too_many_stalls, protocol, rules, plans_reached, plans_missed,
             plans_not_played, plans_skipped, contests, unstructured_rounds, restarts_without_data);
     }
 }
 
 impl Merge for LogReport {
     fn merge(&mut self, before: &LogReport, after: &LogReport) {
-        merge_fields!(self, before, after: leader_changes, acknowledged_writes, writes_read_again;
-            except is_leaderless, plans_begun, election_timeout_ms, response_time_ms);
+        merge_fields!(self, before, after: leader_changes, acknowledged_writes, writes_read_again, plans_begun;
+            except is_leaderless, election_timeout_ms, response_time_ms);
     }
 }
 

@@ -1,10 +1,10 @@
-//! Which plans count as reached, and what the search says that it has not tested.
+//! Which rounds count for a rule, and what the search says that it has not tested.
 
-use steps::{Coverage, Options, Search};
+use steps::{Coverage, Depth, Options, Search, Stepper};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
-use crate::run::{options, run};
+use crate::run::options;
 use crate::styles::{STYLES, Setup};
 
 fn search(setup: Setup, options: Options, rounds: usize) -> Search {
@@ -17,12 +17,17 @@ fn search(setup: Setup, options: Options, rounds: usize) -> Search {
 /// The rules that a long search has not tested, except those that are ruled out.
 fn untested(setup: Setup, options: Options) -> Vec<(String, String)> {
     let search = search(setup, options, 300);
-    assert_eq!(search.report().few_plans(), None);
+    assert_eq!(search.report().weakness(), None);
     let skipped = search.report().plans_skipped;
     let row = |it: Coverage| {
         Some((it.plan.unwrap_or(it.rule), it.gap?.reason)).filter(|row| !skipped.contains_key(&row.0))
     };
-    search.coverage().into_iter().filter_map(row).collect()
+    search
+        .coverage()
+        .into_iter()
+        .filter(|it| it.depth() != Depth::Few)
+        .filter_map(row)
+        .collect()
 }
 
 #[test]
@@ -41,62 +46,75 @@ fn only_a_raft_with_snapshots_reaches_the_plans_for_snapshots() {
     );
 }
 
-#[test]
-fn a_reached_rule_is_not_tested_before_its_sequences_are_played() {
-    let search = search(STYLES[1], options(STYLES[1]), 30);
-    assert!(
-        search
-            .report()
-            .plans_reached
-            .contains(&"shorter-request".to_owned())
-    );
-    let rule = search
+fn rule(search: &Search, name: &str) -> Coverage {
+    search
         .coverage()
         .into_iter()
-        .find(|it| it.plan.as_deref() == Some("shorter-request"));
-    assert_eq!(rule.unwrap().gap.unwrap().remedy.unwrap(), "raise --time-limit");
+        .find(|it| it.plan.as_deref() == Some(name))
+        .unwrap()
 }
 
 #[test]
-fn a_rule_does_not_count_as_tested_before_its_planted_bug_is_found() {
-    for (bug, rule) in [
-        ("figure-8", "figure-8"),
-        ("commit-old-term", "figure-8"),
-        ("vote-not-stored", "tie-with-restart"),
-    ] {
-        let rounds = run(STYLES[0].with(bug), 1, false).report.rounds;
-        let rules = search(STYLES[0], options(STYLES[0]), rounds - 1).coverage();
-        assert!(
-            rules
-                .iter()
-                .any(|it| it.plan.as_deref() == Some(rule) && it.gap.is_some()),
-            "{bug}"
+fn a_rule_has_a_few_rounds_and_then_enough_with_or_without_the_list_of_sequences() {
+    let depth = |left_out: &str, rounds| {
+        let options = Options {
+            left_out: vec![left_out.to_owned()],
+            ..options(STYLES[1])
+        };
+        rule(&search(STYLES[1], options, rounds), "longer-log").depth()
+    };
+    assert_eq!(
+        [depth("", 4), depth("", 80), depth("sequence", 80)],
+        [Depth::Few, Depth::Enough, Depth::Enough]
+    );
+}
+
+#[test]
+fn no_rule_is_exercised_without_a_read() {
+    let options = Options {
+        readers: Vec::new(),
+        ..options(STYLES[0])
+    };
+    let search = search(STYLES[0], options, 40);
+    assert_eq!(search.report().rules.unwrap().exercised, 0);
+    assert_eq!(rule(&search, "longer-log").depth(), Depth::Unchecked);
+}
+
+#[test]
+fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_rule_has_enough_rounds() {
+    let setup = STYLES[0].with("skipped-entries-count");
+    let others = "sequence walk competing-calls snapshot needless-snapshot fresh-snapshot outcast";
+    for seed in 1..=3 {
+        let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
+        let mut search = Search::new(
+            Options {
+                left_out: others.split(' ').map(str::to_owned).collect(),
+                ..options(setup)
+            },
+            seed,
         );
+        let is_found =
+            (0..60).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
+        assert!(is_found, "seed {seed}");
+        assert_ne!(rule(&search, "compacted-follower").depth(), Depth::Enough);
     }
 }
 
 #[test]
-fn the_rule_of_a_script_needs_several_variants_and_gets_them_early() {
-    let setup = crate::styles::OPERATED;
-    let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
-    let mut search = Search::new(options(setup), 1);
-    let name = "rival-removals".to_owned();
-    let tested_after = (1..100).find(|_| {
-        search.run_round(&mut cluster).unwrap();
-        let is_tested = |it: &Coverage| it.plan.as_ref() == Some(&name) && it.gap.is_none();
-        search.coverage().iter().any(is_tested)
-    });
-    // The script has its first turn within ten rounds.
-    assert!(tested_after > Some(20), "{tested_after:?}");
-}
-
-#[test]
 fn a_script_reaches_other_rules_than_its_own_but_orderly_elections_are_no_tie() {
-    let left_out = ["sequence", "walk", "outcast", "interrupted-campaign"]
-        .map(str::to_owned)
-        .to_vec();
+    let left_out = [
+        "sequence",
+        "walk",
+        "outcast",
+        "interrupted-campaign",
+        "competing-calls",
+    ]
+    .map(str::to_owned)
+    .to_vec();
     let options = Options {
         left_out,
+        // The elections of a liveness check are not orderly.
+        quorums: None,
         ..options(STYLES[1])
     };
     let reached = search(STYLES[1], options, 12).report().plans_reached;

@@ -138,7 +138,7 @@ fn only_a_store_without_elections_counts_as_leaderless() {
         summary.contains("no leader") && !summary.contains("leader change"),
         "{summary}"
     );
-    assert_eq!(correct.report.shortfall(), None);
+    assert_eq!(correct.report.sufficiency(), steps::Sufficiency::Sufficient);
     for style in STYLES {
         assert!(
             !run(style, 1, false).report.log.unwrap().is_leaderless,

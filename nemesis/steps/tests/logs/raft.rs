@@ -442,6 +442,8 @@ impl Raft {
         } else if after > log.start.1 && log.term(after) != term && !m.has("no-previous-term") {
             let older = (self.commit..after).rfind(|&index| log.term(index) != log.term(after));
             return (after, Some(older.unwrap_or(self.commit.min(after - 1))));
+        } else if after < log.start.1 && m.has("skipped-entries-count") {
+            return (after + entries.len(), None);
         } else if m.has("always-truncate") {
             log.entries.truncate(after.saturating_sub(log.start.1));
         }
@@ -514,7 +516,9 @@ impl Raft {
                 let is_own = own_term == term || m.has("index-without-term");
                 m.respond(call, if is_own { outcome } else { Outcome::Fail });
             }
-            if self.applied - self.state.log.start.1 >= SNAPSHOT_GAP && !m.setup.logs_reads {
+            // This bug needs a follower that compacts before its leader.
+            let is_postponed = m.has("skipped-entries-count") && self.role == Role::Leader;
+            if self.applied - self.state.log.start.1 >= SNAPSHOT_GAP && !m.setup.logs_reads && !is_postponed {
                 self.take_snapshot(m);
             }
         }

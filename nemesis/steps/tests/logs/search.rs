@@ -1,6 +1,6 @@
 //! What the search finds, reports and shrinks.
 
-use steps::{Call, Outcome, Script, Search, Shortfall, Stepper};
+use steps::{Call, Outcome, Script, Search, Shortfall, Stepper, Sufficiency};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
@@ -155,12 +155,12 @@ fn a_search_that_reads_no_write_after_a_change_of_leader_says_so() {
     options.readers.clear();
     let mut search = Search::new(options, 1);
     for _ in 0..3 {
-        assert_eq!(search.report().lasting_shortfall(), None);
+        assert!(search.report().sufficiency().needs_rounds());
         search.run_round(&mut cluster).unwrap();
     }
     assert_eq!(
-        search.report().lasting_shortfall(),
-        Some(Shortfall::NoLeaderChange)
+        search.report().sufficiency(),
+        Sufficiency::Futile(Shortfall::NoLeaderChange)
     );
 }
 
@@ -186,7 +186,7 @@ fn slow_and_lazy_programs_reach_the_plans_that_need_an_exact_moment() {
         );
         let reached = &correct.report.plans_reached;
         assert!(
-            reached.contains(&"tie".to_owned()) && correct.report.few_plans().is_none(),
+            reached.contains(&"tie".to_owned()) && correct.report.weakness().is_none(),
             "{}: {reached:?}",
             style.name
         );

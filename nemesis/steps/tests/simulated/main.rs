@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;
+mod coverage;
 mod labels;
 mod node;
 mod parallel;

@@ -151,7 +151,7 @@ fn a_missed_plan_names_the_lack_of_a_second_ballot() {
             "no proposer has tried a second ballot"
         );
         // A refused ballot needs no retry.
-        assert_eq!(reason("underbid"), None);
+        assert!(search.report().plans_reached.contains(&"underbid".to_owned()));
     }
 }
 

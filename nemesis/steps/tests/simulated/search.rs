@@ -1,6 +1,6 @@
 //! The search: it finds planted bugs, leaves correct systems alone, and keeps to its options.
 
-use steps::{Action, Options, Search, SearchReport, Shortfall, Stepper};
+use steps::{Action, Options, Search, SearchReport, Shortfall, Stepper, Sufficiency};
 
 use crate::cluster::Cluster;
 use crate::style::{BUGS, Bug, Habit, STYLES, Style};
@@ -66,28 +66,13 @@ fn a_plan_counts_only_if_its_moves_happen() {
         "{report:?}"
     );
     assert!(report.plans_reached.contains(&"race".to_owned()), "{report:?}");
-    assert_eq!((report.shortfall(), report.plans_not_played.len()), (None, 0));
+    assert_eq!((report.weakness(), report.plans_not_played.len()), (None, 0));
 }
 
 #[test]
-fn a_search_with_few_plans_has_a_caveat() {
-    assert!(report(STYLES[0], 4).few_plans().is_some());
-    assert_eq!(report(STYLES[0], 20).few_plans(), None);
-}
-
-#[test]
-fn a_broad_rule_is_tested_only_after_many_rounds() {
-    let mut cluster = Cluster::new(style("roles-udp"), None, 1);
-    let mut search = Search::new(cluster.search_options(false), 1);
-    for (rounds, reason) in [(20, Some("too few rounds had the situation")), (230, None)] {
-        (0..rounds).for_each(|_| search.run_round(&mut cluster).unwrap());
-        let rules = search.coverage();
-        let rule = rules
-            .iter()
-            .find(|it| it.plan.as_deref() == Some("race"))
-            .unwrap();
-        assert_eq!(rule.gap.as_ref().map(|gap| gap.reason.as_str()), reason);
-    }
+fn a_search_with_few_rounds_has_a_caveat() {
+    assert!(report(STYLES[0], 4).weakness().is_some());
+    assert_eq!(report(STYLES[0], 20).weakness(), None);
 }
 
 #[test]
@@ -99,7 +84,7 @@ fn a_search_without_messages_says_so_and_takes_random_steps() {
         },
         3,
     );
-    assert_eq!(report.lasting_shortfall(), Some(Shortfall::NoMessages));
+    assert_eq!(report.sufficiency(), Sufficiency::Futile(Shortfall::NoMessages));
     assert_eq!((report.protocol, report.unstructured_rounds), (None, 1));
 }
 

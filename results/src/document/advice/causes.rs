@@ -1,7 +1,7 @@
 //! Why operations did not succeed. The history records the causes; only for older runs, the texts decide.
 
 use super::options::{Flag, round_down};
-use super::suggestion::Response;
+use super::suggestion::{Response, is_not_leader};
 use super::{AdviceRow, Run};
 use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
@@ -54,6 +54,13 @@ pub struct Miss<'a> {
     pub cause: Cause,
 }
 
+impl Miss<'_> {
+    /// Whether the node has only referred the client to the leader.
+    pub fn is_from_follower(&self) -> bool {
+        self.error.starts_with("status 30") || is_not_leader(self.error)
+    }
+}
+
 /// The operations with the most frequent cause among some operations that did not succeed.
 pub struct Dominant<'a> {
     pub cause: Cause,
@@ -99,6 +106,23 @@ impl<'a> Run<'a> {
     /// `None` if all selected operations succeeded.
     pub(super) fn dominant(&self, is_selected: impl Fn(&Operation) -> bool) -> Option<Dominant<'a>> {
         let mut misses: Vec<Miss<'a>> = self.misses().filter(|miss| is_selected(miss.operation)).collect();
+        // Followers outnumber their leader. But if a function never succeeds, the leader's response is the cause.
+        let has_worked = |miss: &Miss<'_>| {
+            let row = self
+                .results
+                .ops
+                .by_f
+                .get(self.history.function_name(miss.operation));
+            row.is_some_and(|row| row.ok > 0)
+        };
+        let of_leader = misses
+            .iter()
+            .filter(|it| !it.is_from_follower() && !has_worked(it))
+            .count();
+        let of_followers = misses.iter().filter(|it| it.is_from_follower()).count();
+        if 2 * self.history.nodes.len() * of_leader >= of_followers {
+            misses.retain(|it| !it.is_from_follower());
+        }
         let cause = most_frequent(misses.iter().map(|miss| miss.cause))?;
         misses.retain(|miss| miss.cause == cause);
         Some(Dominant { cause, misses })

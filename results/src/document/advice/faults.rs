@@ -5,6 +5,7 @@ use super::options::{Flag, round_up};
 use super::{AdviceRow, Run};
 use crate::document::FaultRow;
 use crate::text::{seconds, visible};
+use evidence::table;
 
 /// A kind of fault that had no effect in this many attempts will have none in a longer run.
 const ATTEMPTS_MAX: usize = 4;
@@ -16,7 +17,7 @@ const USUAL_INTERVAL_S: f64 = 0.5;
 /// Advice for a kill whose nodes could not be restarted.
 pub fn failed_restart(run: &Run<'_>) -> Option<AdviceRow> {
     let mut rules = run.results.coverage.evidence.iter();
-    rules.find(|rule| rule.rule == "faults-confirmed" && !rule.ok)?;
+    rules.find(|rule| rule.rule == table::FAULTS_CONFIRMED && !rule.ok)?;
     let mut faults = run.results.faults.iter();
     let kill =
         faults.find(|fault| fault.kind == "kill" && fault.started_s.is_some() && fault.ended_s.is_none())?;

@@ -1,8 +1,10 @@
 //! Chooses the advice for operations without a known outcome, and for functions without a success.
 
-use super::causes::{Cause, Dominant};
-use super::options::{Flag, round_up};
+use super::causes::{Cause, Dominant, Miss};
+use super::options::Flag;
 use super::{AdviceRow, Run, faults, load, responses, stalls};
+use evidence::table;
+use history::functions::{self, Effect};
 use history::{Operation, Outcome};
 
 pub fn for_unknown_outcomes(run: &Run<'_>) -> Option<AdviceRow> {
@@ -83,25 +85,37 @@ pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         ));
     }
     let dominant = run.dominant(|_| true)?;
-    if rule == "stepped-rounds-decided" && dominant.cause == Cause::TimedOut {
+    if rule == table::STEPPED_ROUNDS_DECIDED && dominant.cause == Cause::TimedOut {
         return Some(AdviceRow::new("stepping", dominant.finding(run), "--steps off"));
     }
     let advice = in_descriptor_or_load(run, &dominant);
     if dominant.cause == Cause::TimedOut {
         return advice.or_else(|| load::for_overload(run, &dominant));
     }
-    // Nodes that elect a leader refuse proposals at first. A round waits for the timeout plus the failover time.
-    let is_electing = matches!(dominant.cause, Cause::Reported | Cause::Unmatched);
-    let timeout_s = round_up((5.0 * run.options.value(Flag::CLIENT_TIMEOUT)?).max(5.0));
-    let longer = run.options.set(&[(Flag::CLIENT_TIMEOUT, timeout_s)])?;
-    let longer = format!("{longer}, if the nodes first elect a leader");
-    match advice {
-        Some(advice) if is_electing && advice.cause == "wrong-request" => Some(AdviceRow {
-            remedy: format!("{longer}; otherwise {}", advice.remedy),
-            ..advice
-        }),
-        Some(advice) => Some(advice),
-        None => Some(AdviceRow::new("late-service", dominant.finding(run), longer)),
+    let mut advice = advice
+        .unwrap_or_else(|| AdviceRow::new("late-service", dominant.finding(run), run.options.inspection()));
+    // Nodes that elect a leader refuse proposals at first. A timed round waits for the failover time.
+    let may_elect = matches!(dominant.cause, Cause::Reported | Cause::Unmatched) && advice.edits.is_empty();
+    if may_elect && rule == table::ROUNDS_DECIDED {
+        advice.remedy += "; if the nodes refuse only until they have elected a leader, a higher `failover_ms` in the descriptor";
+    }
+    Some(advice)
+}
+
+/// Advice for a search that has read no write again. Timed faults do not help if the leader itself rejects a function.
+pub fn for_unread_writes(run: &Run<'_>) -> Option<AdviceRow> {
+    let never_works = |operation: &Operation| {
+        let function = run.history.function_name(operation);
+        functions::effect(function) != Some(Effect::Conditional)
+            && run.results.ops.by_f.get(function).is_none_or(|row| row.ok == 0)
+    };
+    match run.dominant(never_works) {
+        Some(dominant)
+            if dominant.cause != Cause::TimedOut && !dominant.misses.iter().any(Miss::is_from_follower) =>
+        {
+            in_descriptor_or_load(run, &dominant)
+        }
+        _ => Some(AdviceRow::new("stepping", "", "--steps off")),
     }
 }
 

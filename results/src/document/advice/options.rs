@@ -151,18 +151,30 @@ impl Options<'_> {
         table(&self.info.workload, function)
     }
 
-    /// The best way to see requests and responses. The doctor starts local nodes from a descriptor.
+    /// The best way to see requests and responses.
     pub fn inspection(&self) -> String {
-        if self.info.text("maelstrom").or(self.info.text("hosts")).is_some() {
-            return "the errors in history.jsonl and the logs in nodes/ of the run".to_owned();
+        match doctor_arguments(self.info) {
+            Some(words) => format!(
+                "`harness {}`, which shows the requests and responses",
+                visible(&command(&words), 300)
+            ),
+            None => "the errors in history.jsonl and the logs in nodes/ of the run".to_owned(),
         }
-        let words = run_command(self.info);
-        format!("`harness doctor {words}`, which shows the requests and responses")
     }
 }
 
 /// The system of a run, with the options that choose its program and its nodes.
 pub fn run_command(info: &RunInfo) -> String {
+    visible(&command(&system_arguments(info)), 300)
+}
+
+/// `None` if the doctor cannot check the system: it starts local nodes from a descriptor.
+pub fn doctor_arguments(info: &RunInfo) -> Option<Vec<String>> {
+    let is_local = info.text("maelstrom").or(info.text("hosts")).is_none();
+    is_local.then(|| [vec!["doctor".to_owned()], system_arguments(info)].concat())
+}
+
+fn system_arguments(info: &RunInfo) -> Vec<String> {
     let mut words = vec![info.text("system").unwrap_or(&info.system).to_owned()];
     let flags = info.argv.windows(2);
     words.extend(
@@ -171,7 +183,7 @@ pub fn run_command(info: &RunInfo) -> String {
             .flatten()
             .cloned(),
     );
-    visible(&command(&words), 300)
+    words
 }
 
 /// Rounds up to one significant digit, and to at least 1.

@@ -5,6 +5,7 @@ use super::operations::{for_errors, in_descriptor_or_load};
 use super::options::{Flag, round_up};
 use super::{AdviceRow, EditRow, Run};
 use crate::text::{names, seconds, took, visible};
+use evidence::table;
 use history::timeline::phase_start_ns;
 use history::{Operation, Phase};
 use std::collections::BTreeSet;
@@ -20,7 +21,7 @@ pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         .progress
         .stalls
         .first()
-        .filter(|_| rule == "progress");
+        .filter(|_| rule == table::PROGRESS);
     let kinds = run.coverage.kinds.iter().flat_map(|kind| &kind.by_function);
     let mut failed = kinds.filter(|(_, tally)| tally.ok == 0 && tally.total() > 0);
     let Some(function) = stall

@@ -190,3 +190,17 @@ fn the_count_beside_an_error_has_only_that_error() {
         "{text}"
     );
 }
+
+#[test]
+fn the_response_of_the_leader_is_blamed_and_not_the_redirects_of_its_followers() {
+    let writes = [
+        ("write", 1, "status 307"),
+        ("write", 1, "status 409"),
+        ("write", 1, "status 307"),
+    ];
+    let advice = advice(&writes, &[], &json!({}));
+    assert!(
+        advice.contains("status 409") && !advice.contains("307"),
+        "{advice}"
+    );
+}

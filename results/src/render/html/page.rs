@@ -260,7 +260,7 @@ impl Page<'_> {
                 .search_summary()
                 .map(|summary| format!("The search played {summary}.")),
         );
-        let all = all.chain(results.untested_sentences());
+        let all = all.chain(results.coverage_sentences());
         all.filter(|sentence| !above.iter().flatten().any(|it| it == sentence))
             .collect()
     }

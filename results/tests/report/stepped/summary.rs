@@ -198,7 +198,7 @@ fn searched_and_timed() -> (Results, String, String) {
     let search = json!({"rounds": 1, "rounds_with_messages": 1, "contests": 10, "protocol": protocol});
     let rules = json!([
         {"rule": "two proposals at once"},
-        {"rule": "restarts", "gap": {"reason": "no kills", "remedy": "add `kill`"}},
+        {"rule": "restarts", "plan": "restart", "gap": {"reason": "no kills", "remedy": "add `kill`"}},
         {"rule": "copies", "gap": {"reason": "it needs UDP"}},
     ]);
     for (kind, value) in [
@@ -235,7 +235,7 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
     let (table, _) = table.split_once("</dl>").unwrap();
     for text in [table, &block] {
         assert!(
-            text.contains("1 of 2 rules: two proposals at once") && !text.contains("walks"),
+            text.contains("1 of 2 protocol rules, each in enough rounds") && !text.contains("walks"),
             "{text}"
         );
     }

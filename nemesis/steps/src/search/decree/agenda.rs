@@ -3,15 +3,12 @@
 //! Recognition comes first, then each plan once. After that, most rounds are walks. If the moves seldom reach
 //! their situations, the guess about the protocol is probably wrong, and most rounds are unstructured.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 
-use super::ledger::Situation;
 use super::plans::{PLANS, SearchPlan};
 use super::recognise::{Profile, Recognition};
 use super::trials::Trials;
-use crate::search::coverage::{Need, PlanFate, PlanResult};
+use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::search::report::SearchReport;
 use crate::stepper::Options;
@@ -20,11 +17,6 @@ use crate::stepper::Options;
 const CYCLE: usize = 20;
 const REPEAT_TURN: usize = 11;
 const UNSTRUCTURED_TURN: usize = 12;
-/// A broad rule counts as tested after this many rounds with its situation. They find 95 % of the bugs that show in 3 % of
-/// such rounds.
-const ROUNDS_PER_RULE: usize = 100;
-/// A situation that this many walks have never had is taken to be impossible, so that its plan is the whole test.
-const WALKS_WITHOUT_SITUATION: usize = 30;
 /// In a system with leases, this many later rounds are about leases at first, and then one in this many.
 const FIRST_LEASE_ROUNDS: usize = 4;
 const ROUNDS_PER_LEASE: usize = 3;
@@ -55,8 +47,6 @@ pub(crate) struct Agenda {
     experiments: usize,
     rounds_since_survey: usize,
     pub(crate) trials: Trials,
-    /// The number of rounds with each situation.
-    situations: BTreeMap<Situation, usize>,
     pub(crate) walks: usize,
     /// The plans that run on other clusters now.
     running: Vec<String>,
@@ -133,16 +123,13 @@ impl Agenda {
     }
 
     /// Notes that a round has been played.
-    pub(crate) fn record(&mut self, theme: Theme, is_reached: bool, situations: BTreeSet<Situation>) {
-        for situation in situations {
-            *self.situations.entry(situation).or_default() += 1;
-        }
+    pub(crate) fn record(&mut self, theme: Theme, is_reached: bool) {
         self.rounds_since_survey += 1;
         match theme {
             Theme::Survey => {
                 self.surveys += 1;
                 self.rounds_since_survey = 0;
-                (self.trials, self.situations) = Default::default();
+                self.trials = Trials::default();
             }
             Theme::Experiment => self.experiments += 1,
             Theme::Plan(_) => {}
@@ -202,32 +189,19 @@ impl Agenda {
         PLANS.iter().filter(|plan| self.trials.rounds(plan.name) > 0)
     }
 
-    /// Adds the contests and the unstructured rounds to a report.
-    pub(crate) fn fill(&self, report: &mut SearchReport) {
+    /// Adds the kinds of rounds and the fates of the plans to a report.
+    pub(crate) fn fill(&self, report: &mut SearchReport, options: &Options, profile: &Profile) {
         (report.contests, report.unstructured_rounds) = (self.contests, self.unstructured);
-    }
-
-    pub(crate) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
-        let result = |plan: &SearchPlan| PlanResult {
-            name: plan.name,
-            rule: plan.rule,
-            fate: self
-                .obstacle(plan, options, profile)
-                .map_or_else(|| self.fate(plan, profile), PlanFate::RuledOut),
-        };
-        PLANS.iter().map(result).collect()
-    }
-
-    fn fate(&self, plan: &SearchPlan, profile: &Profile) -> PlanFate {
-        match plan
-            .situation
-            .map(|it| self.situations.get(&it).copied().unwrap_or_default())
-        {
-            Some(ROUNDS_PER_RULE..) => PlanFate::Reached,
-            _ if self.trials.rounds(plan.name) == 0 => PlanFate::NotPlayed,
-            _ if !self.trials.is_reached(plan.name) => PlanFate::Missed(plan.cause_of_miss(profile)),
-            Some(rounds) if rounds > 0 || self.walks < WALKS_WITHOUT_SITUATION => PlanFate::Seldom,
-            _ => PlanFate::Reached,
+        if report.protocol.is_some() {
+            for plan in &PLANS {
+                let obstacle = self.obstacle(plan, options, profile);
+                report.add_plan(
+                    plan.name,
+                    obstacle,
+                    self.trials.is_reached(plan.name),
+                    self.trials.rounds(plan.name) > 0,
+                );
+            }
         }
     }
 }
@@ -235,11 +209,7 @@ impl Agenda {
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
         merge_fields!(self, before, after: trials, walks, contests, unstructured;
-            except surveys, experiments, rounds_since_survey, situations, running, has_leases, lease_rounds);
-        for (situation, rounds) in &after.situations {
-            let old = before.situations.get(situation).unwrap_or(&0);
-            self.situations.entry(*situation).or_default().merge(old, rounds);
-        }
+            except surveys, experiments, rounds_since_survey, running, has_leases, lease_rounds);
         self.has_leases = self.has_leases.max(after.has_leases);
     }
 }

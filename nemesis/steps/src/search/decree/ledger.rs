@@ -1,13 +1,13 @@
 //! The state that the nodes of a correct Paxos would have after the steps of a round.
 //!
-//! The ledger takes ballots and values from the messages where it can, and predicts them otherwise. It only guides the
-//! search: no verdict depends on it.
+//! The ledger takes ballots and values from the messages where it can, and predicts them otherwise. It guides the
+//! search, and its journal is counted as coverage. No finding depends on it.
 
+mod entry;
 mod node;
-mod situation;
 
+pub(crate) use entry::{Entry, Input};
 pub(crate) use node::{Meaning, Node, Vote};
-pub(crate) use situation::Situation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,9 @@ pub(crate) struct Ledger {
     pub(crate) meanings: Vec<Meaning>,
     /// The votes that proposers have asked for, oldest first.
     pub(crate) polls: Vec<Poll>,
-    /// The situations that have occurred while the acceptors did not all have one value.
-    pub(crate) situations: BTreeSet<Situation>,
+    pub(crate) journal: Vec<Entry>,
+    /// The step that is being observed.
+    step: usize,
     /// By proposer and attempt.
     ballots: BTreeMap<(usize, usize), Ballot>,
     /// For each node, the meaning of its reaction to its last message.
@@ -50,6 +51,15 @@ impl Ledger {
 
     /// Follows the step that `traffic` has observed last.
     pub(crate) fn observe(&mut self, trace: &Trace, step: usize, traffic: &Traffic, profile: &mut Profile) {
+        self.step = step;
+        if let Action::Wait { node, .. } = trace.steps[step].action
+            && self.nodes[node].preparing.is_some()
+            && self.nodes[node].promises.len() < profile.quorum()
+            && trace.input_step(step) == step
+            && (trace.sent_in(step).next().is_some() || trace.calls.iter().any(|it| it.ended == Some(step)))
+        {
+            self.note(node, Input::Timeout, profile);
+        }
         if let Action::Propose { node, value } = trace.steps[step].action {
             self.nodes[node].proposal = value;
         }
@@ -58,7 +68,11 @@ impl Ledger {
             .filter(|&it| self.meanings[it] != Meaning::Other)
         {
             let Message { from, to, .. } = trace.messages[index];
-            self.note(Situation::of(&self.nodes[to], self.meanings[index]), profile);
+            self.note(
+                to,
+                Input::Message(self.meanings[index], trace.first_sent(index)),
+                profile,
+            );
             let response =
                 (self.meanings.len()..traffic.roles.len()).find_map(|it| match traffic.roles[it] {
                     Role::Response(broadcast) => Some((it, broadcast.phase)),
@@ -74,23 +88,21 @@ impl Ledger {
             self.meanings.push(meaning);
         }
         if let Some(node) = trace.actor(step).filter(|_| trace.is_restart(step)) {
-            self.note(
-                self.nodes[node].vote.map(|_| Situation::RestartAfterVote),
-                profile,
-            );
+            self.note(node, Input::Restart, profile);
             self.nodes[node].restart();
         }
     }
 
-    fn note(&mut self, situation: Option<Situation>, profile: &Profile) {
+    fn note(&mut self, node: usize, input: Input, profile: &Profile) {
         let value = |node: usize| self.nodes[node].vote.map(|it| it.value);
-        if profile
-            .acceptors
-            .windows(2)
-            .any(|it| value(it[0]) != value(it[1]))
-        {
-            self.situations.extend(situation);
-        }
+        let agree = |pair: &[usize]| value(pair[0]).is_some() && value(pair[0]) == value(pair[1]);
+        self.journal.push(Entry {
+            step: self.step,
+            node,
+            input,
+            before: self.nodes[node].clone(),
+            is_settled: profile.acceptors.windows(2).all(agree),
+        });
     }
 
     /// Corrects an acceptor's state by its response, before the request is applied. Returns the meaning of a response that
@@ -209,8 +221,7 @@ impl Ledger {
         let rank = proposer as i64 * if profile.has_falling_ranks { -1 } else { 1 };
         let ballot = (number.unwrap_or(highest.saturating_add(1)), rank);
         self.ballots.insert((proposer, attempt), ballot);
-        let has_promises = self.nodes[proposer].promises.iter().any(|it| it.1 != proposer);
-        self.note(has_promises.then_some(Situation::SecondBallot), profile);
+        self.note(proposer, Input::Ballot(ballot), profile);
         self.nodes[proposer].preparing = Some(ballot);
         self.nodes[proposer].promises.clear();
         let own_promise = self.receive(proposer, proposer, Meaning::Prepare(ballot), profile);

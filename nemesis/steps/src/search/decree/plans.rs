@@ -10,7 +10,6 @@ pub(crate) use assignment::{Assignment, Parts, Position};
 pub(crate) use catalogue::PLANS;
 
 use super::execute::Move;
-use super::ledger::Situation;
 use super::recognise::{ACCEPT, Broadcast, PREPARE, Profile, Role};
 use super::round::Round;
 use super::trials::Trial;
@@ -21,11 +20,8 @@ use crate::stepper::Options;
 /// Everything about one plan.
 #[derive(Debug)]
 pub(crate) struct SearchPlan {
+    /// The name of the rule at which the plan aims.
     pub(crate) name: &'static str,
-    /// What the plan tests. It completes "Not tested: ".
-    pub(crate) rule: &'static str,
-    /// Set if the rule is too broad for one round to test it.
-    pub(crate) situation: Option<Situation>,
     needs: &'static [Need],
     position: Position,
     /// Whether responses are duplicated. Duplicates lengthen a story, so most plans have none.
@@ -38,19 +34,12 @@ pub(crate) struct SearchPlan {
 impl SearchPlan {
     /// Why the plan cannot be played. Some obstacles show only after the plan `is_missed` in several rounds.
     pub(crate) fn obstacle(&self, options: &Options, profile: &Profile, is_missed: bool) -> Option<Need> {
-        self.needs.iter().copied().find(|need| match need {
-            Need::SpareAcceptor => profile.quorum() >= profile.acceptors.len(),
-            Need::UnpromisedRequests => !profile.asks_without_promise && is_missed,
-            Need::Datagrams => !profile.uses_datagrams,
-            Need::LastingConnections => !profile.reuses_connections,
-            Need::QuorumReads => options.readers.is_empty() || profile.reads_locally,
-            need => need.is_denied_by(options),
-        })
-    }
-
-    /// The probable cause of a miss.
-    pub(crate) fn cause_of_miss(&self, profile: &Profile) -> Option<Need> {
-        (self.needs.contains(&Need::SecondAttempts) && !profile.retries).then_some(Need::SecondAttempts)
+        let mut lacking = self
+            .needs
+            .iter()
+            .copied()
+            .filter(|&need| profile.lacks(need, options));
+        lacking.find(|&need| need != Need::UnpromisedRequests || is_missed)
     }
 
     fn needs_restart(&self) -> bool {

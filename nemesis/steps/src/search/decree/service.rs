@@ -8,6 +8,7 @@ use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::DecreeSearch;
+use super::ledger::Entry;
 use super::round::{Round, TIMEOUT_MS};
 use crate::progress::{self, Rigour, Service};
 use crate::search::End;
@@ -27,6 +28,7 @@ impl DecreeSearch {
         (options, quorums): (&Options, &Quorums),
         majorities: &mut Majorities,
         rng: &mut ChaCha8Rng,
+        journal: &mut Vec<Entry>,
     ) -> Result<bool, Stopped> {
         // A separate learner that has missed the decision need not ever hear of it.
         let has_learners = !options.learners.is_empty();
@@ -44,6 +46,7 @@ impl DecreeSearch {
             } else {
                 round.play_unstructured()
             };
+            *journal = round.ledger.journal;
             if let Err(End::Stopped) = played {
                 return Err(Stopped);
             }

@@ -1,12 +1,11 @@
-//! Which plan a round plays, and which rules the rounds have tested.
+//! Which plan a round plays.
 
 use serde::{Deserialize, Serialize};
 
-use super::plans::{self, COMPETING_CALLS, PLANS, SEQUENCE, Sequence, WALK};
+use super::plans::{self, COMPETING_CALLS, PLANS, Plan, SEQUENCE, Sequence, WALK};
 use super::recognise::{Profile, Sign};
 use super::round::Round;
-use super::rules::{Event, RULES, Rule, events};
-use crate::search::coverage::{Need, PlanFate, PlanResult};
+use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
 
@@ -19,18 +18,13 @@ const RUNNING_WORK: usize = 200;
 /// Each plan begins with this much work, so that plans with small shares come later. A walk is long, and comes later too.
 const FIRST_WORK: usize = 20;
 const FIRST_WALK_WORK: usize = 600;
-/// Sequences get this multiple of their share until their list is played, and so does a script until its rule is tested.
+/// Sequences get this multiple of their share until their list is played, and so does a script in its first turns.
 const EARLY_FACTOR: usize = 8;
 /// The share of competing calls in a store without a leader.
 const LEADERLESS_SHARE: usize = 500;
 
-/// A rule with many sequences in the list has many ways to fail, and the list knows only some. So the rule counts as tested
-/// only after this many further rounds for each of its sequences.
-const ROUNDS_PER_SEQUENCE: usize = 2;
-/// The most reached rules for each turn so far. One long round shows many situations, but is too little for a verdict.
-const RULES_PER_TURN: usize = 2;
-/// The walks after which their rule counts as tested.
-const WALKS_MIN: usize = 10;
+/// A rule without a script counts as played after this many sequences.
+const FIRST_SEQUENCES: usize = 30;
 
 /// What a round does.
 #[derive(Debug, Clone)]
@@ -54,10 +48,6 @@ pub(super) struct Agenda {
     turns: [usize; PLANS.len()],
     work: [usize; PLANS.len()],
     running: [usize; PLANS.len()],
-    reached: [bool; RULES.len()],
-    /// The turns of all plans in which a leader was elected.
-    turns_with_leader: usize,
-    has_seen_snapshot: bool,
     surveys: usize,
     services: usize,
 }
@@ -96,15 +86,13 @@ impl Agenda {
         possible.min_by_key(used_share).expect("some plans need nothing")
     }
 
-    /// Notes what a round has shown. A round that was cut off is no turn of its plan.
+    /// Notes the work of a round. A round that was cut off is no turn of its plan.
     pub(super) fn record(&mut self, plan: usize, round: &Round<'_>, is_cut_off: bool) {
         let (trace, options, profile) = (round.player.trace(), round.options, &*round.profile);
-        let events = events(trace, &round.ledger, round.plan_end);
-        self.has_seen_snapshot |= events.iter().any(|it| matches!(it, Event::GetsSnapshot(_)));
         let is_early = match PLANS[plan].name {
             SEQUENCE => round.turn < Sequence::list(options, profile.nodes).len(),
             WALK => false,
-            _ => round.turn + 1 < self.needed_turns(plan),
+            _ => round.turn + 1 < early_turns(&PLANS[plan], profile),
         };
         let factor = if is_early && !profile.is_leaderless {
             EARLY_FACTOR
@@ -113,22 +101,6 @@ impl Agenda {
         };
         self.work[plan] += (START_WORK + trace.messages.len()) / factor;
         self.turns[plan] += usize::from(!is_cut_off);
-
-        self.turns_with_leader += usize::from(events.iter().any(|it| matches!(it, Event::Wins(_))));
-        let known = self.reached.iter().filter(|&&is_reached| is_reached).count();
-        let allowed = (RULES_PER_TURN * self.turns.iter().sum::<usize>().max(1)).saturating_sub(known);
-        let new = RULES.iter().zip(&mut self.reached).filter(|(rule, is_reached)| {
-            !**is_reached
-                && rule.obstacle(options, profile).is_none()
-                && rule.is_reached(&events, profile.nodes)
-        });
-        for (_, is_reached) in new.take(if profile.is_leaderless {
-            RULES.len()
-        } else {
-            allowed
-        }) {
-            *is_reached = true;
-        }
     }
 
     /// Counts a plan as running, so that the next cluster gets another plan or its next turn.
@@ -140,74 +112,24 @@ impl Agenda {
         self.running[plan] -= 1;
     }
 
-    pub(super) fn plans_begun(&self) -> usize {
-        self.turns_with_leader.min(RULES.len())
-    }
-
-    /// Whether the rounds that aim at a rule have been played. A rule without a plan and a sequence needs the whole list.
-    fn has_played_for(&self, rule: &Rule, list: &[&Sequence]) -> bool {
+    /// Whether a round has aimed at a rule.
+    pub(super) fn has_played_for(&self, rule: &str) -> bool {
         let turns = |name| plans::index_of(name).map(|index| self.turns[index]);
-        let is_own = |it: &&Sequence| it.rules.iter().any(|name| name == rule.name);
-        let sequences = match list.iter().rposition(is_own) {
-            Some(last) => last + ROUNDS_PER_SEQUENCE * list.iter().copied().filter(is_own).count(),
-            None if turns(rule.name).is_some() => 0,
-            None => list.len(),
-        };
-        let has_own_turns = |plan: usize| self.turns[plan] >= self.needed_turns(plan);
-        turns(SEQUENCE) >= Some(sequences) && plans::index_of(rule.name).is_none_or(has_own_turns)
+        turns(rule).map_or(turns(SEQUENCE) >= Some(FIRST_SEQUENCES), |turns| turns > 0)
     }
+}
 
-    /// The turns of a plan after which its rule counts as tested. A script draws one of its variants in each turn, and a
-    /// script with a large share has many.
-    fn needed_turns(&self, plan: usize) -> usize {
-        let plan = &PLANS[plan];
-        match plan.rule() {
-            _ if plan.name == WALK => WALKS_MIN,
-            Some(rule) if self.lacks_snapshots(rule) => 1,
-            _ => plan.share.div_ceil(2),
-        }
-    }
-
-    fn lacks_snapshots(&self, rule: &Rule) -> bool {
-        rule.needs.contains(&Need::Snapshots) && !self.has_seen_snapshot
-    }
-
-    pub(super) fn results(&self, options: &Options, profile: &Profile) -> Vec<PlanResult> {
-        let list = Sequence::list(options, profile.nodes);
-        let result = |(rule, is_reached): (&Rule, bool)| {
-            let fate = match (
-                rule.obstacle(options, profile),
-                is_reached,
-                self.has_played_for(rule, &list),
-            ) {
-                (Some(need), ..) => PlanFate::RuledOut(need),
-                (None, true, true) => PlanFate::Reached,
-                (None, true, false) => PlanFate::Seldom,
-                (None, false, true) => {
-                    PlanFate::Missed(self.lacks_snapshots(rule).then_some(Need::Snapshots))
-                }
-                (None, false, false) => PlanFate::NotPlayed,
-            };
-            PlanResult {
-                name: rule.name,
-                rule: rule.text,
-                fate,
-            }
-        };
-        // All other rules are about leaders.
-        let applies = |rule: &Rule| !profile.is_leaderless || [WALK, COMPETING_CALLS].contains(&rule.name);
-        RULES
-            .iter()
-            .zip(self.reached)
-            .filter(|it| applies(it.0))
-            .map(result)
-            .collect()
+/// The turns that a script gets early. It draws one of its variants in each turn, and a script with a large share has many.
+fn early_turns(plan: &Plan, profile: &Profile) -> usize {
+    if plan.needs().contains(&Need::Snapshots) && !profile.has_sent_snapshot {
+        1
+    } else {
+        plan.share.div_ceil(2)
     }
 }
 
 impl Merge for Agenda {
     fn merge(&mut self, before: &Agenda, after: &Agenda) {
-        merge_fields!(self, before, after: turns, work, reached, turns_with_leader, has_seen_snapshot;
-            except running, surveys, services);
+        merge_fields!(self, before, after: turns, work; except running, surveys, services);
     }
 }

@@ -14,8 +14,8 @@ pub use sequence::{PartyMove, Sequence};
 
 use super::recognise::Profile;
 use super::round::Round;
-use super::rules::{RULES, Rule};
 use crate::search::Played;
+use crate::search::coverage::{self, Need};
 use crate::stepper::Options;
 
 pub(super) const SEQUENCE: &str = "sequence";
@@ -56,15 +56,16 @@ const fn plan(name: &'static str, share: usize, play: fn(&mut Round<'_>) -> Play
 }
 
 impl Plan {
-    pub(super) fn rule(&self) -> Option<&'static Rule> {
-        RULES.iter().find(|rule| rule.name == self.name)
+    /// A script has the needs of its rule.
+    pub(super) fn needs(&self) -> &'static [Need] {
+        let rule = coverage::log::rules(false).find(|rule| rule.name == self.name);
+        rule.map_or(&[], |rule| rule.needs)
     }
 
+    /// The scripts for snapshots are always played, because they provoke the first snapshot.
     pub(super) fn is_possible(&self, options: &Options, profile: &Profile) -> bool {
-        options.uses(self.name)
-            && self
-                .rule()
-                .is_none_or(|rule| rule.obstacle(options, profile).is_none())
+        let is_met = |&need: &Need| need == Need::Snapshots || !profile.lacks(need, options);
+        options.uses(self.name) && self.needs().iter().all(is_met)
     }
 }
 

@@ -12,4 +12,4 @@ pub(super) use blocking::Blocking;
 pub(super) use elections::{Method, Sign, Victory};
 pub(super) use pace::Pace;
 pub(super) use profile::Profile;
-pub(super) use snapshots::SnapshotSigns;
+pub(crate) use snapshots::SnapshotSigns;

@@ -38,8 +38,6 @@ pub(crate) struct Round<'a> {
     pub(crate) options: &'a Options,
     pub(crate) profile: &'a mut Profile,
     pub(crate) majorities: &'a mut Majorities,
-    /// The first step after the plan.
-    pub(crate) plan_end: usize,
     /// Whether the plan aims at stalls, so that progress checks follow it at once.
     pub(crate) needs_checks: bool,
     pub(crate) rng: &'a mut ChaCha8Rng,
@@ -80,7 +78,6 @@ impl<'a> Round<'a> {
             crashes: 0,
 
             turn: 0,
-            plan_end: 0,
             needs_checks: false,
             majorities,
             player,

@@ -46,9 +46,7 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
             && round.chance(0.3),
         retries: round.options.may_retry && round.chance(0.5),
     };
-    let played = (plan.play)(round);
-    round.plan_end = round.player.now();
-    played?;
+    (plan.play)(round)?;
     if round.needs_checks {
         return Ok(());
     }

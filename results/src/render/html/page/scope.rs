@@ -5,14 +5,11 @@ use crate::document::{Outcome, Results};
 use crate::render::summary;
 use crate::text::{counted, listed, visible};
 
-const TESTED_RULES_MAX: usize = 6;
-
 pub struct Scope {
     /// Labels and their sentences.
     pub rows: Vec<(&'static str, String)>,
-    pub tested: Option<String>,
-    /// Rules, and why they were not tested.
-    pub untested: Vec<(String, String)>,
+    /// The same for the rules of the protocol.
+    pub coverage: Vec<(&'static str, String)>,
 }
 
 impl Scope {
@@ -50,8 +47,7 @@ impl Scope {
         let rows = [("Checked", checked), ("Search", stepped), ("Timed faults", timed)];
         Some(Scope {
             rows: rows.map(|(label, text)| (label, visible(&text, 600))).into(),
-            tested: results.tested_rules(TESTED_RULES_MAX),
-            untested: results.untested_rules(),
+            coverage: results.coverage_lines(),
         })
     }
 }

@@ -78,7 +78,7 @@ impl Node {
     }
 
     /// The value that the promises so far prescribe.
-    pub(super) fn adopted_value(&self) -> i64 {
+    pub(crate) fn adopted_value(&self) -> i64 {
         let highest = self.promises.last().and_then(|it| it.0);
         highest.map_or(self.proposal, |vote| vote.value)
     }

@@ -7,88 +7,45 @@ use crate::search::decree::execute::Move::{
     self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, LateRequests, LateResponses,
     Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
 };
-use crate::search::decree::ledger::Situation;
 use crate::search::decree::recognise::{ACCEPT, PREPARE};
 
 pub(crate) static PLANS: [SearchPlan; 19] = [
-    SearchPlan::new("handover", "a proposal after a decision", handover)
-        .judged_by(Situation::ReportedVote)
-        .with_duplicates(),
-    SearchPlan::new("race", "two proposals at once", race).judged_by(Situation::OutbidRequest),
-    SearchPlan::new("minority-vote", "the choice among old votes", minority_vote)
-        .judged_by(Situation::DifferentVotes)
-        .showing_ranks(),
-    SearchPlan::new(
-        "unsynced-vote",
-        "a vote that has to survive a power failure",
-        unsynced_vote,
-    )
-    .needing(&[Need::PowerFailures]),
-    SearchPlan::new(
-        "unpromised-vote",
-        "a vote without an earlier promise",
-        unpromised_vote,
-    )
-    .needing(&[Need::SpareAcceptor, Need::UnpromisedRequests]),
-    SearchPlan::new(
-        "race-on-new-connection",
-        "a promise that has to survive a restart",
-        race_on_new_connection,
-    )
-    .needing(&[Need::LastingConnections, Need::Crashes, Need::SpareAcceptor]),
-    SearchPlan::new("late-promises", "promises for an earlier ballot", late_promises)
-        .judged_by(Situation::LatePromise)
-        .needing(&[Need::SecondAttempts]),
-    SearchPlan::new("restart", "the ballot of a restarted proposer", restart).needing(&[Need::Crashes]),
-    SearchPlan::new("split-votes", "votes from different ballots", split_votes)
-        .judged_by(Situation::MixedVotes)
-        .at(Position::PivotOfThreePeers)
-        .needing(&[Need::SecondAttempts]),
-    SearchPlan::new("underbid", "a lower ballot after a higher one", underbid).at(Position::LeftAndSenior),
-    SearchPlan::new("starvation", "proposers that reach only a minority", starvation)
-        .with_duplicates()
-        .needing(&[Need::SecondAttempts]),
-    SearchPlan::new(
-        "unsynced-promise",
-        "a promise that has to survive a power failure",
-        unsynced_promise,
-    )
-    .needing(&[Need::PowerFailures]),
-    SearchPlan::new("slow-read", "a decision during a read", slow_read).needing(&[Need::QuorumReads]),
-    SearchPlan::new("repeated-read", "a decision between two reads", repeated_read)
-        .needing(&[Need::QuorumReads]),
-    SearchPlan::new("second-vote", "a second vote of an acceptor", second_vote)
+    SearchPlan::new("handover", handover).with_duplicates(),
+    SearchPlan::new("race", race),
+    SearchPlan::new("minority-vote", minority_vote).showing_ranks(),
+    SearchPlan::new("unsynced-vote", unsynced_vote).needing(&[Need::PowerFailures]),
+    SearchPlan::new("unpromised-vote", unpromised_vote)
+        .needing(&[Need::SpareAcceptor, Need::UnpromisedRequests]),
+    SearchPlan::new("race-on-new-connection", race_on_new_connection).needing(&[
+        Need::LastingConnections,
+        Need::Crashes,
+        Need::SpareAcceptor,
+    ]),
+    SearchPlan::new("late-promises", late_promises),
+    SearchPlan::new("restart", restart).needing(&[Need::Crashes]),
+    SearchPlan::new("split-votes", split_votes).at(Position::PivotOfThreePeers),
+    SearchPlan::new("underbid", underbid).at(Position::LeftAndSenior),
+    SearchPlan::new("starvation", starvation).with_duplicates(),
+    SearchPlan::new("unsynced-promise", unsynced_promise).needing(&[Need::PowerFailures]),
+    SearchPlan::new("slow-read", slow_read).needing(&[Need::QuorumReads]),
+    SearchPlan::new("repeated-read", repeated_read).needing(&[Need::QuorumReads]),
+    SearchPlan::new("second-vote", second_vote)
         .at(Position::Pivot)
         .needing(&[Need::UnpromisedRequests]),
-    SearchPlan::new(
-        "split-promises",
-        "promises from different ballots",
-        split_promises,
-    )
-    .judged_by(Situation::SecondBallot)
-    .needing(&[Need::SecondAttempts]),
-    SearchPlan::new(
-        "replayed-promises",
-        "copies of promises after a restart",
-        replayed_promises,
-    )
-    .needing(&[Need::Datagrams, Need::Crashes, Need::Duplicates]),
-    SearchPlan::new(
-        "stored-ballot",
-        "a vote that has to survive a restart",
-        stored_ballot,
-    )
-    .judged_by(Situation::RestartAfterVote)
-    .needing(&[Need::Crashes]),
-    SearchPlan::new("second-promise", "two promises after a vote", second_promise),
+    SearchPlan::new("split-promises", split_promises),
+    SearchPlan::new("replayed-promises", replayed_promises).needing(&[
+        Need::Datagrams,
+        Need::Crashes,
+        Need::Duplicates,
+    ]),
+    SearchPlan::new("stored-ballot", stored_ballot).needing(&[Need::Crashes]),
+    SearchPlan::new("second-promise", second_promise),
 ];
 
 impl SearchPlan {
-    const fn new(name: &'static str, rule: &'static str, moves: fn(&Assignment<'_>) -> Moves) -> SearchPlan {
+    const fn new(name: &'static str, moves: fn(&Assignment<'_>) -> Moves) -> SearchPlan {
         SearchPlan {
             name,
-            rule,
-            situation: None,
             needs: &[],
             position: Position::Left,
             duplicates: false,
@@ -99,11 +56,6 @@ impl SearchPlan {
 
     const fn needing(self, needs: &'static [Need]) -> SearchPlan {
         SearchPlan { needs, ..self }
-    }
-
-    const fn judged_by(mut self, situation: Situation) -> SearchPlan {
-        self.situation = Some(situation);
-        self
     }
 
     const fn at(self, position: Position) -> SearchPlan {

@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::stages::{Nearest, Stages};
 use crate::content::Content;
+use crate::search::coverage::Need;
+use crate::stepper::Options;
 
 /// The phase that collects promises.
 pub(crate) const PREPARE: usize = 0;
@@ -69,6 +71,18 @@ pub(crate) struct Profile {
 }
 
 impl Profile {
+    pub(crate) fn lacks(&self, need: Need, options: &Options) -> bool {
+        match need {
+            Need::SpareAcceptor => self.quorum() >= self.acceptors.len(),
+            Need::UnpromisedRequests => !self.asks_without_promise,
+            Need::SecondAttempts => !self.retries,
+            Need::Datagrams => !self.uses_datagrams,
+            Need::LastingConnections => !self.reuses_connections,
+            Need::QuorumReads => options.readers.is_empty() || self.reads_locally,
+            need => need.is_denied_by(options),
+        }
+    }
+
     /// Whether proposals look like two phases with several acceptors, so that plans make sense.
     pub(crate) fn has_quorums(&self) -> bool {
         self.acceptors.len() > 1 && self.stages.has_guess()

@@ -24,8 +24,6 @@ const RANDOM_FAULTS: f64 = 0.3;
 /// The moves of a round, for three or five parties.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sequence {
-    /// The rules against which the sequence has exposed a mutant that the earlier sequences of the list miss.
-    pub rules: Vec<String>,
     /// The moves, in their order.
     pub moves: Vec<PartyMove>,
 }
@@ -64,10 +62,8 @@ impl Sequence {
         let lines = text.lines().filter(|line| !line.starts_with('#'));
         lines
             .map(|line| {
-                let (moves, rules) = line.split_once(" # ").unwrap_or((line, ""));
                 Ok(Sequence {
-                    rules: rules.split_whitespace().map(str::to_owned).collect(),
-                    moves: moves
+                    moves: line
                         .split(", ")
                         .map(|it| PartyMove::parse(it).ok_or(it))
                         .collect::<Result<_, _>>()?,
@@ -169,10 +165,7 @@ impl Sequence {
             }
         }
         moves.truncate(MOVES_MAX);
-        Sequence {
-            rules: Vec::new(),
-            moves,
-        }
+        Sequence { moves }
     }
 }
 
@@ -214,11 +207,7 @@ impl fmt::Display for Sequence {
                 .trim_end()
                 .to_owned()
         };
-        formatter.write_str(&Vec::from_iter(self.moves.iter().map(text)).join(", "))?;
-        if !self.rules.is_empty() {
-            write!(formatter, " # {}", self.rules.join(" "))?;
-        }
-        Ok(())
+        formatter.write_str(&Vec::from_iter(self.moves.iter().map(text)).join(", "))
     }
 }
 
@@ -228,7 +217,6 @@ mod tests {
     use rand_chacha::ChaCha8Rng;
 
     use super::*;
-    use crate::search::log::rules::RULES;
 
     #[test]
     fn the_list_and_its_variants_read_as_they_are_written() {
@@ -238,13 +226,6 @@ mod tests {
             assert_eq!(
                 Sequence::parse_list(&format!("{sequence}\n{variant}")),
                 Ok(vec![sequence.clone(), variant])
-            );
-            assert!(
-                sequence
-                    .rules
-                    .iter()
-                    .all(|name| RULES.iter().any(|rule| rule.name == name)),
-                "{sequence}"
             );
         }
     }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::elections::{Method, Sign, Victory};
 use super::pace::Pace;
+use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
 use crate::trace::{Action, Trace};
@@ -36,6 +37,8 @@ pub(crate) struct Profile {
     /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
     pub(crate) has_had_long_fill: bool,
     pub(crate) has_early_snapshots: bool,
+    /// Whether a trace has shown that a node got a snapshot.
+    pub(crate) has_sent_snapshot: bool,
     /// Whether an election has failed that nothing should have prevented.
     pub(crate) has_unreliable_elections: bool,
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
@@ -45,6 +48,17 @@ pub(crate) struct Profile {
 }
 
 impl Profile {
+    pub(crate) fn lacks(&self, need: Need, options: &Options) -> bool {
+        match need {
+            Need::FiveNodes => self.nodes < 5,
+            Need::VisibleVictory => {
+                self.is_known() && self.broadcasts().is_none() && self.untried_sign().is_none()
+            }
+            Need::Snapshots => !self.has_sent_snapshot,
+            need => need.is_denied_by(options),
+        }
+    }
+
     /// The attempts of a survey, from the cheapest method to the most general.
     pub(crate) fn all_methods(loyalty_ms: u64) -> Vec<Method> {
         let simple = [Method::Timeout, Method::Timeout, Method::TwoTimeouts];
@@ -218,7 +232,7 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections,
-            changes_after_resets, first_elections, walks;
+            changes_after_resets, first_elections, walks, has_sent_snapshot;
             except nodes, is_leaderless, victories, tried_sign, sign_trials);
     }
 }

@@ -5,6 +5,7 @@
 use serde_json::json;
 
 use crate::search::LogReport;
+use crate::search::coverage::log::Record;
 use crate::stepper::Store;
 use crate::trace::{Call, Operation, Outcome, Trace};
 
@@ -27,6 +28,14 @@ impl<'a> Ledger<'a> {
         Ledger {
             store,
             reigns: Vec::new(),
+        }
+    }
+
+    pub(crate) fn record<'b>(&'b self, trace: &'b Trace) -> Record<'b> {
+        Record {
+            trace,
+            store: self.store,
+            reigns: &self.reigns,
         }
     }
 
@@ -140,6 +149,7 @@ impl<'a> Ledger<'a> {
         } else {
             self.changes(trace)
         };
+        report.plans_begun += usize::from(!self.reigns.is_empty());
         report.leader_changes += changes.len();
         for write in successes().filter(|call| !self.is_read(call)) {
             let change = changes.iter().find(|&&step| Some(step) > write.ended);

@@ -1,12 +1,13 @@
 //! What a trace shows about leaders, writes and snapshots, whatever the plan has intended.
 
-use crate::search::log::recognise::SnapshotSigns;
-use crate::search::log::round::Ledger;
-use crate::trace::{Action, Attempt, Call, MemberStep, OperatorCall, Outcome, Trace};
+use super::{Record, reads};
+use crate::handshake;
+use crate::search::log::SnapshotSigns;
+use crate::trace::{Action, Attempt, Call, Fate, MemberStep, OperatorCall, Outcome, Trace};
 
 /// `N` is a node, or its role in a situation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Event<N> {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Event<N> {
     /// An election begins that the node wins.
     Wins(N),
     /// A timer makes the node address a peer.
@@ -41,6 +42,19 @@ pub(crate) enum Event<N> {
     /// The removal of the node succeeds.
     Leaves(N),
     Joins(N),
+    /// The node has compacted its log, and gets a request other than a snapshot. The sender had not heard the node's last
+    /// response before the compaction.
+    HearsCompacted(N),
+    /// A read succeeds at the node, of a key that has had an update.
+    Rereads(N),
+    /// A read succeeds at the node, of a key that another node had acknowledged before a change of leader.
+    Audits(N),
+    /// The node acknowledges an update that is audited later.
+    Commits(N),
+    /// The node is a follower in the bare majority behind such an update, which it got in an [`Event::HearsCompacted`].
+    BacksCompacted(N),
+    /// The node gets a read of a key that another node has acknowledged behind its back, in a round in which reads work.
+    GetsStaleRead(N),
 }
 
 impl<N> Event<N> {
@@ -65,51 +79,71 @@ impl<N> Event<N> {
             Event::StrandsRemoval(a) => Event::StrandsRemoval(node(a)),
             Event::Leaves(a) => Event::Leaves(node(a)),
             Event::Joins(a) => Event::Joins(node(a)),
+            Event::HearsCompacted(a) => Event::HearsCompacted(node(a)),
+            Event::Rereads(a) => Event::Rereads(node(a)),
+            Event::Audits(a) => Event::Audits(node(a)),
+            Event::Commits(a) => Event::Commits(node(a)),
+            Event::BacksCompacted(a) => Event::BacksCompacted(node(a)),
+            Event::GetsStaleRead(a) => Event::GetsStaleRead(node(a)),
         }
     }
 }
 
 /// Events, each with its step.
-type Timeline = Vec<(usize, Event<usize>)>;
+pub(super) type Timeline = Vec<(usize, Event<usize>)>;
 
-/// The events before the step `end`, in their order.
-pub(crate) fn events(trace: &Trace, ledger: &Ledger<'_>, end: usize) -> Vec<Event<usize>> {
+/// The events of a round, in their order.
+pub(super) fn events(record: Record<'_>) -> Vec<Event<usize>> {
+    let trace = record.trace;
     let mut timeline = Vec::from_iter(
-        ledger
+        record
             .reigns
             .iter()
             .map(|&(step, node)| (step, Event::Wins(node))),
     );
     let snapshots = SnapshotSigns::new(trace);
-    for step in 0..end {
-        timeline.extend(of_step(trace, ledger, &snapshots, step).map(|event| (step, event)));
+    let mut compactions = vec![None; trace.nodes.len()];
+    for step in 0..trace.steps.len() {
+        timeline.extend(
+            compacted_receiver(trace, step, &compactions)
+                .filter(|_| snapshots.receiver(step).is_none())
+                .map(|node| (step, Event::HearsCompacted(node))),
+        );
+        for event in of_step(trace, record, &snapshots, step) {
+            if let Event::Compacts(node) = event {
+                compactions[node] = Some(step);
+            }
+            timeline.push((step, event));
+        }
     }
     for call in &trace.calls {
-        add_call(&mut timeline, trace, ledger, call);
+        add_call(&mut timeline, trace, record, call);
     }
     for call in &trace.operator_calls {
-        add_request(&mut timeline, ledger, call);
+        add_request(&mut timeline, record, call);
     }
-    timeline.retain(|(step, _)| *step < end);
+    reads::add(&mut timeline, record);
     timeline.sort_by_key(|(step, _)| *step);
     timeline.into_iter().map(|(_, event)| event).collect()
 }
 
 fn of_step(
     trace: &Trace,
-    ledger: &Ledger<'_>,
+    record: Record<'_>,
     snapshots: &SnapshotSigns<'_>,
     step: usize,
 ) -> impl Iterator<Item = Event<usize>> {
     let mut events = Vec::new();
-    if let Some(message) = trace.delivered(step).map(|index| &trace.messages[index]) {
-        let is_old = ledger
+    if let Some(message) = trace.delivered(step).map(|index| &trace.messages[index])
+        && !handshake::is_tls_control(message)
+    {
+        let is_old = record
             .reigns
             .iter()
             .any(|(start, _)| (message.sent + 1..step).contains(start));
         events.push(Event::Hears(message.to, message.from));
         events.extend(
-            is_from_rival(trace, ledger, step, message.from)
+            is_from_rival(trace, record, step, message.from)
                 .then_some(Event::HearsRival(message.to, message.from)),
         );
         events.extend(is_old.then_some(Event::HearsOld(message.to)));
@@ -128,25 +162,37 @@ fn of_step(
     events.into_iter()
 }
 
-fn add_call(timeline: &mut Timeline, trace: &Trace, ledger: &Ledger<'_>, call: &Call) {
+/// The node of an [`Event::HearsCompacted`]. `compactions` has the step of each node's last compaction.
+fn compacted_receiver(trace: &Trace, step: usize, compactions: &[Option<usize>]) -> Option<usize> {
+    let request = &trace.messages[trace.delivered(step)?];
+    let compaction = compactions[request.to]?;
+    let reply = trace
+        .messages
+        .iter()
+        .rposition(|it| (it.from, it.to) == (request.to, request.from) && it.sent <= compaction)?;
+    let was_heard = matches!(trace.messages[reply].fate, Fate::Delivered(at) if at <= request.sent);
+    (trace.is_response(reply) && !was_heard).then_some(request.to)
+}
+
+fn add_call(timeline: &mut Timeline, trace: &Trace, record: Record<'_>, call: &Call) {
     let &Call { node, started, .. } = call;
     let is_open = |other: &Call| {
         other.key == call.key
             && other.started < started
             && other.ended.is_none_or(|end| end > started)
-            && !ledger.is_read(other)
+            && !record.store.is_read(other)
     };
     if call.outcome != Outcome::Fail && trace.calls.iter().any(is_open) {
         timeline.push((started, Event::Competes(node)));
     }
-    if ledger.is_read(call) {
+    if record.store.is_read(call) {
         return timeline.push((started, Event::GetsRead(node)));
     }
     timeline.extend((call.attempt == Attempt::Retry).then_some((started, Event::GetsRetry(node))));
     let success = call.ended.filter(|_| call.is_ok());
     let is_refused =
         call.outcome == Outcome::Fail && call.ended.is_some_and(|end| trace.input_step(end) == started);
-    if !is_refused && is_overtaken(ledger, node, started, success) {
+    if !is_refused && is_overtaken(record, node, started, success) {
         timeline.push((started, Event::Strands(node)));
     }
     if let Some(end) = success {
@@ -156,22 +202,27 @@ fn add_call(timeline: &mut Timeline, trace: &Trace, ledger: &Ledger<'_>, call: &
 }
 
 /// Whether another node begins to win between the start of a request and its success.
-fn is_overtaken(ledger: &Ledger<'_>, node: usize, started: usize, success: Option<usize>) -> bool {
+fn is_overtaken(record: Record<'_>, node: usize, started: usize, success: Option<usize>) -> bool {
     let overtakes = |&(start, leader): &(usize, usize)| {
         leader != node && start > started && success.is_none_or(|end| end >= start)
     };
-    ledger.reigns.iter().any(overtakes)
+    record.reigns.iter().any(overtakes)
 }
 
 /// Whether the message of a step goes back to the timer of a node that has not led, and knew nothing of the last election.
-fn is_from_rival(trace: &Trace, ledger: &Ledger<'_>, step: usize, sender: usize) -> bool {
-    let reigns = &ledger.reigns[..ledger.reigns.partition_point(|it| it.0 <= step)];
+fn is_from_rival(trace: &Trace, record: Record<'_>, step: usize, sender: usize) -> bool {
+    let reigns = &record.reigns[..record.reigns.partition_point(|it| it.0 <= step)];
+    // The rival may go on to win, by a mistake or in a later term.
+    let wins = reigns.last().is_some_and(|it| it.1 == sender);
+    let reigns = &reigns[..reigns.len() - usize::from(wins)];
     let ([.., (election, _)], Some(timeout)) = (reigns, trace.lineage(step).last()) else {
         return false;
     };
     let mut recent = reigns.iter().rev().take(2);
     matches!(trace.steps[timeout].action, Action::Wait { node, .. } if node == sender)
         && recent.all(|&(start, leader)| leader != sender && (start == *election || start < timeout))
+        // A second timeout begins a later term.
+        && (!wins || (*election..timeout).all(|it| trace.sent_in(it).all(|message| message.from != sender)))
         && (*election..timeout).all(|it| trace.delivered(it).is_none() || trace.actor(it) != Some(sender))
 }
 
@@ -183,7 +234,7 @@ fn deaf_nodes(trace: &Trace, first: usize, last: usize) -> impl Iterator<Item = 
     })
 }
 
-fn add_request(timeline: &mut Timeline, ledger: &Ledger<'_>, call: &OperatorCall) {
+fn add_request(timeline: &mut Timeline, record: Record<'_>, call: &OperatorCall) {
     let &OperatorCall { node, started, .. } = call;
     if call.outcome == Outcome::Fail && call.ended == Some(started) {
         return;
@@ -194,7 +245,7 @@ fn add_request(timeline: &mut Timeline, ledger: &Ledger<'_>, call: &OperatorCall
         (None, None) => timeline.push((started, Event::Maintains(node))),
         (Some(MemberStep::Remove), Some(member)) => {
             timeline.extend(
-                is_overtaken(ledger, node, started, success)
+                is_overtaken(record, node, started, success)
                     .then_some((started, Event::StrandsRemoval(node))),
             );
             timeline.extend(success.map(|end| (end, Event::Leaves(member))));

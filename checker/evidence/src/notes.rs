@@ -1,0 +1,104 @@
+//! The notes of a run that the verdict depends on, each with its type.
+//!
+//! A damaged note must not turn a finding into a weaker verdict. So [`check`] reads all of them before any rule does.
+
+use history::exit::ExitRecord;
+use history::text::visible;
+use history::{ExtensionNote, FaultName, History};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::marker::PhantomData;
+use steps::{Coverage, NextSearch, OtherFinding, SearchReport, StallNote};
+
+/// The response to a request of `[operator]`, as the history records it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct OperatorNote {
+    /// The name of the request.
+    pub request: String,
+    /// The node that got the request.
+    pub node: String,
+    /// The node that the request is about.
+    pub member: Option<String>,
+    /// `None` after a success.
+    pub error: Option<String>,
+}
+
+impl OperatorNote {
+    /// The kind of the note.
+    pub const NOTE: &str = "operator";
+}
+
+/// The notes with one name.
+pub(crate) struct Kind<T>(pub(crate) &'static str, PhantomData<T>);
+
+impl<T: DeserializeOwned> Kind<T> {
+    /// Each note with its time in nanoseconds. Only the results of an error are built from a history that fails [`check`];
+    /// they leave out the damaged notes.
+    pub(crate) fn timed(self, history: &History) -> impl Iterator<Item = (u64, T)> {
+        let notes = history
+            .extension_notes()
+            .iter()
+            .filter(move |note| note.kind == self.0);
+        notes.filter_map(|note| Some((note.time_ns, note.value().ok()?)))
+    }
+
+    pub(crate) fn all(self, history: &History) -> impl Iterator<Item = T> {
+        self.timed(history).map(|(_, value)| value)
+    }
+
+    pub(crate) fn last(self, history: &History) -> Option<T> {
+        self.all(history).last()
+    }
+}
+
+macro_rules! kinds {
+    ($($constant:ident: $type:ty = $name:expr;)+) => {
+        $(pub(crate) const $constant: Kind<$type> = Kind($name, PhantomData);)+
+
+        /// `None` also for an unknown kind, which a later version may have written.
+        fn problem(note: &ExtensionNote) -> Option<String> {
+            $(if note.kind == $constant.0 {
+                return note.value::<$type>().err().map(|error| error.to_string());
+            })+
+            None
+        }
+    };
+}
+
+kinds! {
+    COVERAGE: Vec<Coverage> = Coverage::NOTE;
+    EXIT: ExitRecord = ExitRecord::NOTE;
+    FAILOVER: u64 = "measured_failover_ns";
+    FAULT_NAME: FaultName = FaultName::NOTE;
+    FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
+    MISFIT: String = steps::MISFIT_NOTE;
+    NEXT_SEARCH: NextSearch = NextSearch::NOTE;
+    OPERATOR: OperatorNote = OperatorNote::NOTE;
+    OTHER_FINDING: OtherFinding = OtherFinding::NOTE;
+    SEARCH: SearchReport = SearchReport::NOTE;
+    STALL: StallNote = StallNote::NOTE;
+    UNCONFIRMED: String = steps::UNCONFIRMED_NOTE;
+    UNRELIABLE: String = steps::UNRELIABLE_NOTE;
+    UNSTEPPED: String = steps::UNSTEPPED_NOTE;
+}
+
+/// Checks that all notes of known kinds can be read.
+///
+/// # Errors
+/// A message with the line of the first damaged note.
+pub fn check(history: &History) -> Result<(), String> {
+    let mut notes = history.extension_notes().iter();
+    let Some((note, problem)) = notes.find_map(|note| Some((note, problem(note)?))) else {
+        return Ok(());
+    };
+    // The parser counts from the start of the note's value, and not of the file.
+    let problem = problem
+        .rsplit_once(" at line ")
+        .map_or(&*problem, |(text, _)| text);
+    Err(format!(
+        "line {} of the history: cannot read the note `{}`: {}; restore the line, or use the version of the harness that wrote it",
+        note.line,
+        note.kind,
+        visible(problem, 200)
+    ))
+}

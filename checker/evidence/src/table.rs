@@ -1,0 +1,137 @@
+//! The table of all evidence rules. The rules, `--evidence`, the advice and `harness list checks` take their names from here.
+
+use crate::{Rule, Strictness};
+
+/// What an evidence rule requires.
+#[derive(Clone, Copy, Debug)]
+pub struct Definition {
+    /// The stable name in `results.json`.
+    pub name: &'static str,
+    /// The most lenient level of `--evidence` at which a run has to pass the rule.
+    pub least_level: Strictness,
+    /// A clause for `harness list checks`.
+    pub requirement: &'static str,
+}
+
+macro_rules! rules {
+    ($($constant:ident = $name:literal, $level:ident, $requirement:literal;)+) => {
+        $(
+            #[doc = $requirement]
+            pub const $constant: &str = $name;
+        )+
+
+        /// All rules.
+        pub const RULES: &[Definition] = &[$(
+            Definition { name: $name, least_level: Strictness::$level, requirement: $requirement },
+        )+];
+    };
+}
+
+rules! {
+    FINAL_READS = "final-reads", Off,
+        "eventually consistent objects: a final read succeeded on every node";
+    CHECKER_FINISHED = "checker-finished", Off,
+        "the checker reached a verdict for every object within its limits";
+    SOMETHING_JUDGED = "something-judged", Off,
+        "the history has at least one operation with a result to check";
+    EVENTS_RECEIVED = "events-received", Strict,
+        "watches: subscriptions received events";
+    RUN_FINISHED = "run-finished", Relaxed,
+        "the run was not cut off, and the system answered final reads";
+    EVERY_OPERATION_WORKED = "every-operation-worked", Relaxed,
+        "each kind of operation succeeded in the main phase";
+    FAULTS_TOOK_EFFECT = "faults-took-effect", Strict,
+        "each requested kind of fault was active and had an observable effect";
+    FAULTS_CONFIRMED = "faults-confirmed", Strict,
+        "active faults had an observable effect, such as dropped packets or an exited process";
+    UPGRADES_SUCCEEDED = "upgrades-succeeded", Relaxed,
+        "every node that was upgraded started with its next version";
+    WORKED_UNDER_FAULTS = "worked-under-faults", Strict,
+        "each kind of operation succeeded during each kind of fault, unless there was no quorum";
+    PROGRESS = "progress", Strict,
+        "each kind of operation kept succeeding while a majority was up and connected";
+    ROUNDS_DECIDED = "rounds-decided", Strict,
+        "in a run of rounds, at least half of them decided a value that a second operation returned too";
+    STEPPED_ROUNDS_DECIDED = "stepped-rounds-decided", Strict,
+        "in a run with only stepped rounds, a quarter of them decided a value that a second operation returned too";
+    STEPPED_WRITES_READ = "stepped-writes-read", Strict,
+        "in a run of a key-value store with only stepped rounds, an acknowledged write was read after a leader change";
+    STEPPED_PLANS_REACHED = "stepped-plans-reached", Strict,
+        "in a run of a key-value store with only stepped rounds, the search had enough rounds for a verdict";
+    STEPPED_MESSAGES_HELD = "stepped-messages-held", Strict,
+        "in a run with only stepped rounds, the nodes sent each other a message that could be held";
+    FINDINGS_CONFIRMED = "findings-confirmed", Off,
+        "each finding of a stepped round that was in doubt recurred undisturbed, or was caused by the harness";
+    RECOVERED = "recovered", Strict,
+        "every node answered within --recovery-time after the last fault; without faults, no node stopped answering";
+    OBJECTS_ANSWERED = "objects-answered", Off,
+        "every object answered at the end, so no object was stuck while others worked";
+    ELEMENTS_ACCOUNTED_FOR = "elements-accounted-for", Off,
+        "queues and stacks: no confirmed element is missing that an operation of unknown outcome may have taken";
+    LOCKS_FREE = "locks-free", Strict,
+        "every lock could be acquired at the end, unless an operation of unknown outcome may hold it";
+    OPERATIONS_OVERLAP = "operations-overlap", Strict,
+        "at least 5 % of operations overlapped another on the same object";
+    OUTCOMES_KNOWN = "outcomes-known", Strict,
+        "less than 30 % of operations have an unknown outcome, unless enough rounds were decided";
+    NO_UNEXPECTED_EXIT = "no-unexpected-exit", Strict,
+        "no node exited by itself, except during a disk fault";
+    STEPS_FIT = "steps-fit", Off,
+        "the steps of a step file could be played on this program";
+    STEPS_REPEATED = "steps-repeated", Off,
+        "a step file was replayed as often as its reliability needs";
+    ANSWERED_AT_THE_END = "answered-at-the-end", Strict,
+        "in the file of another tool, no object stopped answering while others worked";
+    AVAILABILITY = "availability", Off,
+        "with --availability, that share of the operations succeeded";
+}
+
+impl Strictness {
+    /// Whether a run has to pass the rule with this name.
+    pub fn counts(self, rule: &str) -> bool {
+        let definition = RULES.iter().find(|it| it.name == rule);
+        self >= definition.map_or(Strictness::Strict, |it| it.least_level)
+    }
+
+    /// Lists the failed rules that this level ignores, if any.
+    pub fn remark(self, rules: &[Rule]) -> Option<String> {
+        let ignored: Vec<&str> = rules
+            .iter()
+            .filter(|rule| !rule.ok && !self.counts(&rule.rule))
+            .map(|rule| rule.value.as_str())
+            .collect();
+        (!ignored.is_empty())
+            .then(|| format!("Ignored by --evidence {}: {}.", self.name(), ignored.join("; ")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    const MANUAL: &str = include_str!("../../../docs/reference/evidence.md");
+
+    fn names<'a>(texts: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
+        texts.map(|text| text.to_lowercase().replace(' ', "-")).collect()
+    }
+
+    #[test]
+    fn the_manual_has_one_section_for_each_rule() {
+        let sections = MANUAL.lines().filter_map(|line| line.strip_prefix("### "));
+        assert_eq!(names(sections), names(RULES.iter().map(|it| it.name)));
+    }
+
+    #[test]
+    fn the_manual_lists_the_rules_that_each_level_adds() {
+        for level in [Strictness::Off, Strictness::Relaxed] {
+            let start = format!("| `{}` |", level.name());
+            let row = MANUAL.lines().find(|line| line.starts_with(&start)).unwrap();
+            let added = RULES.iter().filter(|it| it.least_level == level);
+            assert_eq!(
+                names(row.split('*').skip(1).step_by(2)),
+                names(added.map(|it| it.name))
+            );
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Which further faults and nodes a run may propose. A proposed command has to work with this descriptor on this machine.
+
+use super::{Stepping, Task, has_fault};
+use crate::plan::Plan;
+use crate::plan::config::RunConfig;
+use cluster::Capabilities;
+use nemesis::availability;
+use steps::{Addition, Coverage};
+
+/// With one of these placeholders, a node learns the size of its cluster from the descriptor.
+const SIZE_PLACEHOLDERS: [&str; 3] = ["{count}", "{peers", "{others"];
+
+/// The faults that some rule needs, except for kinds whose forms the user has chosen. Only the rules of a decree need disks,
+/// which take a probe.
+pub(super) fn further_faults(config: &RunConfig, task: &Task, is_store: bool) -> Vec<&'static str> {
+    let mut faults = match task {
+        Task::Replay(_) => Vec::new(),
+        Task::Search(_) if is_store => vec!["kill", "member"],
+        Task::Search(_) => vec!["kill", "disk", "packet:duplicate"],
+    };
+    faults.retain(|fault| !config.nemesis.is_all() && !has_fault(config, kind(fault)));
+    faults
+}
+
+fn kind(fault: &str) -> &str {
+    fault.split_once(':').map_or(fault, |(kind, _)| kind)
+}
+
+impl Stepping {
+    pub(in crate::plan) fn restrict_further_faults(&mut self, capabilities: &dyn Capabilities) {
+        self.further_faults.retain(|fault| {
+            let packages = nemesis::parse(fault).expect("it is a fault");
+            availability::select(&packages, capabilities)
+                .unavailable
+                .is_empty()
+        });
+    }
+}
+
+/// Withdraws the additions that would not work, and names what they need in their place.
+pub fn restrict_additions(plan: &Plan, stepping: &Stepping, stores_state: bool, rules: &mut [Coverage]) {
+    for gap in rules.iter_mut().filter_map(|rule| rule.gap.as_mut()) {
+        let mut additions = gap.additions.iter().flatten();
+        if let Some(remedy) = additions.find_map(|&it| prerequisite(plan, stepping, stores_state, it)) {
+            gap.remedy = Some(remedy);
+            gap.additions = None;
+        }
+    }
+}
+
+/// What the user has to do before an addition works.
+fn prerequisite(plan: &Plan, stepping: &Stepping, stores_state: bool, addition: Addition) -> Option<String> {
+    Some(match addition {
+        Addition::Nodes(count) if can_grow(plan, count) => return None,
+        Addition::Nodes(count) => format!("set up the descriptor and the program for {count} nodes"),
+        Addition::Fault("member") if plan.system.node.member.is_none() => {
+            "`harness docs stepped-rounds` says what to add to the descriptor".to_owned()
+        }
+        Addition::Fault("member") if plan.nodes.len() < nemesis::MEMBERS_MIN => {
+            format!("use at least {} nodes", nemesis::MEMBERS_MIN)
+        }
+        // Such a program would fail by design.
+        Addition::Fault("kill" | "disk") if !stores_state => {
+            "first let the nodes keep their state in files".to_owned()
+        }
+        Addition::Fault(fault) if stepping.further_faults.contains(&fault) => return None,
+        Addition::Fault(fault) if has_fault(&plan.config, kind(fault)) => {
+            format!("allow `{fault}` for all nodes, together with `kill`")
+        }
+        Addition::Fault(fault) => {
+            format!("`{fault}` is not available on this machine or network; see `harness docs installing`")
+        }
+    })
+}
+
+fn can_grow(plan: &Plan, count: usize) -> bool {
+    let names = Vec::from_iter((1..=count).map(|number| format!("n{number}")));
+    let mut lines = plan
+        .system
+        .text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'));
+    plan.config.maelstrom.is_some() && plan.nodes[0] == "n0"
+        || names.starts_with(&plan.nodes)
+            && !plan.system.has_fixed_nodes()
+            && plan.system.layout(&names).is_ok()
+            && lines.any(|line| SIZE_PLACEHOLDERS.iter().any(|it| line.contains(it)))
+}

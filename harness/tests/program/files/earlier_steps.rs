@@ -1,0 +1,89 @@
+//! The findings of stored stepped rounds do not fade.
+//!
+//! `earlier/stepped-*` are runs of commit 6757eb05 on the programs of the tutorials, without their pages and logs. Never
+//! update these files: every later version has to read them.
+
+use crate::place::{Place, ROOT};
+use serde_json::Value;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Copies a run into the store, and returns its directory.
+fn stored(place: &Place, name: &str) -> PathBuf {
+    let from = Path::new(ROOT).join(format!("harness/tests/program/files/earlier/stepped-{name}"));
+    let options = read(&from.join("options.json"));
+    let [system, id] = ["system", "id"].map(|key| options[key].as_str().unwrap());
+    let directory = place.store().join(system).join(id);
+    fs::create_dir_all(&directory).unwrap();
+    for file in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        fs::copy(file.path(), directory.join(file.file_name())).unwrap();
+    }
+    directory
+}
+
+fn read(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+#[test]
+fn each_stored_verdict_is_shown_and_checked_as_before() {
+    for (name, code) in [("valid", 0), ("invalid", 1), ("stall", 2), ("crash", 2)] {
+        let place = Place::new();
+        let run = stored(&place, name);
+        let before = read(&run.join("results.json"));
+        for (command, code) in [("show", 0), ("check", code)] {
+            let text = place.expect(code, &format!("{command} {}", run.display()));
+            assert!(text.contains(&format!(" {}  ", name.to_uppercase())), "{text}");
+        }
+        place.expect(0, &format!("report {}", run.display()));
+        let after = read(&run.join("results.json"));
+        for field in [
+            "/verdict",
+            "/failure",
+            "/reason/code",
+            "/search",
+            "/protocol_rules",
+        ] {
+            assert_eq!(before.pointer(field), after.pointer(field), "{name}: {field}");
+        }
+    }
+}
+
+#[test]
+fn a_damaged_note_is_an_error_that_names_its_line_and_keeps_the_stored_verdict() {
+    for (name, kind) in [
+        ("stall", "stall"),
+        ("crash", "exit-record"),
+        ("valid", "search"),
+        ("valid", "coverage"),
+    ] {
+        let place = Place::new();
+        let run = stored(&place, name);
+        let history = fs::read_to_string(run.join("history.jsonl")).unwrap();
+        let is_note = |line: &str| line.contains(&format!(r#""f":"{kind}""#));
+        let (number, line) = (1..).zip(history.lines()).find(|it| is_note(it.1)).unwrap();
+        let mut note: Value = serde_json::from_str(line).unwrap();
+        let pointer = if kind == "stall" {
+            "/value/elapsed_ms"
+        } else {
+            "/value"
+        };
+        *note.pointer_mut(pointer).unwrap() = 1.5.into();
+        fs::write(
+            run.join("history.jsonl"),
+            history.replace(line, &note.to_string()),
+        )
+        .unwrap();
+        let before = read(&run.join("results.json"));
+        for command in ["check", "report"] {
+            let text = place.expect_words(255, &format!("{command} {}", run.display()));
+            assert!(
+                text.contains(&format!(
+                    "line {number} of the history: cannot read the note `{kind}`"
+                )),
+                "{text}"
+            );
+        }
+        assert_eq!(read(&run.join("results.json")), before);
+    }
+}

@@ -1,0 +1,65 @@
+//! The rule that a majority makes progress, and the limits of the checks for it.
+
+use super::{Coverage, Gap, SEE_MANUAL};
+use crate::search::SearchReport;
+use crate::stepper::Options;
+
+/// The benchmark has no mutant that stalls, so this number is not calibrated.
+const ENOUGH_ROUNDS: usize = 5;
+
+/// `rounds` is the number of rounds in which a check has passed.
+pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> Vec<Coverage> {
+    const RULE: &str = "progress without a minority";
+    let untested = |reason, remedy| Coverage {
+        gap: Some(Gap::new(reason, remedy)),
+        ..Coverage::counted(RULE, 0, 0, ENOUGH_ROUNDS)
+    };
+    let (Some(progress), Some(quorums)) = (report.progress, &options.quorums) else {
+        let reason = if options.proposals_start_nodes || options.nodes_propose_unasked {
+            "no client can repeat a proposal"
+        } else {
+            "the faults or --evidence rule out liveness checks"
+        };
+        return vec![untested(reason, SEE_MANUAL)];
+    };
+    let mut rules = vec![
+        if quorums.roles.iter().all(|(nodes, needed)| *needed >= nodes.len()) {
+            let (reason, remedy) = if quorums.roles.len() > 1 {
+                (
+                    "a majority of each role needs every node",
+                    "if the roles vote together, make them one role with [override.NODE]",
+                )
+            } else {
+                (
+                    "the system needs every node",
+                    "raise --node-count or `tolerated_failures` if it should survive a failure",
+                )
+            };
+            untested(reason, remedy)
+        } else if rounds == 0 {
+            untested("no liveness check had a result", SEE_MANUAL)
+        } else {
+            Coverage::counted(RULE, rounds, rounds, ENOUGH_ROUNDS)
+        },
+    ];
+    if progress.excused > 0 {
+        let remedy = "keep the state in files if a restarted node should serve";
+        rules.push(Coverage::untested(
+            "progress after a restart",
+            "a node stores nothing",
+            remedy,
+        ));
+    }
+    if progress.late > 0 {
+        let reason = format!(
+            "{} of {} liveness checks passed only after a jump of the clocks",
+            progress.late, progress.passed
+        );
+        rules.push(Coverage::untested(
+            "timely progress",
+            &reason,
+            "set `failover_ms` to the longest lease or back-off",
+        ));
+    }
+    rules
+}
