@@ -68,7 +68,6 @@ pub use failure::Failure;
 pub use faults::FaultRow;
 pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
-pub use machine_limit::MACHINE_LIMIT_NOTE;
 pub use nemesis::NemesisRow;
 pub use origin::PositionRow;
 pub use outcome::{Outcome, WORST_FIRST, verdicts};

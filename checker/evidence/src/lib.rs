@@ -43,6 +43,7 @@ pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
 pub use notes::OperatorNote;
+pub use notes::{MACHINE_LIMIT_NOTE, machine_limit};
 pub use operator::futile_operator_requests;
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;

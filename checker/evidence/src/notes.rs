@@ -71,6 +71,7 @@ kinds! {
     FAILOVER: u64 = "measured_failover_ns";
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
+    MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;
     MISFIT: String = steps::MISFIT_NOTE;
     NEXT_SEARCH: NextSearch = NextSearch::NOTE;
     OPERATOR: OperatorNote = OperatorNote::NOTE;
@@ -80,6 +81,14 @@ kinds! {
     UNCONFIRMED: String = steps::UNCONFIRMED_NOTE;
     UNRELIABLE: String = steps::UNRELIABLE_NOTE;
     UNSTEPPED: String = steps::UNSTEPPED_NOTE;
+}
+
+/// The kind of the note of [`machine_limit`].
+pub const MACHINE_LIMIT_NOTE: &str = "machine-limit";
+
+/// What a node has done that works only with namespaces, such as `n1 uses broadcast or multicast`.
+pub fn machine_limit(history: &History) -> Option<String> {
+    MACHINE_LIMIT.last(history)
 }
 
 /// Checks that all notes of known kinds can be read.

@@ -362,8 +362,7 @@ impl Testbed {
             self.recorder.note(Note::InvalidOutput { node, problem });
         }
         if let Some(limit) = self.cluster.limit() {
-            self.recorder
-                .note_extension(results::document::MACHINE_LIMIT_NOTE, &limit);
+            self.recorder.note_extension(evidence::MACHINE_LIMIT_NOTE, &limit);
         }
         // Without this phase, the history would look as if the final operations had been cut off.
         self.recorder.enter(Phase::TearDown);

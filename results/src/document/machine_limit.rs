@@ -4,19 +4,13 @@
 use super::verdict::reason;
 use super::{Failure, Outcome, Results};
 use crate::text::visible;
+use evidence::MACHINE_LIMIT_NOTE;
 use history::History;
-
-/// The kind of the note, and the code of the reason. The value is a phrase such as `n1 uses broadcast or multicast`.
-pub const MACHINE_LIMIT_NOTE: &str = "machine-limit";
 
 impl Results {
     /// Turns a finding into a suspicion, and names the limit below any other verdict.
     pub(super) fn apply_machine_limit(&mut self, history: &History) {
-        let mut notes = history.extension_notes().iter();
-        let Some(limit) = notes
-            .find(|it| it.kind == MACHINE_LIMIT_NOTE)
-            .and_then(|it| it.value::<String>().ok())
-        else {
+        let Some(limit) = evidence::machine_limit(history) else {
             return;
         };
         let limit = format!("{}, which works only with namespaces", visible(&limit, 200));
