@@ -228,12 +228,13 @@ fn one_state_file_for_all_nodes_is_named_but_a_common_log_is_not() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn soak_a_search_that_has_had_few_rounds_is_unknown() {
+fn a_search_that_has_had_few_rounds_is_unknown() {
     let place = Place::new();
-    // Each round waits for this hook in true time.
-    let hook = "[[node.hook]]\non = 'setup'\ncommand = ['sleep', '12']\n[workload.register]\n";
-    let test = raft(&place, fixed_program(), &[], &[("[workload.register]\n", hook)]);
-    let text = place.expect_words(2, &format!("{test} --steps only --time-limit 1 --seed 1"));
+    let test = raft(&place, fixed_program(), &[], &[]);
+    let text = place.expect_words(
+        2,
+        &format!("{test} --steps only --round-limit 3 --time-limit 5m --jobs 1 --seed 1"),
+    );
     assert!(
         text.contains("the search ended after only") && text.contains("To cover more"),
         "{text}"
