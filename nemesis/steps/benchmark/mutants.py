@@ -2,7 +2,7 @@
 
 import csv
 import subprocess
-from dataclasses import astuple, dataclass, fields
+from dataclasses import astuple, dataclass, fields, replace
 from functools import cache
 from pathlib import Path
 
@@ -13,28 +13,36 @@ ROOT = HERE.parents[2]
 PROGRAMS = HERE / "programs"
 LIST = HERE / "mutants.tsv"
 PROTOCOLS = ("raft", "paxos")
+# The style of the set `crashes`, and the name for all other styles together.
+ASSERTS = "asserts"
+EVERY_STYLE = "*"
 
 
 @dataclass(frozen=True)
 class Mutant:
-    # `tuning`, `surplus` or `held-out`.
+    # README.md lists the sets.
     set: str
     protocol: str
     style: str
     # The role or the kind of input to which the mutation applies, or `always`.
     scope: str
     mutation: str
-    # The simulation's events until the first wrong answer.
+    # The simulation's events until the first harm.
     events: int
 
     def __str__(self) -> str:
         return f"{self.protocol}/{self.style}/{self.mutation} ({self.scope})"
 
+    def in_styles(self) -> "list[Mutant]":
+        if self.style != EVERY_STYLE:
+            return [self]
+        return [replace(self, style=style) for style in styles(self.protocol) if style != ASSERTS]
+
 
 def read_list() -> list[Mutant]:
     with LIST.open(newline="") as file:
         rows = list(csv.reader(file, delimiter="\t"))[1:]
-    return [Mutant(row[0], row[1], row[2], row[3], row[4], int(row[5])) for row in rows]
+    return [it for row in rows for it in Mutant(row[0], row[1], row[2], row[3], row[4], int(row[5])).in_styles()]
 
 
 def write_list(mutants: list[Mutant]) -> None:

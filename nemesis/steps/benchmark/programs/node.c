@@ -6,7 +6,8 @@
 
 #include PROTOCOL
 
-enum { NEVER = INT_MAX, CALL_TIMEOUT_MS = 100, OUTPUTS_MAX = 256, QUEUE_MAX = 32, WORDS = 24, TEXT_MAX = 400, MUTATIONS_MAX = 2000 };
+enum { NEVER = INT_MAX, CALL_TIMEOUT_MS = 100, PROBE_MS = 130 };
+enum { OUTPUTS_MAX = 256, QUEUE_MAX = 32, WORDS = 74, TEXT_MAX = 1000, MUTATIONS_MAX = 2000 };
 
 /* A message for the node `to`, or else a response for a client. */
 struct output {
@@ -15,7 +16,7 @@ struct output {
 };
 
 struct node {
-    int id, timer_ms;
+    int id, timer_ms, probe_ms;
     unsigned seed;
     /* The open blocking call or 0, and the requests that wait for its end. */
     int call, call_timeout_ms, queue_length;
@@ -28,7 +29,7 @@ struct node {
 static struct node *node;
 static int now_ms, last_call;
 static const struct message *input;
-static bool has_replied, has_saved;
+static bool has_replied, has_saved, is_broken;
 static struct output outputs[OUTPUTS_MAX];
 static int output_count;
 
@@ -64,6 +65,8 @@ static void enter(int kind) {
     active_mutation = scope & mutation_scope ? mutation : 0;
 }
 
+static bool is_timer(void) { return scope & 1 << (FIRST_KIND_BIT + TIMER); }
+
 static void emit(struct output output) {
     if (output_count < OUTPUTS_MAX) outputs[output_count++] = output;
 }
@@ -94,6 +97,11 @@ static void save(void) {
     has_saved = true;
 }
 
+static void break_invariant(void) { is_broken = has(ASSERTS); }
+
+/* Whether the last input has ended its node. */
+bool has_aborted(void) { return is_broken; }
+
 static void set_timer(int least_ms, int most_ms) {
     node->timer_ms = now_ms + least_ms + rand_r(&node->seed) % (most_ms - least_ms + 1);
 }
@@ -102,12 +110,13 @@ static void handle(const struct message *message) {
     input = message;
     has_replied = false;
     enter(message->type);
-    if (message->type != DONE) on_message(message);
+    if (message->type == PING) reply(MESSAGE(PONG));
+    if (message->type >= FIRST_TYPE) on_message(message);
 }
 
 static void begin_input(struct node *of, int time_ms, int kind) {
     node = of, self = of->id, disk = &of->disk, memory = &of->memory;
-    now_ms = time_ms, output_count = 0, has_saved = false;
+    now_ms = time_ms, output_count = 0, has_saved = is_broken = false;
     enter(kind);
 }
 
@@ -133,6 +142,7 @@ void erase_disk(int id) { memset(&nodes[id].stored, 0, disk_size(&nodes[id].stor
 void start_node(int id, int time_ms, int seed) {
     memset(&nodes[id], 0, offsetof(struct node, queue));
     nodes[id].id = id, nodes[id].seed = seed, nodes[id].timer_ms = NEVER;
+    nodes[id].probe_ms = has(PROBES) ? time_ms + PROBE_MS : NEVER;
     begin_input(&nodes[id], time_ms, START);
     memcpy(disk, &node->stored, disk_size(&node->stored));
     on_start();
@@ -162,11 +172,17 @@ void receive_request(int id, int time_ms, int client, int key, int value) {
     end_input();
 }
 
-int next_timer_ms(int id) { return min(nodes[id].timer_ms, nodes[id].call ? nodes[id].call_timeout_ms : NEVER); }
+int next_timer_ms(int id) {
+    return min(min(nodes[id].timer_ms, nodes[id].probe_ms), nodes[id].call ? nodes[id].call_timeout_ms : NEVER);
+}
 
 void fire_timers(int id, int time_ms) {
     begin_input(&nodes[id], time_ms, TIMER);
     if (node->call_timeout_ms <= now_ms) node->call = 0;
+    if (node->probe_ms <= now_ms) {
+        node->probe_ms = now_ms + PROBE_MS;
+        EACH_PEER(peer) send_to(peer, MESSAGE(PING));
+    }
     if (node->timer_ms <= now_ms) {
         node->timer_ms = NEVER;
         on_timer();

@@ -7,6 +7,9 @@ enum {
     TELLS_DECISION = 4, /* A node that knows the decision responds to each request with the decision. */
     RETRANSMITS = 8,    /* At its first timeout, a phase repeats its requests. */
     BACKS_OFF = 16,     /* A rejection ends a ballot. Otherwise only a timeout does. */
+    UNASKED = 32,       /* Each node proposes its own value on a timer, and clients only wait for the decision. */
+    OVERLAPS = 64,      /* Each call begins a ballot, even if another call is open. */
+    TICKS = 128,        /* The requests of a phase leave at the next tick. */
 };
 
 static const struct style STYLES[] = {
@@ -15,10 +18,15 @@ static const struct style STYLES[] = {
     {"connections", 3, CONNECTIONS, true, VOTES_TO_ALL | ANNOUNCES | TELLS_DECISION},
     {"blocking", 3, BLOCKING, true, ANNOUNCES},
     {"five", 5, DATAGRAMS, true, VOTES_TO_ALL | RETRANSMITS},
+    {"timers", 3, DATAGRAMS, false, UNASKED | ANNOUNCES},
+    {"overlapping", 3, CONNECTIONS, true, OVERLAPS | BACKS_OFF},
+    {"ticks", 3, DATAGRAMS, true, TICKS | BACKS_OFF},
+    {"probes", 3, QUEUES, true, PROBES | VOTES_TO_ALL | BACKS_OFF},
+    {"asserts", 3, DATAGRAMS, true, ASSERTS | VOTES_TO_ALL | ANNOUNCES | RETRANSMITS | BACKS_OFF},
     {0},
 };
 
-enum { IS_DECREE = true, CLIENTS_MAX = 64 };
+enum { IS_DECREE = true, CLIENTS_MAX = 64, TICK_MS = 20, OWN_VALUES = 900 };
 enum { IDLE, PREPARING, ACCEPTING, DECIDED };
 static const char *const ROLES[] = {"idle", "preparing", "accepting", "decided", NULL};
 enum { PREPARE = FIRST_TYPE, PROMISE, ACCEPT, ACCEPTED, REJECT, DECIDE };
@@ -41,7 +49,7 @@ static struct memory {
     int highest;     /* Reset: minority-vote */
     int voted_by;    /* Reset: split-votes */
     int counted;     /* Reset: split-votes */
-    int ballot, wish, value, votes, has_repeated, decision;
+    int ballot, wish, value, votes, has_repeated, decision, awaits_tick;
     int client_count, clients[CLIENTS_MAX];
 } *memory;
 
@@ -49,10 +57,18 @@ static size_t disk_size(const struct disk *of) { return sizeof *of; }
 
 static void broadcast(const struct message *m) { EACH_NODE(node) send_to(node, m); }
 
-static void send_requests(void) {
+static void flush_requests(void) {
+    memory->awaits_tick = false;
+    if (has(TICKS) && memory->role == IDLE) return set_timer(TICK_MS, TICK_MS);
     if (memory->role == PREPARING) broadcast(MESSAGE(PREPARE, .ballot = memory->ballot));
     else broadcast(MESSAGE(ACCEPT, .ballot = memory->ballot, .value = memory->value));
     set_timer(500, 700);
+}
+
+static void send_requests(void) {
+    if (!has(TICKS)) return flush_requests();
+    memory->awaits_tick = true;
+    set_timer(TICK_MS, TICK_MS);
 }
 
 /* Rule: race */
@@ -64,6 +80,7 @@ static void on_prepare(const struct message *m) {
 }
 
 static void on_accept(const struct message *m) {
+    if (!m->value || m->ballot < disk->voted || (m->ballot == disk->voted && m->value != disk->value)) break_invariant();
     /* Rule: unpromised-vote */
     disk->promised = m->ballot;
     /* Rule: minority-vote */
@@ -149,6 +166,7 @@ static void on_reject(const struct message *m) {
 /* Rule: split-votes */
 
 static void learn(int value) {
+    if (memory->decision && memory->decision != value) break_invariant();
     memory->role = DECIDED;
     memory->decision = value;
     while (memory->client_count) respond(memory->clients[--memory->client_count], memory->decision);
@@ -191,13 +209,16 @@ static void on_client(int id, int key, int value) {
     if (memory->decision || !value) return respond(id, memory->decision);
     if (memory->client_count == CLIENTS_MAX) return respond(id, REFUSED);
     memory->clients[memory->client_count++] = id;
+    if (has(UNASKED)) return;
     memory->wish = value;
+    if (has(OVERLAPS) && memory->role != IDLE) return begin_ballot();
     if (memory->role == IDLE)
         begin_ballot();
 }
 
 static void on_timer(void) {
-    if (!memory->client_count) return;
+    if (has(UNASKED) ? memory->decision : !memory->client_count) return;
+    if (memory->awaits_tick) return flush_requests();
     if (has(RETRANSMITS) && memory->role != IDLE && !memory->has_repeated) {
         memory->has_repeated = true;
         send_requests();
@@ -207,5 +228,6 @@ static void on_timer(void) {
 }
 
 static void on_start(void) {
+    if (has(UNASKED)) memory->wish = OWN_VALUES + self, set_timer(100, 300);
     memory->role = IDLE;
 }

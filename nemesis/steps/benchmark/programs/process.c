@@ -97,6 +97,10 @@ static void transmit(const struct output *output) {
 static int client_numbers[SOCKETS_MAX], client_total;
 
 static void flush_outputs(void) {
+    if (has_aborted()) {
+        fputs("an invariant is broken\n", stderr);
+        exit(3);
+    }
     if (has_saved) {
         int file = check(open("state.new", O_WRONLY | O_CREAT | O_TRUNC, 0644), "create state.new");
         check(write(file, &node->stored, disk_size(&node->stored)), "write state.new");

@@ -24,9 +24,15 @@ struct style {
     int features;
 };
 
+/* The features that every protocol can have. Lower bits belong to the protocol. */
+enum {
+    PROBES = 1 << 8,  /* All nodes check each other's health, which has no effect. */
+    ASSERTS = 1 << 9, /* A node aborts if an invariant is broken. */
+};
+
 /* The kinds of input that every protocol has. DONE is the empty response to a blocking call. */
-enum { START, TIMER, CLIENT, DONE, FIRST_TYPE };
-#define COMMON_KINDS "START", "TIMER", "CLIENT", "DONE"
+enum { START, TIMER, CLIENT, DONE, PING, PONG, FIRST_TYPE };
+#define COMMON_KINDS "START", "TIMER", "CLIENT", "DONE", "PING", "PONG"
 
 /* The first fields of a message. `call` identifies a blocking call, and is not sent. */
 #define HEADER int call, type, from
@@ -48,6 +54,10 @@ static void respond(int client, int response);
 static void save(void);
 /* Sets the node's only timer to a random duration. */
 static void set_timer(int least_ms, int most_ms);
+/* Whether the current input is the timer. */
+static bool is_timer(void);
+/* Aborts the node at the end of its input, if the style asserts. */
+static void break_invariant(void);
 /* Whether the mutation with this number is in force. Only generated code calls this. */
 static bool is_mutated(int mutation);
 

@@ -6,6 +6,9 @@ enum {
     EMPTY_HEARTBEATS = 2, /* A heartbeat has no entries. */
     PIPELINE = 4,         /* The leader sends an entry once, unless the follower rejects a request. */
     KEEPS_CLIENTS = 8,    /* A deposed leader responds when it applies the index of a call. */
+    JOINS = 16,           /* Node 1 founds the cluster. Another node campaigns only once it has heard a leader. */
+    TICKS = 32,           /* A candidate counts its votes at its timeout, and a leader sends new entries with its heartbeat. */
+    COMPACTS = 64,        /* A snapshot replaces the applied entries. */
 };
 
 static const struct style STYLES[] = {
@@ -14,18 +17,26 @@ static const struct style STYLES[] = {
     {"connections", 3, CONNECTIONS, true, EMPTY_HEARTBEATS | KEEPS_CLIENTS},
     {"blocking", 3, BLOCKING, true, 0},
     {"five", 5, DATAGRAMS, true, READ_INDEX},
+    {"joining", 3, CONNECTIONS, true, JOINS},
+    {"ticks", 3, DATAGRAMS, true, TICKS},
+    {"compaction", 3, DATAGRAMS, true, COMPACTS},
+    {"probes", 3, QUEUES, true, PROBES},
+    {"asserts", 3, DATAGRAMS, true, ASSERTS},
     {0},
 };
 
-enum { IS_DECREE = false, LOG_MAX = 4096, BATCH = 4, CLIENTS_MAX = 128, KEYS = 128 };
+enum { IS_DECREE = false, LOG_MAX = 4096, BATCH = 4, CLIENTS_MAX = 128, KEYS = 128, SNAPSHOT_ENTRIES = 5 };
 enum { FOLLOWER, CANDIDATE, LEADER };
 static const char *const ROLES[] = {"follower", "candidate", "leader", NULL};
-enum { REQUEST_VOTE = FIRST_TYPE, VOTE, APPEND, HEARTBEAT, APPENDED };
-static const char *const KINDS[] = {COMMON_KINDS, "REQUEST_VOTE", "VOTE", "APPEND", "HEARTBEAT", "APPENDED", NULL};
+enum { REQUEST_VOTE = FIRST_TYPE, VOTE, APPEND, HEARTBEAT, APPENDED, SNAPSHOT };
+static const char *const KINDS[] = {COMMON_KINDS, "REQUEST_VOTE", "VOTE", "APPEND", "HEARTBEAT", "APPENDED", "SNAPSHOT", NULL};
 
 /* A read and an empty entry have no value. */
 struct entry { int term, key, value; };
-struct message { HEADER, term, ok, index, log_term, commit, round, count; struct entry entries[BATCH]; };
+struct message {
+    HEADER, term, ok, index, log_term, commit, round, count;
+    union { short snapshot[KEYS]; struct entry entries[BATCH]; };
+};
 /* A call waits for its index, or else for its round of heartbeats. */
 struct client { int id, key, index, term, round; };
 
@@ -33,6 +44,8 @@ static struct disk {
     int term;      /* Reset: forgotten-vote */
     int voted_for; /* Reset: tie */
     int last;      /* Reset: shorter-request */
+    int has_joined, compacted;
+    short snapshot[KEYS];
     struct entry log[LOG_MAX + BATCH];
 } *disk;
 
@@ -40,7 +53,7 @@ static struct memory {
     int role;   /* Reset: deposed-leader */
     int commit; /* Reset: overwritten */
     int round;  /* Reset: deposed-leader */
-    int votes, client_count;
+    int votes, won_term, client_count;
     int next[NODES_MAX + 1], match[NODES_MAX + 1], confirmed[NODES_MAX + 1];
     int values[KEYS];
     struct client clients[CLIENTS_MAX];
@@ -50,9 +63,16 @@ static size_t disk_size(const struct disk *of) { return offsetof(struct disk, lo
 
 /* These functions tolerate any index, so that a mutant gives wrong answers instead of crashing. */
 
-static struct entry entry_at(int index) { return index > 0 && index <= disk->last ? disk->log[index] : (struct entry){0}; }
+static struct entry entry_at(int index) {
+    return index >= max(1, disk->compacted) && index <= disk->last ? disk->log[index] : (struct entry){0};
+}
+
 static int term_at(int index) { return entry_at(index).term; }
-static void truncate_after(int index) { disk->last = max(0, min(disk->last, index)); }
+
+static void truncate_after(int index) {
+    if (index < memory->commit) break_invariant();
+    disk->last = max(0, min(disk->last, index));
+}
 
 static void append(struct entry entry) {
     if (disk->last < LOG_MAX) disk->log[++disk->last] = entry;
@@ -79,6 +99,33 @@ static void send_entries(int peer, int type, int previous, int count) {
     send_to(peer, &m);
 }
 
+static void compact(void) {
+    disk->compacted = memory->commit;
+    for (int key = 0; key < KEYS; key++) disk->snapshot[key] = memory->values[key];
+    save();
+}
+
+static void load_snapshot(const short *snapshot, int index) {
+    for (int key = 0; key < KEYS; key++) memory->values[key] = snapshot[key];
+    memory->commit = index;
+}
+
+static void send_snapshot(int peer) {
+    struct message m = {.type = SNAPSHOT, .term = disk->term, .index = disk->compacted, .log_term = term_at(disk->compacted)};
+    memcpy(m.snapshot, disk->snapshot, sizeof m.snapshot);
+    send_to(peer, &m);
+}
+
+/* Handles a snapshot, or a request that begins within this node's snapshot. */
+static void on_compacted(const struct message *m) {
+    if (m->type == SNAPSHOT && m->index > memory->commit) {
+        if (term_at(m->index) != m->log_term) disk->log[disk->last = m->index] = (struct entry){.term = m->log_term};
+        load_snapshot(m->snapshot, m->index);
+        compact();
+    }
+    reply(MESSAGE(APPENDED, .term = disk->term, .ok = true, .index = memory->commit));
+}
+
 /* Rule: overwritten */
 
 static void apply(int index) {
@@ -94,10 +141,13 @@ static void apply(int index) {
 
 static void commit_up_to(int index) {
     for (int next = memory->commit + 1; next <= min(index, disk->last); next++) apply(memory->commit = next);
+    if (has(COMPACTS) && memory->commit >= disk->compacted + SNAPSHOT_ENTRIES) compact();
 }
 
 static void replicate(int peer, int type) {
     int previous = memory->next[peer] - 1;
+    if (previous < 0 || previous > disk->last) break_invariant();
+    if (disk->compacted && previous < disk->compacted) return send_snapshot(peer);
     int count = type == HEARTBEAT && has(EMPTY_HEARTBEATS) ? 0 : min(BATCH, disk->last - previous);
     send_entries(peer, type, previous, count);
     if (has(PIPELINE))
@@ -105,6 +155,7 @@ static void replicate(int peer, int type) {
 }
 
 static void replicate_all(int type) {
+    if (has(TICKS) && !is_timer()) return;
     EACH_PEER(peer) replicate(peer, type);
     set_timer(50, 50);
 }
@@ -148,6 +199,7 @@ static void become_candidate(void) {
 /* Rule: comeback */
 
 static void become_leader(void) {
+    if (has(TICKS) && !is_timer()) return (void)(memory->won_term = disk->term);
     memory->role = LEADER;
     EACH_PEER(peer) {
         memory->next[peer] = disk->last + 1;
@@ -196,10 +248,13 @@ static void on_vote(const struct message *m) {
 
 static void on_append(const struct message *m) {
     bool is_current = m->term == disk->term;
+    if (is_current && memory->role == LEADER) break_invariant();
+    if (has(JOINS) && !disk->has_joined) disk->has_joined = true, save();
     if (is_current) {
         become_follower();
         set_timer(300, 600);
     }
+    if (has(COMPACTS) && is_current && (m->type == SNAPSHOT || m->index < disk->compacted)) return on_compacted(m);
     /* Rule: overwritten */
     bool fits = m->index <= disk->last && term_at(m->index) == m->log_term;
     if (!is_current || !fits) {
@@ -307,6 +362,8 @@ static void on_client(int id, int key, int value) {
 /* Rule: deposed-leader */
 
 static void on_timer(void) {
+    if (has(JOINS) && self != 1 && !disk->has_joined) return;
+    if (has(TICKS) && memory->role == CANDIDATE && memory->won_term == disk->term) return become_leader();
     if (memory->role == LEADER)
         replicate_all(HEARTBEAT);
     else
@@ -314,5 +371,6 @@ static void on_timer(void) {
 }
 
 static void on_start(void) {
+    if (has(COMPACTS)) load_snapshot(disk->snapshot, disk->compacted);
     set_timer(300, 600);
 }

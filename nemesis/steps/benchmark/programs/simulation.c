@@ -1,7 +1,9 @@
-/* Proves that a mutant gives clients wrong answers, without the search and without the checker.
+/* Proves that a mutant gives clients wrong answers, stalls or crashes, without the search and without the checker.
  *
- *     simulation STYLE MUTATION SCOPE EVENTS    prints "harmful EVENTS", "obvious" or "unproven"
- *     simulation                                prints the scopes in which each mutation's code runs
+ *     simulation STYLE MUTATION SCOPE EVENTS HARM    prints "harmful EVENTS", "obvious" or "unproven"
+ *     simulation STYLES                              prints the scopes in which each mutation's code runs, in so many styles
+ *
+ * HARM is "answer", "stall" or "crash".
  *
  * A trial is a series of random phases, in each of which some links work. Messages are delayed, reordered and lost as far as
  * the transport allows, and nodes are paused and killed. Unlike the search, the simulation sees the roles of the nodes.
@@ -10,16 +12,18 @@
 
 #include "node.c"
 
-enum { HELD_MAX = 12, CALLS_MAX = 4096, WRITES_MAX = 100, CALM_TRIALS = 5 };
+enum { HELD_MAX = 12, CALLS_MAX = 4096, WRITES_MAX = 100, VALUES_MAX = 1000, CALM_TRIALS = 5 };
+/* A stall lasts for this long, although clients call at this interval. An election timeout is at most 600 ms. */
+enum { STALL_MS = 120000, CALL_INTERVAL_MS = 2000 };
 
 /* The held messages of each link, oldest first. */
 static struct link { int count; struct output held[HELD_MAX]; } network[NODES_MAX + 1][NODES_MAX + 1];
 static struct { int key, value; bool must_see_value, has_ended; } calls[CALLS_MAX];
 /* Each key gets one write, with the key as its value. */
-static struct { bool is_seen, is_refused; } writes[WRITES_MAX + 1];
+static struct { bool is_seen, is_refused; } writes[VALUES_MAX];
 static int call_count, write_count, successes, time_ms, last_seen;
 static long events;
-static bool is_wrong;
+static bool is_wrong, has_crashed, has_stalled;
 static struct link *working[NODES_MAX * NODES_MAX];
 static int working_count;
 
@@ -55,6 +59,7 @@ static struct output take(struct link *link, int index) {
 
 static void collect(void) {
     events++, time_ms++;
+    has_crashed |= has_aborted();
     for (struct output *output = outputs; output < outputs + output_count; output++) {
         if (!output->to) {
             judge(output->client, output->response);
@@ -103,6 +108,8 @@ static void call(int id, bool is_write) {
 static void restart(int id) {
     if (style->transport != DATAGRAMS) EACH_NODE(from) network[from][id].count = 0;
     start_node(id, time_ms, draw(INT_MAX));
+    /* Probes change no state, so a proof needs none. */
+    nodes[id].probe_ms = NEVER;
     collect();
 }
 
@@ -118,7 +125,7 @@ static bool passes_calm_trial(void) {
     begin_trial();
     working_count = 0;
     EACH_NODE(from) EACH_NODE(to) working[working_count++] = &network[from][to];
-    for (int turn = 0; turn < 8; turn++) {
+    for (int turn = 0; turn < (has(TICKS) ? 24 : 8); turn++) {
         int first = 1;
         EACH_NODE(id) if (next_timer_ms(id) < next_timer_ms(first)) first = id;
         time_out(first);
@@ -128,7 +135,7 @@ static bool passes_calm_trial(void) {
             call(id, turn % 2 == 0);
         }
     }
-    return successes >= 6 && last_seen && !is_wrong;
+    return successes >= 6 && last_seen && !is_wrong && !has_crashed;
 }
 
 /* One node gets calls and timeouts, and works with some peers. */
@@ -161,16 +168,40 @@ static void run_trial(void) {
     if (IS_DECREE) EACH_NODE(id) call(id, false);
 }
 
+/* Whether a bare majority completes a new write, with timers in the order of their deadlines and without any loss. */
+static bool majority_serves(void) {
+    int first = any_node(), members[NODES_MAX], end_ms = time_ms + STALL_MS, call_ms = time_ms;
+    for (int i = 0; i < majority(); i++) members[i] = 1 + (first + i) % style->nodes;
+    working_count = successes = 0;
+    for (int i = 0; i < majority() * majority(); i++)
+        working[working_count++] = &network[members[i / majority()]][members[i % majority()]];
+    for (int i = 0; i < call_count; i++) calls[i].has_ended = true;
+    while (!successes && time_ms < end_ms) {
+        for (int left = 100; left > 0 && deliver(false);) left--;
+        int next = members[0];
+        for (int i = 1; i < majority(); i++)
+            if (next_timer_ms(members[i]) < next_timer_ms(next)) next = members[i];
+        if (next_timer_ms(next) < call_ms) {
+            time_out(next);
+            continue;
+        }
+        time_ms = max(time_ms, call_ms), call_ms = time_ms + CALL_INTERVAL_MS;
+        /* Only the success counts here, so the keys may repeat. */
+        for (int i = 0; i < majority(); i++) write_count = i, call(members[i], true);
+    }
+    return successes;
+}
+
 static void print_scopes(int mask, const char *const *names) {
     /* The only scope of a mutation would not narrow it. */
     for (int i = 0; names[i] && __builtin_popcount(mask) > 1; i++)
         if (mask & 1 << i) printf(" %s", names[i]);
 }
 
-static void describe(void) {
+static void describe(int styles) {
     static int scopes[MUTATIONS_MAX];
     reached_scopes = scopes;
-    for (style = STYLES; style->name; style++) {
+    for (style = STYLES; style < STYLES + styles; style++) {
         for (events = 0; events < 100000;) run_trial();
     }
     for (int number = 1; number < MUTATIONS_MAX; number++) {
@@ -183,13 +214,18 @@ static void describe(void) {
 }
 
 int main(int argc, char **argv) {
-    if (argc == 1) return describe(), 0;
-    if (argc != 5 || !configure(argv[1], atoi(argv[2]), argv[3])) {
-        fprintf(stderr, "usage: simulation [STYLE MUTATION SCOPE EVENTS]\n");
+    if (argc == 2) return describe(atoi(argv[1])), 0;
+    if (argc != 6 || !configure(argv[1], atoi(argv[2]), argv[3])) {
+        fprintf(stderr, "usage: simulation STYLES | STYLE MUTATION SCOPE EVENTS HARM\n");
         return 2;
     }
     for (int i = 0; i < CALM_TRIALS; i++)
         if (!passes_calm_trial()) return puts("obvious"), 0;
-    for (events = 0; events < atol(argv[4]) && !is_wrong;) run_trial();
-    printf(is_wrong ? "harmful %ld\n" : "unproven\n", events);
+    bool *harm = strcmp(argv[5], "stall") == 0 ? &has_stalled : strcmp(argv[5], "crash") == 0 ? &has_crashed : &is_wrong;
+    for (events = 0; events < atol(argv[4]) && !*harm;) {
+        is_wrong = false;
+        run_trial();
+        if (harm == &has_stalled) has_stalled = !majority_serves();
+    }
+    printf(*harm ? "harmful %ld\n" : "unproven\n", events);
 }

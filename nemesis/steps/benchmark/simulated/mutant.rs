@@ -52,7 +52,7 @@ pub struct Output {
     client: u32,
     response: i32,
     call: u32,
-    words: [i32; 23],
+    words: [i32; 73],
 }
 
 impl fmt::Debug for Output {
@@ -83,13 +83,18 @@ impl Mutant {
             timers: [Timers::AfterInput, Timers::OnlyInWaits][style.has_timer_thread as usize],
             ..STYLES[0]
         };
+let options = crate::logs::run::options(setup);
+let nodes_propose_unasked = self.style.as_c_str() == c"timers";
         let store = (setup.name == "raft").then_some(Store::Registers { has_cas: false });
         (
             setup,
             Options {
                 store,
                 may_duplicate: false,
-                ..crate::logs::run::options(setup)
+nodes_propose_unasked,
+// As in a real run, no check of progress is possible then.
+quorums: options.quorums.filter(|_| !nodes_propose_unasked),
+                ..options
             },
         )
     }
@@ -103,6 +108,7 @@ pub struct Node {
 
 impl Node {
     fn send_outputs(&self, machine: &mut Machine<Output>) {
+machine.has_exited = call!(has_aborted() -> bool);
         for &output in (0..).map_while(|index| call!(output_at(index => u32) -> Option<&'static Output>)) {
             let outcome = match output.response {
                 -1 => Outcome::Fail,
