@@ -157,6 +157,14 @@ impl Content {
         })
     }
 
+    /// A number for each token: its value, or else its hash.
+    pub(crate) fn token_ids(&self) -> Vec<i64> {
+        Vec::from_iter(self.tokens.iter().map(|token| match *token {
+            Token::Number(number) => number,
+            Token::Word(hash) | Token::Identifier(hash) => hash as i64,
+        }))
+    }
+
     /// The position and value of the first byte that is not zero, which is often the type of a binary message.
     pub(crate) fn tag(&self) -> Option<(usize, i64)> {
         self.binary_size?;
@@ -270,6 +278,23 @@ impl Content {
         }
         common
     }
+}
+
+/// A number that the periodic messages of one type share. Without words, it stands for the size and the beginning, of which
+/// TCP may have joined several copies.
+pub(crate) fn kind(message: &Message) -> u64 {
+    let content = Content::of(message);
+    if !content.words().is_empty() {
+        return content.type_hash();
+    }
+    let tokens = &content.tokens;
+    let is_period =
+        |&size: &usize| tokens.len().is_multiple_of(size) && tokens[size..] == tokens[..tokens.len() - size];
+    let size = (1..tokens.len())
+        .find(is_period)
+        .or(content.binary_size)
+        .unwrap_or(tokens.len());
+    hash((size, content.numbers().flatten().find(|&number| number != 0)))
 }
 
 /// The first word of `text` that `other` lacks, and that is not the name of a field.

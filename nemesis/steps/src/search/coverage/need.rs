@@ -36,6 +36,8 @@ pub(crate) enum Need {
     Datagrams,
     LastingConnections,
     QuorumReads,
+    /// A running node proposes the value of a call.
+    ClientProposals,
 }
 
 impl Need {
@@ -49,6 +51,7 @@ impl Need {
             Need::Compactions => options.requests.iter().all(|it| it.names_member),
             Need::Members => options.removable.is_empty(),
             Need::Retries => !options.may_retry,
+            Need::ClientProposals => options.nodes_propose_unasked || options.proposals_start_nodes,
             _ => false,
         }
     }
@@ -110,6 +113,7 @@ impl Need {
                 "no proposer has tried a second ballot",
                 "if they should, write a step file",
             ),
+            Need::ClientProposals => Gap::not_applicable("it needs nodes that take proposals from clients"),
             Need::Datagrams => Gap::not_applicable("it needs UDP"),
             Need::LastingConnections => Gap::not_applicable("it needs lasting connections"),
             Need::QuorumReads => Gap::not_applicable("it needs reads that ask the acceptors"),

@@ -2,7 +2,7 @@
 //!
 //! Read next: `moves` for the vocabulary, `effect` for whether a move happened, `exchange` and `network` for the
 //! steps that moves share, `probes` for the calls that reveal a disagreement. `remedy` lists the help for a move that
-//! fails, and `unblock`, `queues` and `sleeps` give that help.
+//! fails, and `unblock`, `queues` and `sleeps` give that help. `timers` steers nodes that propose unasked.
 
 mod effect;
 mod exchange;
@@ -12,6 +12,7 @@ mod probes;
 mod queues;
 mod remedy;
 mod sleeps;
+mod timers;
 mod unblock;
 
 pub(crate) use moves::Move;

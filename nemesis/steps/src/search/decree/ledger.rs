@@ -184,8 +184,10 @@ impl Ledger {
             (Role::Request(broadcast @ Broadcast { phase: ACCEPT, .. }), _) => {
                 let known = self.polls.iter().rfind(|it| it.broadcast == broadcast);
                 let expected = known.map_or(self.nodes[message.from].adopted_value(), |it| it.vote.value);
-                let shown =
-                    shown_value(trace, traffic, index, Some(expected)).filter(|_| !profile.is_opaque());
+                let own_value = profile.own_value_in(content);
+                let shown = own_value
+                    .or_else(|| shown_value(trace, traffic, index, Some(expected)))
+                    .filter(|_| !profile.is_opaque());
                 let vote = Vote {
                     ballot: self.begin_ballot(broadcast, None, profile),
                     value: shown.unwrap_or(expected),
@@ -195,7 +197,8 @@ impl Ledger {
                         vote,
                         broadcast,
                         voters: BTreeSet::new(),
-                        shows_value: shown.is_some(),
+                        // In other messages, a small value looks like a ballot or a node.
+                        shows_value: shown.is_some() && own_value.is_none(),
                     });
                     self.nodes[message.from].preparing = None;
                     self.reactions[message.from] =

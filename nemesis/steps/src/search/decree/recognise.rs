@@ -11,6 +11,7 @@ mod profile;
 mod stages;
 mod survey;
 mod traffic;
+mod unasked;
 
 pub(crate) use profile::{ACCEPT, POLL_MS_MAX, PREPARE, Profile};
 pub(crate) use traffic::{Broadcast, Role, Traffic};

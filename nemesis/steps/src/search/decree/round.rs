@@ -72,7 +72,7 @@ impl<'a> Round<'a> {
         // Without greetings, it is unknown whether a node connects on demand or after a timer.
         let guess_ms = [0, 0, 30, 110].choose(rng).copied().unwrap_or_default();
         Round {
-            traffic: Traffic::new(stepper.trace().nodes.len()),
+            traffic: Traffic::new(stepper.trace().nodes.len(), options.nodes_propose_unasked),
             ledger: Ledger::new(stepper.trace().nodes.len()),
             switched,
             considered: Remedies::new(),
@@ -161,7 +161,8 @@ impl<'a> Round<'a> {
         let Some(value) = self.values.pop() else {
             return Ok(false);
         };
-        self.perform(Action::Propose { node, value }).map(|()| true)
+        self.perform(Action::Propose { node, value })?;
+        self.await_own_proposal(node).map(|()| true)
     }
 
     /// Starts a read. Returns false if the node serves no reads.

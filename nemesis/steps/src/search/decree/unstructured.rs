@@ -31,16 +31,10 @@ struct Odds {
 
 impl Round<'_> {
     pub(crate) fn play_unstructured(&mut self) -> Played {
-        // Episodes follow the messages of a call, which a node that proposes by itself does not need.
-        let share = if self.options.nodes_propose_unasked {
-            0.9
-        } else {
-            0.5
-        };
         if !self.profile.has_quorums()
             && self.options.may_reset
             && self.options.uses("partitions")
-            && (self.rng.random_bool(share) || !self.options.uses("episodes"))
+            && (self.rng.random_bool(0.5) || !self.options.uses("episodes"))
         {
             return self.play_partitions();
         }

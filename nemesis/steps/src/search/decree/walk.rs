@@ -195,6 +195,7 @@ impl Round<'_> {
     }
 
     fn advance(&mut self, walk: &mut Walk) -> Played {
+        self.outrun(walk.current, &self.profile.acceptors.clone())?;
         let (proposer, broadcast) = (walk.current, self.broadcast(walk.current));
         let is_refused = self.trace().messages.iter().enumerate().any(|(index, it)| {
             self.ledger.meanings[index] == Meaning::Refusal

@@ -11,7 +11,7 @@ pub(super) struct DecreeRule {
 }
 
 /// The rules for common mistakes come first.
-pub(super) static RULES: [DecreeRule; 19] = [
+pub(super) static RULES: [DecreeRule; 20] = [
     DecreeRule {
         rule: Rule {
             name: "handover",
@@ -120,6 +120,16 @@ pub(super) static RULES: [DecreeRule; 19] = [
             enough: 40,
         },
         situation: Situation::MinorityTimeout,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "overlapping-calls",
+            text: "two calls on one proposer",
+            needs: &[Need::ClientProposals],
+            enough: 20,
+        },
+        situation: Situation::OverlappingCalls,
         crux: None,
     },
     DecreeRule {

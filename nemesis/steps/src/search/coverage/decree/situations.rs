@@ -11,6 +11,8 @@ pub(super) enum Situation {
     LaterProposal,
     /// A proposal begins while another is open.
     RivalProposals,
+    /// The same on one node, before any decision.
+    OverlappingCalls,
     DecisionDuringRead,
     /// Both reads are at one node.
     DecisionBetweenReads,
@@ -113,6 +115,13 @@ fn of_call(trace: &Trace, call: &Call, earlier: &[Call]) -> Candidates {
     } else {
         vec![
             (Situation::LaterProposal, decision < call.started),
+            (
+                Situation::OverlappingCalls,
+                call.started < decision
+                    && earlier
+                        .iter()
+                        .any(|it| !is_read(it) && it.node == call.node && is_open(it, call.started)),
+            ),
             (
                 Situation::RivalProposals,
                 earlier.iter().any(|it| !is_read(it) && is_open(it, call.started)),

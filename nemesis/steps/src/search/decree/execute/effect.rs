@@ -41,6 +41,7 @@ impl Round<'_> {
             // These moves vary a situation, and no plan depends on their effect.
             Move::Starve(..)
             | Move::Propose(_)
+            | Move::Interleave(_)
             | Move::Lose(..)
             | Move::Forget(_)
             | Move::Reserve(_)

@@ -11,6 +11,8 @@ use crate::search::decree::round::Round;
 
 /// The time that passes for a lease to end, after each of many failed attempts.
 const LEASE_MS: u64 = 500;
+/// Two calls on one proposer may outbid each other for ever.
+const INTERLEAVED_PER_ACCEPTOR: usize = 20;
 
 /// A part of a plan. The first field is the proposer, unless the comment says otherwise.
 #[derive(Debug, Clone)]
@@ -36,6 +38,8 @@ pub(crate) enum Move {
     Retry(usize, Vec<usize>),
     /// Another client proposes, even if a call is pending.
     Propose(usize),
+    /// The messages to and from the proposer arrive in their order, whichever of its calls they belong to.
+    Interleave(usize),
     /// The proposer's held requests to these acceptors no longer precede its later requests.
     Lose(usize, Vec<usize>),
     /// The held responses to the proposer are lost.
@@ -73,8 +77,12 @@ impl Round<'_> {
             Move::Forget(proposer) => self.lose_responses(proposer),
             Move::StartRead(proposer) => self.read(proposer).map(drop),
             Move::Starve(proposer, ref nodes) => self.starve(proposer, nodes),
-            Move::Retry(proposer, ref nodes) => self.retry(proposer, nodes),
+            Move::Retry(proposer, ref nodes) => {
+                self.retry(proposer, nodes)?;
+                self.outrun(proposer, &self.profile.acceptors.clone())
+            }
             Move::Propose(proposer) => self.propose(proposer).map(drop),
+            Move::Interleave(proposer) => self.interleave(proposer),
             Move::Lose(proposer, ref nodes) => self.lose_requests(proposer, nodes),
             Move::Reserve(proposer) => self.reserve_responses(proposer),
             Move::LateResponses(proposer, phase) => self.deliver_late(proposer, phase, &[proposer]),
@@ -125,6 +133,7 @@ impl Round<'_> {
         if phase == PREPARE && !self.has_pending_call(proposer) {
             self.propose(proposer)?;
         }
+        self.outrun(proposer, nodes)?;
         let mut allowance = Allowance::new(6, 0);
         while self.broadcast(proposer).phase == phase {
             let broadcast = self.broadcast(proposer);
@@ -168,6 +177,7 @@ impl Round<'_> {
         let (successes, mut allowance) = (self.successes(proposer), Allowance::new(20, 4));
         let mut last_attempt = self.broadcast(proposer).attempt + 2;
         while self.successes(proposer) == successes {
+            self.outrun(proposer, nodes)?;
             let broadcast = self.broadcast(proposer);
             let is_pending = self.has_pending_call(proposer);
             if is_pending && broadcast.phase > PREPARE {
@@ -186,6 +196,7 @@ impl Round<'_> {
             // If higher ballots do not help, a lease may be in the way. One long wait replays more reliably than
             // the sum of many random back-offs.
             if broadcast.attempt >= last_attempt
+                && !self.options.nodes_propose_unasked
                 && let Some(&node) = nodes.iter().rfind(|&&node| node != proposer)
             {
                 last_attempt = broadcast.attempt + 1;
@@ -234,6 +245,20 @@ impl Round<'_> {
                 }
                 self.prepare(proposer, nodes)?;
                 self.accept(proposer, nodes)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn interleave(&mut self, proposer: usize) -> Played {
+        let acceptors = self.profile.acceptors.clone();
+        let mut allowance = Allowance::new(6, 0);
+        for _ in 0..INTERLEAVED_PER_ACCEPTOR * acceptors.len() {
+            match self.find_held(|_, it, _| it.from == proposer || it.to == proposer) {
+                _ if !self.has_pending_call(proposer) => break,
+                Some(message) => self.deliver(message)?,
+                None if self.unblock(proposer, &acceptors, &mut allowance)? => {}
+                None => break,
             }
         }
         Ok(())

@@ -115,7 +115,7 @@ impl Round<'_> {
     }
 
     /// Fires the proposer's timers until more than a heartbeat happens. Returns false if the allowance is used up.
-    fn wake(&mut self, proposer: usize, allowance: &mut Allowance) -> Played<bool> {
+    pub(super) fn wake(&mut self, proposer: usize, allowance: &mut Allowance) -> Played<bool> {
         if allowance.waits == 0 || allowance.time_ms == 0 {
             return Ok(false);
         }

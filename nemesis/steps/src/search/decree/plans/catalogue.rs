@@ -4,12 +4,12 @@ use super::assignment::{Assignment, Position};
 use super::{Moves, SearchPlan};
 use crate::search::coverage::Need;
 use crate::search::decree::execute::Move::{
-    self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, LateRequests, LateResponses,
-    Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
+    self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, Interleave, LateRequests,
+    LateResponses, Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
 };
 use crate::search::decree::recognise::{ACCEPT, PREPARE};
 
-pub(crate) static PLANS: [SearchPlan; 19] = [
+pub(crate) static PLANS: [SearchPlan; 20] = [
     SearchPlan::new("handover", handover).with_duplicates(),
     SearchPlan::new("race", race),
     SearchPlan::new("minority-vote", minority_vote).showing_ranks(),
@@ -26,6 +26,7 @@ pub(crate) static PLANS: [SearchPlan; 19] = [
     SearchPlan::new("split-votes", split_votes).at(Position::PivotOfThreePeers),
     SearchPlan::new("underbid", underbid).at(Position::LeftAndSenior),
     SearchPlan::new("starvation", starvation).with_duplicates(),
+    SearchPlan::new("overlapping-calls", overlapping_calls).needing(&[Need::ClientProposals]),
     SearchPlan::new("unsynced-promise", unsynced_promise).needing(&[Need::PowerFailures]),
     SearchPlan::new("slow-read", slow_read).needing(&[Need::QuorumReads]),
     SearchPlan::new("repeated-read", repeated_read).needing(&[Need::QuorumReads]),
@@ -408,6 +409,14 @@ fn starvation(it: &Assignment<'_>) -> Moves {
             Starve(b, it.right.clone()),
         ],
         consequence: vec![Choose(b, it.right_quorum())],
+    }
+}
+
+/// One proposer gets two calls at once, and no message is late. Exposes calls that share a ballot, a value or their promises.
+fn overlapping_calls(it: &Assignment<'_>) -> Moves {
+    Moves {
+        situation: vec![Propose(it.a), Propose(it.a)],
+        consequence: vec![Interleave(it.a)],
     }
 }
 

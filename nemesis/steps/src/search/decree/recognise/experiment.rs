@@ -129,6 +129,14 @@ impl Round<'_> {
     }
 
     fn compare_values(&self, a: usize, b: usize) -> Finding {
+        if self.options.nodes_propose_unasked {
+            let asked = self.ledger.polls.first().map(|it| it.vote.value);
+            return if asked.is_some() && asked == self.seen_value() {
+                Finding::Adopted
+            } else {
+                Finding::Unclear
+            };
+        }
         let trace = self.trace();
         let calls = |node: usize| trace.calls.iter().filter(move |call| call.node == node);
         let has_proposed = |node, value: i64| {

@@ -11,7 +11,10 @@ impl Recognition {
         if !self.is_confirmed || profile.stages.is_opaque {
             return;
         }
-        let (mut traffic, mut profile) = (Traffic::new(trace.nodes.len()), profile.clone());
+        let (mut traffic, mut profile) = (
+            Traffic::new(trace.nodes.len(), profile.own_value.is_some()),
+            profile.clone(),
+        );
         for step in 0..trace.steps.len() {
             traffic.observe(trace, step, false, &mut profile);
         }

@@ -66,6 +66,10 @@ pub(crate) struct Profile {
     rises: Vec<i32>,
     /// For each phase, an example of a refusal, if its words set it apart from a consent.
     pub(crate) refusals: [Option<Content>; 2],
+    /// Any input can wake the overdue timer of a node that proposes unasked.
+    pub(crate) has_restless_proposers: bool,
+    /// The value that nodes which propose unasked have decided in the survey, as a [token](Content::token_ids).
+    pub(super) own_value: Option<i64>,
     /// A node responds to a read without asking other nodes.
     pub(crate) reads_locally: bool,
 }
@@ -132,6 +136,12 @@ impl Profile {
             .zip(request.numbers())
             .filter(|(rises, _)| **rises > 0);
         rising.min_by_key(|(rises, _)| -**rises)?.1
+    }
+
+    /// The value in a request for votes, if no client has chosen it.
+    pub(crate) fn own_value_in(&self, request: &Content) -> Option<i64> {
+        let position = self.stages.position_in_vote(self.own_value?)?;
+        request.token_ids().get(position).copied()
     }
 
     /// The survey's response in one of the two phases, if it is readable text.

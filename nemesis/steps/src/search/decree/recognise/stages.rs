@@ -217,6 +217,15 @@ impl Stages {
         self.examples().any(|(_, known)| known.has_shape_of(content))
     }
 
+    /// The position of a token in the request for votes. The number of a node can be both the sender and, later, the value.
+    pub(super) fn position_in_vote(&self, token: i64) -> Option<usize> {
+        self.stages()[self.guess?[ACCEPT]]
+            .content
+            .token_ids()
+            .iter()
+            .rposition(|&it| it == token)
+    }
+
     pub(super) fn answer(&self, phase: usize) -> Option<&Content> {
         self.stages()[*self.guess?.get(phase)?].answer.as_ref()
     }

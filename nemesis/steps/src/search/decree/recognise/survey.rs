@@ -11,23 +11,23 @@ use crate::search::decree::round::Round;
 use crate::trace::{Action, Fate, Message};
 
 /// The time for which each node is watched for heartbeats.
-const WATCH_MS: u64 = 1100;
+pub(super) const WATCH_MS: u64 = 1100;
 /// The most steps that the proposal may take.
 const PROPOSAL_STEPS_MAX: usize = 300;
 /// The longest sleep within a proposal.
-const SLEEP_MS_MAX: u64 = 30_000;
+pub(super) const SLEEP_MS_MAX: u64 = 30_000;
 
 impl Round<'_> {
     /// Replaces the profile. Each `number` asks another proposer.
     pub(super) fn survey(&mut self, number: usize) -> Played {
         *self.profile = Profile::default();
-        if self.options.nodes_propose_unasked {
-            // No proposal of such nodes is undisturbed, and no move could keep a rival from beginning.
-            return self.play_unstructured();
-        }
-        self.watch_background()?;
+
         let proposers = &self.options.proposers;
         let proposer = proposers[proposers.len() - 1 - number % proposers.len()];
+        if self.options.nodes_propose_unasked {
+            return self.survey_unasked(proposer, number.is_multiple_of(2));
+        }
+        self.watch_background()?;
         if !self.propose(proposer)? {
             return Ok(());
         }
@@ -56,19 +56,23 @@ impl Round<'_> {
     }
 
     /// Gives the proposal as little help as possible, and notes which help it needs.
-    fn complete_proposal(&mut self, proposer: usize, start: usize) -> Played {
+    pub(super) fn complete_proposal(&mut self, proposer: usize, start: usize) -> Played {
         let mut has_silent_node = false;
         while self.has_pending_call(proposer) && self.trace().steps.len() < start + PROPOSAL_STEPS_MAX {
             let straggler = self.straggler(proposer, start);
             let ready = |test: &dyn Fn(&Message) -> bool| {
-                self.find_held(|index, message, _| test(message) && self.trace().is_ready(index))
+                self.find_held(|index, message, _| {
+                    test(message)
+                        && self.trace().is_ready(index)
+                        && self.serves_proposal(index, proposer, start)
+                })
             };
             let is_direct = |m: &Message| m.from == proposer || m.to == proposer;
             // Each step takes a millisecond, and a phase may have only a few. So no response waits for further requests.
             let next = ready(&|m| m.to == proposer).or(ready(&|m| is_direct(m) && Some(m.to) != straggler));
             let relay = ready(&|m| !is_direct(m) && Some(m.to) != straggler);
             let Some(message) = next.or(relay).or(ready(&|_| true)) else {
-                if self.wait_for_proposal(proposer, start)? {
+                if self.wait_for_proposal(proposer, start)? && !self.has_begun_again(proposer, start) {
                     continue;
                 }
                 break;
@@ -103,7 +107,7 @@ impl Round<'_> {
             receivers
                 .iter()
                 .copied()
-                .filter(|&node| node != proposer)
+                .filter(|&node| node != proposer && !self.is_rival(node))
                 .chain([proposer]),
         );
         self.wait_together(&nodes, SLEEP_MS_MAX)?;
@@ -127,7 +131,7 @@ impl Round<'_> {
         Ok(!is_silent)
     }
 
-    fn learn_requests(&mut self, proposer: usize, start: usize) {
+    pub(super) fn learn_requests(&mut self, proposer: usize, start: usize) {
         let trace = self.trace().clone();
         let is_heartbeat = |message: &Message| {
             matches!(trace.steps[message.sent].action, Action::Wait { .. })
@@ -136,11 +140,18 @@ impl Round<'_> {
         let own = trace
             .messages
             .iter()
-            .filter(|m| m.from == proposer && m.sent >= start);
+            .enumerate()
+            .filter(|&(index, m)| {
+                m.from == proposer && m.sent >= start && self.is_of_proposal(index, proposer, start)
+            })
+            .map(|(_, m)| m);
         let (to_itself, requests): (Vec<&Message>, Vec<&Message>) = own
             .filter(|m| !is_heartbeat(m) && !handshake::is_tls_control(m))
             .partition(|m| m.to == proposer);
-        let value = trace.calls.iter().find_map(|call| call.value());
+        let value = self
+            .profile
+            .own_value
+            .or(trace.calls.iter().find_map(|call| call.value()));
         let are_handshakes = handshake::find(&requests);
         self.profile.stages = Stages::new(&trace, &requests, &are_handshakes, value.unwrap_or_default());
         self.profile.asks_itself = !to_itself.is_empty();

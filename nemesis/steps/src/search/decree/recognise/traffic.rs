@@ -47,10 +47,12 @@ pub(crate) struct Traffic {
     /// The role and the receiver of the message that the last step has delivered or reacted to.
     last_input: Option<(Role, usize)>,
     continues_reaction: bool,
+    /// Whether a proposal needs no call.
+    is_unasked: bool,
 }
 
 impl Traffic {
-    pub(crate) fn new(nodes: usize) -> Traffic {
+    pub(crate) fn new(nodes: usize, is_unasked: bool) -> Traffic {
         Traffic {
             roles: Vec::new(),
             contents: Vec::new(),
@@ -63,7 +65,8 @@ impl Traffic {
                 .collect(),
             unanswered: vec![None; nodes],
             progress: vec![(0, Vec::new()); nodes],
-            is_starting: vec![false; nodes],
+            is_starting: vec![is_unasked; nodes],
+            is_unasked,
             last_input: None,
             continues_reaction: false,
         }
@@ -116,13 +119,16 @@ impl Traffic {
             self.last_input = None;
         }
         match action {
-            Action::Propose { node, .. } | Action::Read { node } => {
+            Action::Propose { node, .. } | Action::Read { node } if !self.is_unasked => {
                 self.is_starting[node] = true;
                 if new.iter().any(|m| m.from == node) {
                     self.progress[node] = (0, Vec::new());
                 }
             }
-            Action::Crash { node, .. } => self.progress[node] = (0, Vec::new()),
+            Action::Crash { node, .. } => {
+                self.progress[node] = (0, Vec::new());
+                self.is_starting[node] |= self.is_unasked;
+            }
             Action::Deliver { message } | Action::DeliverAndCutPower { message }
                 if trace.messages[message].fate == Fate::Delivered(step) =>
             {
@@ -193,7 +199,8 @@ impl Traffic {
         profile: &mut Profile,
     ) -> Role {
         let sender = message.from;
-        let is_proposal = matches!(action, Action::Propose { node, .. } if node == sender);
+        let is_proposal =
+            !self.is_unasked && matches!(action, Action::Propose { node, .. } if node == sender);
         let is_answered = matches!(cause, Some(Role::Response(_))) || cause == Some(Role::Auxiliary(sender));
         let is_expected = is_proposal || is_answered;
         let is_reaction = matches!(cause, Some(Role::Request(_) | Role::Relay));
@@ -202,7 +209,8 @@ impl Traffic {
                 && call.started <= message.sent
                 && call.ended.is_none_or(|end| end > message.sent)
         });
-        let may_request = has_call || self.broadcasts[sender].attempt > 0 && !is_reaction || is_proposal;
+        let may_request =
+            self.is_unasked || has_call || self.broadcasts[sender].attempt > 0 && !is_reaction || is_proposal;
         let recognised = if profile.stages.is_opaque {
             let is_request = may_request && !is_reaction && profile.stages.has_guess();
             is_request.then(|| (self.stage_by_cause(message, is_answered, profile), true))
@@ -222,6 +230,8 @@ impl Traffic {
                 }
                 if phase == PREPARE {
                     profile.add_acceptor(message.to);
+                    profile.has_restless_proposers |=
+                        self.is_unasked && (is_reaction || trace.is_overdue_timer(message.sent));
                 }
                 let queued = self.queued_broadcast(trace, message, content, phase);
                 let broadcast = queued.unwrap_or_else(|| {
