@@ -22,3 +22,4 @@ mod stalls;
 mod stepped_settings;
 mod stepped_verdicts;
 mod stories;
+mod styles;

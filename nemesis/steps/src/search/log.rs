@@ -11,7 +11,7 @@
 //! | `execute` | Carries out moves. |
 //! | `round` | Draws the details of elections, writes and checks. |
 //! | `plans` | Chooses the moves of a round. |
-//! | `agenda`, `themes` | Choose and play the next round. |
+//! | `agenda`, `themes`, `watch` | Choose and play the next round. |
 //! | `simplify` | Plays a round again with fewer moves. |
 
 mod agenda;
@@ -21,6 +21,7 @@ mod recognise;
 mod round;
 mod simplify;
 mod themes;
+mod watch;
 
 pub use plans::{PartyMove, Sequence};
 pub(super) use recognise::SnapshotSigns;
@@ -67,6 +68,8 @@ impl LogSearch {
         self.profile.nodes = stepper.trace().nodes.len();
         self.pace.is_known = self.profile.is_known();
         self.profile.leave_out(options);
+        // Nodes get a warm-up if they start in an order, and so probably join each other.
+        self.profile.needs_forming |= !stepper.trace().starts_cold;
         let theme = self.agenda.next(options, &self.profile);
         let mut round = Round::new(
             Player::new(stepper, self.pace.clone()),
@@ -76,8 +79,11 @@ impl LogSearch {
             rng,
         );
         let played = themes::play(&mut round, theme.clone());
+        round.player.flag_background();
         let trace = round.player.trace();
-        self.tally.add(coverage::log::judge(round.ledger.record(trace)));
+        self.tally.add(coverage::log::judge(
+            round.ledger.record(trace, &round.player.background),
+        ));
         if !round.profile.has_sent_snapshot {
             let signs = SnapshotSigns::new(trace);
             round.profile.has_sent_snapshot =
@@ -119,12 +125,16 @@ impl LogSearch {
         let (profile, majorities) = (&mut self.profile.clone(), &mut Majorities::default());
         let mut player = Player::new(stepper, self.pace.clone());
         player.pace.is_known = true;
-        stop_only(sequence.play(&mut Round::new(player, options, profile, majorities, rng))).map(|()| true)
+        let mut round = Round::new(player, options, profile, majorities, rng);
+        stop_only(round.begin().and_then(|()| sequence.play(&mut round))).map(|()| true)
     }
 
     /// A copy for the next round. `None` if that round has to find out how the system elects.
     pub(super) fn fork(&mut self, options: &Options) -> Option<LogSearch> {
-        if !self.profile.is_known() || self.profile.untried_sign().is_some() {
+        if !self.profile.is_known()
+            || self.profile.suspects_background == Some(true)
+            || self.profile.untried_sign().is_some()
+        {
             return None;
         }
         let copy = LogSearch {

@@ -247,6 +247,10 @@ impl<R: Replica> Cluster<R> {
     }
 
     fn next_timer_ms(&self, node: usize) -> u64 {
+        let has_arrived = |it: &Message| it.to == node && matches!(it.fate, Fate::Delivered(_));
+        if self.setup.habit == Habit::Joins && node > 0 && !self.trace.messages.iter().any(has_arrived) {
+            return u64::MAX;
+        }
         self.replicas[node].0.next_timer_ms() * self.setup.slowness()
     }
 

@@ -5,7 +5,7 @@ use steps::{Call, Outcome, Script, Search, Shortfall, Stepper, Sufficiency};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::{SEARCH_BUDGET, options, run};
-use crate::styles::{CALLS_IN_TURN, EARLY_LEADER, HABITS, RANKED, SILENT_RIVALS, STYLES, Setup};
+use crate::styles::{CALLS_IN_TURN, EARLY_LEADER, HABITS, Habit, RANKED, SILENT_RIVALS, STYLES, Setup};
 
 #[test]
 fn correct_systems_have_no_violation_and_change_their_leader_often() {
@@ -82,6 +82,24 @@ fn a_lost_write_shrinks_to_a_short_story_that_replays_and_names_its_leaders() {
             assert_eq!(reign.voters, [vote.from]);
         }
     }
+}
+
+#[test]
+fn nodes_that_join_the_first_node_hide_no_bug_and_do_not_stall() {
+    let joining = Setup {
+        habit: Habit::Joins,
+        ..STYLES[1]
+    };
+    for seed in 1..=3 {
+        let found = run(joining.with("no-log-check"), seed, false);
+        assert!(
+            found.cost.is_some() && found.report.rounds <= 10,
+            "seed {seed}: {}",
+            found.report.rounds
+        );
+    }
+    let correct = run(joining, 1, false);
+    assert!(correct.cost.is_none() && correct.stall.is_none());
 }
 
 #[test]

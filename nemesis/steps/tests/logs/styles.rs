@@ -46,6 +46,8 @@ pub enum Habit {
     ServesLate,
     /// A candidate with an empty log gets only the votes of nodes with a lower number.
     Ranked,
+    /// Except in the first node, timers start only with the first message.
+    Joins,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -19,8 +19,26 @@ const LEADERLESS: [&str; 2] = ["competing-calls", "walk"];
 pub(crate) struct Record<'a> {
     pub(crate) trace: &'a Trace,
     pub(crate) store: &'a Store,
+    /// For each message, whether it is no part of the protocol, as a health probe is.
+    pub(crate) background: &'a [bool],
     /// For each election that showed the signs of a victory: its first step, and its winner.
     pub(crate) reigns: &'a [(usize, usize)],
+}
+
+impl Record<'_> {
+    /// The message of the protocol that arrives in a step.
+    fn delivered(&self, step: usize) -> Option<usize> {
+        self.trace
+            .delivered(step)
+            .filter(|&index| !self.background[index])
+    }
+
+    /// Whether a node sends a message of the protocol to a peer in a step.
+    fn has_sent(&self, node: usize, step: usize) -> bool {
+        let first = self.trace.messages.partition_point(|it| it.sent < step);
+        let mut sent = self.trace.sent_in(step).zip(&self.background[first..]);
+        sent.any(|(it, is_background)| it.from == node && it.to != node && !is_background)
+    }
 }
 
 pub(crate) fn rules(is_leaderless: bool) -> impl Iterator<Item = &'static Rule> {

@@ -37,6 +37,8 @@ pub(super) enum Theme {
     Service {
         writes: usize,
     },
+    /// Learns which messages are background.
+    Watch,
     SignTrial(Sign),
     /// An index in [`PLANS`], and the number of that plan's earlier turns.
     Plan(usize, usize),
@@ -58,6 +60,8 @@ impl Agenda {
         if let Some(&writes) = SERVICE_WRITES.get(self.services).filter(|_| is_service_due) {
             self.services += 1;
             Theme::Service { writes }
+        } else if profile.suspects_background == Some(true) {
+            Theme::Watch
         } else if !profile.is_known() {
             self.surveys += 1;
             Theme::Survey {

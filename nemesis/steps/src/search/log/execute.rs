@@ -1,7 +1,9 @@
 //! The `player` carries out `moves`, with the help of the other modules. The player knows no plan and draws nothing, so
 //! a round can be played again with fewer moves.
 
+mod background;
 mod blocking;
+mod calm;
 mod delivery;
 mod election;
 mod moves;

@@ -5,6 +5,7 @@
 
 mod compaction;
 mod duties;
+mod forming;
 mod ledger;
 mod members;
 mod operator;
@@ -47,6 +48,9 @@ pub(crate) struct Round<'a> {
     /// The number of earlier rounds with this plan.
     pub(crate) turn: usize,
     crashes: usize,
+    /// The first step after the cluster has formed, or 0.
+    first_step: usize,
+    is_formed: bool,
 }
 
 /// The faults of a round. Few faults at a time give short stories, and leave room for each fault to matter.
@@ -76,6 +80,8 @@ impl<'a> Round<'a> {
             faults: Faults::default(),
             audited: 0,
             crashes: 0,
+            first_step: 0,
+            is_formed: false,
 
             turn: 0,
             needs_checks: false,
@@ -103,10 +109,8 @@ impl<'a> Round<'a> {
             // The first majority shows whether the cluster forms without the other nodes.
             nodes.sort_by_key(|&node| !self.majorities.is_dispensable(node));
         }
-        if self.player.now() == 0
-            && let Some(candidate) = self.profile.first_candidate(self.rng)
-        {
-            nodes.sort_by_key(|&node| node != candidate);
+        if self.player.now() == self.first_step {
+            nodes.sort_by_key(|&node| self.is_leading(node));
         }
         nodes
     }
@@ -177,15 +181,13 @@ impl<'a> Round<'a> {
         }
         let methods = self.profile.methods(&self.player.pace, self.rng);
         let election = self.election(group, methods, self.profile.broadcasts());
-        if !self.ledger.reigns.is_empty() || self.player.now() > 0 {
+        if !self.ledger.reigns.is_empty() || self.player.now() > self.first_step {
             return self.hold(election);
         }
-        let leader = match self.hold(election)? {
-            None if self.options.uses("repeated-first-election") => self.repeat_first_election(group)?,
-            leader => leader,
-        };
-        self.profile.record_first_election(group[0], leader.is_some());
-        Ok(leader)
+        match self.hold(election)? {
+            None if self.options.uses("repeated-first-election") => self.repeat_first_election(group),
+            leader => Ok(leader),
+        }
     }
 
     /// Lets the first of a group time out and pass its pre-vote, if there is one. Its requests for votes stay held.
@@ -200,10 +202,11 @@ impl<'a> Round<'a> {
         }))
     }
 
-    /// No log lags in the first election of a round. If that election fails, then either the candidate has led since the
-    /// start of the nodes, or elections fail by chance, for example because the voters time out too.
+    /// No log lags in the first election of a round. If that election fails, then either elections fail by chance, for
+    /// example because the voters time out too, or later rounds have to let the cluster form first.
     fn repeat_first_election(&mut self, group: &[usize]) -> Played<Option<usize>> {
         if let Some(leader) = self.hold(self.election(group, vec![Method::Held], None))? {
+            self.profile.needs_forming = true;
             return Ok(Some(leader));
         }
         let was_unreliable = std::mem::replace(&mut self.profile.has_unreliable_elections, true);
@@ -211,6 +214,7 @@ impl<'a> Round<'a> {
         let leader = self.hold(self.election(group, methods, self.profile.broadcasts()))?;
         // Further attempts do not help a candidate that cannot win.
         self.profile.has_unreliable_elections = was_unreliable || leader.is_some();
+        self.profile.needs_forming |= leader.is_none();
         Ok(leader)
     }
 

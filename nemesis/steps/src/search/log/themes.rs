@@ -5,6 +5,7 @@ use super::execute::{Election, Move, Until};
 use super::plans::{PLANS, Plan};
 use super::recognise::{Method, Profile, Sign};
 use super::round::{Faults, Round, others};
+use super::watch;
 use crate::search::{End, Played};
 use crate::trace::Call;
 
@@ -21,6 +22,7 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
             checks_progress: false,
         } => return survey(round),
         Theme::Service { writes } => return round.check_majorities(writes),
+        Theme::Watch => return watch::learn_background(round),
         Theme::SignTrial(sign) => return try_sign(round, sign),
     };
     match played {
@@ -38,6 +40,7 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
 
 fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
     round.turn = turn;
+    round.begin()?;
     round.faults = Faults {
         crashes: round.options.may_crash() && round.chance(0.5),
         duplicates: round.options.may_duplicate && round.chance(0.25),
@@ -53,21 +56,36 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
     round.audit_last_writes()
 }
 
-/// Hands the lead from node to node while all nodes are up to date, to learn how the system elects.
 fn survey(round: &mut Round<'_>) -> Played {
+    let played = round.begin().and_then(|()| hold_elections(round));
+    if round.profile.suspects_background.is_none() && !matches!(played, Err(End::Stopped)) {
+        watch::look_for_background(round)?;
+    }
+    played
+}
+
+/// Hands the lead from node to node while all nodes are up to date, to learn how the system elects.
+fn hold_elections(round: &mut Round<'_>) -> Played {
     for _ in 0..SURVEY_ELECTIONS {
         let mut nodes = round.shuffled_nodes();
-        nodes.sort_by_key(|&node| Some(node) == round.ledger.leader());
+        let leader = round
+            .ledger
+            .leader()
+            .or(nodes.iter().copied().find(|&node| round.is_leading(node)));
+        nodes.sort_by_key(|&node| Some(node) == leader);
         let group = &nodes[..round.majority()];
-        let had_leader = round.ledger.leader().is_some();
+        let had_leader = leader.is_some();
         let (methods, start) = (
             Profile::all_methods(round.player.pace.loyalty_ms()),
             round.player.now(),
         );
-        let Some(victory) = round
+        let victory = round
             .player
-            .play(Move::Elect(round.election(group, methods, None)))?
-        else {
+            .play(Move::Elect(round.election(group, methods.clone(), None)));
+        // New nodes have no leader to be loyal to.
+        let is_plain = matches!(victory, Ok(Some(it)) if matches!(methods[it.attempt], Method::Timeout | Method::TwoTimeouts));
+        round.profile.needs_forming |= !had_leader && !is_plain;
+        let Some(victory) = victory? else {
             break;
         };
         round.profile.record(victory, had_leader);
@@ -105,16 +123,15 @@ fn serves_everywhere(round: &mut Round<'_>, mut last: usize) -> Played<bool> {
 
 /// Finds out whether a sign shows the victory in the first election, which nothing disturbs.
 fn try_sign(round: &mut Round<'_>, sign: Sign) -> Played {
+    round.begin()?;
     let mut group = round.shuffled_nodes();
     group.truncate(round.majority());
     if let Sign::Broadcasts(_) = sign {
         round.player.pace.serves_late = serves_after_responses(round, group, &sign)?;
-    } else if let Some(leader) =
-        round.hold(Election::new(group.clone(), vec![Method::Timeout], sign.clone()))?
-    {
+    } else if let Some(leader) = elect_by_sign(round, &group, Method::Timeout, &sign)? {
         round.commit_with(leader, &group[1..])?;
     }
-    let has_served = round.player.trace().calls.iter().any(Call::is_ok);
+    let has_served = has_served(round);
     round.profile.record_sign_trial(has_served.then_some(sign));
     Ok(())
 }
@@ -123,11 +140,7 @@ fn try_sign(round: &mut Round<'_>, sign: Sign) -> Played {
 fn serves_after_responses(round: &mut Round<'_>, mut group: Vec<usize>, sign: &Sign) -> Played<bool> {
     // Not every new node can win.
     for _ in 0..group.len() {
-        if let Some(leader) = round.hold(Election::new(
-            group.clone(),
-            vec![Method::TwoTimeouts],
-            sign.clone(),
-        ))? {
+        if let Some(leader) = elect_by_sign(round, &group, Method::TwoTimeouts, sign)? {
             if round.player.has_pulse(leader, 0)? {
                 round.talk(leader, &others(&group, leader), Until::Silence)?;
                 round.commit_with(leader, &others(&group, leader))?;
@@ -136,5 +149,30 @@ fn serves_after_responses(round: &mut Round<'_>, mut group: Vec<usize>, sign: &S
         }
         group.rotate_left(1);
     }
-    Ok(round.player.trace().calls.iter().any(Call::is_ok))
+    Ok(has_served(round))
+}
+
+/// `method` suffices among new nodes.
+fn elect_by_sign(
+    round: &mut Round<'_>,
+    group: &[usize],
+    method: Method,
+    sign: &Sign,
+) -> Played<Option<usize>> {
+    let methods = if round.profile.needs_forming {
+        round.profile.methods(&round.player.pace, round.rng)
+    } else {
+        vec![method]
+    };
+    round.hold(Election::new(group.to_vec(), methods, sign.clone()))
+}
+
+/// Whether a call has succeeded since the first election.
+fn has_served(round: &Round<'_>) -> bool {
+    let calls = &round.player.trace().calls;
+    round
+        .ledger
+        .reigns
+        .first()
+        .is_some_and(|&(start, _)| calls.iter().any(|it| it.started >= start && it.is_ok()))
 }

@@ -134,7 +134,7 @@ fn of_step(
     step: usize,
 ) -> impl Iterator<Item = Event<usize>> {
     let mut events = Vec::new();
-    if let Some(message) = trace.delivered(step).map(|index| &trace.messages[index])
+    if let Some(message) = record.delivered(step).map(|index| &trace.messages[index])
         && !handshake::is_tls_control(message)
     {
         let is_old = record
@@ -153,7 +153,7 @@ fn of_step(
     }
     events.extend(snapshots.owners(step).map(Event::Compacts));
     match trace.steps[step].action {
-        Action::Wait { node, .. } if trace.sent_in(step).any(|it| it.from == node && it.to != node) => {
+        Action::Wait { node, .. } if record.has_sent(node, step) => {
             events.push(Event::TimesOut(node));
         }
         _ if trace.is_restart(step) => events.extend(trace.actor(step).map(Event::Restarts)),
@@ -222,8 +222,8 @@ fn is_from_rival(trace: &Trace, record: Record<'_>, step: usize, sender: usize) 
     matches!(trace.steps[timeout].action, Action::Wait { node, .. } if node == sender)
         && recent.all(|&(start, leader)| leader != sender && (start == *election || start < timeout))
         // A second timeout begins a later term.
-        && (!wins || (*election..timeout).all(|it| trace.sent_in(it).all(|message| message.from != sender)))
-        && (*election..timeout).all(|it| trace.delivered(it).is_none() || trace.actor(it) != Some(sender))
+        && (!wins || (*election..timeout).all(|it| !record.has_sent(sender, it)))
+        && (*election..timeout).all(|it| record.delivered(it).is_none() || trace.actor(it) != Some(sender))
 }
 
 /// The nodes that take no part in the steps from `first` to `last`.

@@ -126,7 +126,15 @@ mod tests {
         };
         let store = &Store::Registers { has_cas: false };
         let mut timeline = Timeline::new();
-        add(&mut timeline, Record { trace, store, reigns });
+        add(
+            &mut timeline,
+            Record {
+                trace,
+                store,
+                reigns,
+                background: &[],
+            },
+        );
         timeline.into_iter().map(|it| it.1).collect()
     }
 

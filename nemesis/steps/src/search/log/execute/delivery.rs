@@ -17,8 +17,12 @@ const BACKLOG_MAX: usize = 40;
 const LATE_MAX: usize = 4;
 
 impl Player<'_> {
-    /// The held messages that pass a test, oldest first.
+    /// The held messages of the protocol that pass a test, oldest first.
     pub(crate) fn held(&self, test: impl Fn(usize, &Message) -> bool) -> Vec<usize> {
+        self.held_with_background(|index, message| !self.background[index] && test(index, message))
+    }
+
+    fn held_with_background(&self, test: impl Fn(usize, &Message) -> bool) -> Vec<usize> {
         let messages = self.trace().messages.iter().enumerate();
         let held = messages.filter(|(index, message)| message.fate == Fate::Held && test(*index, message));
         held.map(|(index, _)| index).collect()
@@ -30,7 +34,7 @@ impl Player<'_> {
         let is_ahead = |other, m: &Message| {
             other < index && connection.is_some() && (m.from, m.connection) == (from, connection)
         };
-        for message in self.held(is_ahead) {
+        for message in self.held_with_background(is_ahead) {
             if self.trace().is_ready(message) {
                 self.step(Action::Deliver { message })?;
             }
@@ -117,7 +121,7 @@ impl Player<'_> {
                 None => break,
             }
         }
-        Ok(())
+        self.pass_background(group)
     }
 
     pub(crate) fn talk(&mut self, talk: &Talk) -> Played {
@@ -163,17 +167,18 @@ impl Player<'_> {
                 } else {
                     0
                 }];
-                self.wait(
+                self.wait_within(
                     node,
                     if node == leader {
                         self.pace.heartbeat_limit_ms()
                     } else {
                         self.pace.flush_ms()
                     },
+                    &group,
                 )?;
                 // A node that waits for a whole election timeout is no leader.
-                is_beating &= self.last_elapsed_ms() <= self.pace.pulse_ms();
-                (waits, waited_ms) = (waits + 1, waited_ms + self.last_elapsed_ms());
+                is_beating &= self.waited_ms <= self.pace.pulse_ms();
+                (waits, waited_ms) = (waits + 1, waited_ms + self.waited_ms);
             }
         }
         if self
@@ -272,7 +277,9 @@ impl Player<'_> {
 
     pub(crate) fn disconnect(&mut self, nodes: &[usize]) -> Played {
         let is_within = |message: &Message| nodes.contains(&message.from) && nodes.contains(&message.to);
-        for message in self.held(|_, message| message.connection.is_some() && is_within(message)) {
+        for message in
+            self.held_with_background(|_, message| message.connection.is_some() && is_within(message))
+        {
             let connection = self.trace().messages[message].connection;
             if self.trace().is_ready(message)
                 && self.held(|_, other| other.connection == connection).len() > 1

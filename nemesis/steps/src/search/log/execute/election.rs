@@ -84,20 +84,31 @@ impl Player<'_> {
 
     /// Fires the election timer of a node. A node that believes that it leads sends a heartbeat instead.
     pub(crate) fn time_out(&mut self, node: usize) -> Played {
+        self.time_out_within(node, &[])
+    }
+
+    fn time_out_within(&mut self, node: usize, group: &[usize]) -> Played {
         self.unblock(&[node])?;
         self.began[node] = self.now();
         let is_first = self.now() == 0;
+        let mut first_wait_ms = None;
         for _ in 0..TIMEOUT_WAITS_MAX {
-            self.wait(node, self.pace.timeout_limit_ms())?;
-            if self.now() == 1 && self.last_elapsed_ms() <= 1 {
+            self.wait_within(node, self.pace.timeout_limit_ms(), group)?;
+            if self.now() == 1 && self.waited_ms <= 1 {
                 // These messages are from the start of the node, when some peers did not listen yet.
                 self.began[node] = self.now();
-            } else if self.has_output() {
+                continue;
+            }
+            first_wait_ms.get_or_insert(self.waited_ms);
+            // The timeout of a call is no campaign.
+            if self.has_output()
+                && (!self.has_background() || self.sent_in(self.now() - 1).any(|it| it.from == node))
+            {
                 break;
             }
         }
         let standing = std::mem::replace(&mut self.standings[node], Standing::WithoutLeader);
-        let elapsed_ms = self.trace().steps[self.began[node]].elapsed_ms;
+        let elapsed_ms = first_wait_ms.unwrap_or_default();
         if self.has_output() && standing == Standing::Following {
             self.pace.record_timeout(elapsed_ms);
         } else if self.has_output() && is_first {
@@ -121,9 +132,11 @@ impl Player<'_> {
                     self.depose(voter, &others)?;
                 }
                 if self.standings[voter] == Standing::Following {
-                    self.outlast_loyalty(voter, limit_ms)?;
+                    self.outlast_loyalty(voter, limit_ms, group)?;
                 }
             }
+            // A message would wake the overdue election timer of any other voter.
+            return self.time_out_within(candidate, group);
         }
         if method == Method::TwoTimeouts {
             self.time_out(candidate)?;
@@ -132,16 +145,14 @@ impl Player<'_> {
     }
 
     /// Runs the timers of a voter for a time, or else until it sends something.
-    fn outlast_loyalty(&mut self, voter: usize, limit_ms: Option<u64>) -> Played {
+    fn outlast_loyalty(&mut self, voter: usize, limit_ms: Option<u64>, group: &[usize]) -> Played {
         let mut left_ms = limit_ms.unwrap_or(self.pace.timeout_limit_ms());
         for _ in 0..LOYALTY_WAITS_MAX {
-            let (known, step) = (self.trace().messages.len(), self.now());
-            self.wait(voter, left_ms)?;
-            let elapsed_ms = self.trace().steps[step].elapsed_ms;
-            left_ms = left_ms.saturating_sub(elapsed_ms);
+            self.wait_within(voter, left_ms, group)?;
+            left_ms = left_ms.saturating_sub(self.waited_ms);
             // An early message is no campaign, but perhaps a check of a connection.
             let is_campaign = limit_ms.is_none_or(|limit_ms| 4 * self.silence_ms(voter) >= 3 * limit_ms);
-            if self.trace().messages.len() > known && is_campaign {
+            if self.sent_in(self.now() - 1).next().is_some() && is_campaign {
                 self.standings[voter] = Standing::WithoutLeader;
             }
             if left_ms == 0 || is_campaign {
@@ -155,9 +166,9 @@ impl Player<'_> {
     fn silence_ms(&self, node: usize) -> u64 {
         let trace = self.trace();
         let is_from_leader = |step: usize| {
-            trace
-                .delivered(step)
-                .is_some_and(|index| self.standings[trace.messages[index].from] == Standing::Leading)
+            trace.delivered(step).is_some_and(|index| {
+                !self.background[index] && self.standings[trace.messages[index].from] == Standing::Leading
+            })
         };
         let own = (0..self.now())
             .rev()
@@ -204,6 +215,12 @@ impl Player<'_> {
                     let has_won = next.is_some() || self.has_pulse(candidate, *timeouts)?;
                     return Ok(has_won.then_some((candidate, broadcasts + 1)));
                 }
+                // A write would wait for a leader, and the probes meanwhile would wear down the loyalty of the voters.
+                Sign::Completes(_)
+                    if next.is_none() && self.has_background() && self.is_unanswered(candidate, start) =>
+                {
+                    return Ok(None);
+                }
                 Sign::Completes(write) if broadcasts > probed || next.is_none() => {
                     let is_announced = std::mem::replace(&mut probed, broadcasts) < broadcasts;
                     self.call(candidate, write)?;
@@ -224,6 +241,11 @@ impl Player<'_> {
         let broadcasts = self.broadcasts(candidate);
         let may_lead = matches!(election.sign, Sign::Broadcasts(_)) && broadcasts > 0;
         Ok((may_lead && self.has_pulse(candidate, 0)?).then_some((candidate, broadcasts)))
+    }
+
+    fn is_unanswered(&self, candidate: usize, start: usize) -> bool {
+        let mut arrived = (start..self.now()).filter_map(|step| self.trace().delivered(step));
+        !arrived.any(|index| self.trace().messages[index].to == candidate && !self.background[index])
     }
 
     /// Whether a candidate that calls one peer after another has got the responses of its voters.
@@ -263,9 +285,21 @@ impl Player<'_> {
         // A node that calls its peers in turn addresses a third node after every response.
         let steps = (start..self.now()).filter(|_| !self.pace.blocking.calls_in_turn);
         steps
-            .filter(|&step| trace.actor(step) == Some(node) && trace.is_relay(step))
+            .filter(|&step| trace.actor(step) == Some(node) && self.is_relay(step))
             .filter(|&step| !self.follows_broadcast(step))
             .count()
+    }
+
+    /// Like [`crate::Trace::is_relay`], without background messages.
+    fn is_relay(&self, step: usize) -> bool {
+        let trace = self.trace();
+        trace.delivered(trace.input_step(step)).is_some_and(|cause| {
+            let Message { from, to, .. } = trace.messages[cause];
+            !self.background[cause]
+                && self
+                    .sent_in(step)
+                    .any(|it| it.from == to && ![from, to].contains(&it.to))
+        })
     }
 
     /// Whether the input of a step is another node's request to all peers. Such a request is no vote, but it can wake an
@@ -274,7 +308,7 @@ impl Player<'_> {
         let trace = self.trace();
         trace.delivered(trace.input_step(step)).is_some_and(|index| {
             let Message { from, to, .. } = trace.messages[index];
-            let mut siblings = trace.sent_in(trace.first_sent(index));
+            let mut siblings = self.sent_in(trace.first_sent(index));
             !trace.is_reply(index) && siblings.any(|it| it.from == from && ![from, to].contains(&it.to))
         })
     }
@@ -308,7 +342,7 @@ impl Player<'_> {
     }
 
     /// The first server that does not refuse the write, if it completes the write.
-    fn find_server(
+    pub(super) fn find_server(
         &mut self,
         servers: &[usize],
         group: &[usize],

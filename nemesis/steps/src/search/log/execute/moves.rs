@@ -9,6 +9,12 @@ use crate::trace::{Crash, Operation, Request};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Move {
+    /// All nodes run without faults until they have a leader, which completes this write.
+    Form(Operation),
+    /// A leader, which comes first, and some followers run for a while without calls.
+    Watch(Vec<usize>),
+    /// A leader hears nothing, until it steps down if it ever does.
+    Isolate(usize),
     Elect(Election),
     /// The election timer of a node fires. Its messages stay held, for [`Method::Held`].
     Campaign(usize),

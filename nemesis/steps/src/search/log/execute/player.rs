@@ -10,6 +10,8 @@ use crate::trace::{Action, Operation, Trace};
 
 /// The most steps that a player performs.
 const STEPS_MAX: usize = 900;
+/// Steps that only concern background messages do not count, up to this total.
+const STEPS_WITH_BACKGROUND_MAX: usize = 3 * STEPS_MAX;
 
 pub(crate) struct Player<'a> {
     stepper: &'a mut dyn Stepper,
@@ -18,6 +20,10 @@ pub(crate) struct Player<'a> {
     pub(crate) standings: Vec<Standing>,
     pub(crate) duplicates: bool,
     pub(crate) pace: Pace,
+    /// For each message of the trace, whether it is background.
+    pub(crate) background: Vec<bool>,
+    /// The length of the last [`Player::wait`].
+    pub(crate) waited_ms: u64,
     /// The number of steps after which the round is over.
     pub(crate) steps_max: usize,
     pub(crate) rigour: Rigour,
@@ -46,6 +52,8 @@ impl<'a> Player<'a> {
             began: vec![0; trace.nodes.len()],
             standings: vec![Standing::WithoutLeader; trace.nodes.len()],
             duplicates: false,
+            background: vec![false; trace.messages.len()],
+            waited_ms: 0,
             pace,
             steps_max: trace.steps.len() + STEPS_MAX,
             rigour: Rigour::Confirmed,
@@ -84,6 +92,9 @@ impl<'a> Player<'a> {
                 }
                 return Ok(victory);
             }
+            Move::Form(write) => self.form(&write)?,
+            Move::Watch(group) => self.watch(&group)?,
+            Move::Isolate(leader) => self.isolate(leader)?,
             Move::Probe { read, informs } => self.probe(&read, informs)?,
             Move::Campaign(node) => self.time_out(node)?,
             Move::Heartbeat(node) => {
@@ -106,6 +117,7 @@ impl<'a> Player<'a> {
                 self.establish(nodes[0])?;
                 self.check()?;
                 fill(self.stepper, &nodes, key, count, per_key)?;
+                self.flag_background();
                 for &peer in &nodes[1..] {
                     self.standings[peer] = Standing::Following;
                 }
@@ -113,6 +125,7 @@ impl<'a> Player<'a> {
             Move::Operate(node, request) => {
                 self.check()?;
                 self.stepper.operate(node, &request)?;
+                self.flag_background();
                 self.let_poll(node)?;
             }
             Move::Talk(talk) => self.talk(&talk)?,
@@ -190,6 +203,7 @@ impl<'a> Player<'a> {
             self.rigour,
             &self.known_symptoms,
         )?;
+        self.flag_background();
         if let Service::Prompt(server) = service {
             self.began[server] = self.now();
             self.latest_leader = Some((server, nodes.to_vec()));
@@ -208,8 +222,13 @@ impl<'a> Player<'a> {
     pub(crate) fn step(&mut self, action: Action) -> Played {
         self.check()?;
         self.stepper.perform(action)?;
+        self.flag_background();
         self.check()?;
         match action {
+            Action::Deliver { message } if self.background[message] => {
+                self.excuse_step();
+                Ok(())
+            }
             Action::Deliver { message } => self.let_react(message),
             _ => Ok(()),
         }
@@ -218,31 +237,39 @@ impl<'a> Player<'a> {
     pub(crate) fn call(&mut self, node: usize, operation: &Operation) -> Played {
         self.check()?;
         self.stepper.call(node, operation)?;
+        self.flag_background();
         self.check()?;
         self.let_accept_call(node)
     }
 
-    pub(crate) fn last_elapsed_ms(&self) -> u64 {
-        self.trace().steps.last().map_or(0, |step| step.elapsed_ms)
+    pub(crate) fn flag_background(&mut self) {
+        self.pace
+            .background
+            .flag(self.stepper.trace(), &mut self.background);
+    }
+
+    pub(super) fn excuse_step(&mut self) {
+        self.steps_max += usize::from(self.steps_max < STEPS_WITH_BACKGROUND_MAX);
     }
 
     /// Whether a message was sent or a call ended in the last step.
     pub(crate) fn has_output(&self) -> bool {
         let (trace, step) = (self.trace(), self.now() - 1);
         let actor = trace.actor(step);
-        let mut sent = trace
-            .messages
-            .iter()
-            .rev()
-            .take_while(|message| message.sent == step);
+        let mut sent = self.sent_in(step);
         // Messages from the start of the nodes count as sent in the first step.
         sent.any(|message| Some(message.from) == actor)
             || trace.calls.iter().any(|call| call.ended == Some(step))
             || trace.operator_calls.iter().any(|call| call.ended == Some(step))
     }
 
-    pub(crate) fn wait(&mut self, node: usize, limit_ms: u64) -> Played {
-        self.step(Action::Wait { node, limit_ms })
+    /// Returns the node whose timers fired last.
+    pub(super) fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Played<usize> {
+        self.check()?;
+        self.stepper.wait_together(nodes, limit_ms)?;
+        self.flag_background();
+        self.check()?;
+        Ok(self.trace().actor(self.now() - 1).expect("a wait names its node"))
     }
 
     fn check(&self) -> Played {

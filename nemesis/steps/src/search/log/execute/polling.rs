@@ -32,7 +32,7 @@ impl Player<'_> {
             // Another timer was due first.
             self.wait(node, limit_ms)?;
         }
-        let (has_replied, elapsed_ms) = (self.has_replied(message, step), self.last_elapsed_ms());
+        let (has_replied, elapsed_ms) = (self.has_replied(message, step), self.waited_ms);
         self.pace.polling.record_reply_wait(kind, has_replied, elapsed_ms);
         Ok(())
     }
@@ -43,7 +43,7 @@ impl Player<'_> {
         let trace = self.trace();
         let Message { from, to, .. } = trace.messages[message];
         let mut counts = vec![0; trace.nodes.len()];
-        for sent in (step..self.now()).flat_map(|step| trace.sent_in(step)) {
+        for sent in (step..self.now()).flat_map(|step| self.sent_in(step)) {
             counts[sent.to] += usize::from(sent.from == to && sent.to != to);
         }
         let to_sender = std::mem::take(&mut counts[from]);
@@ -58,7 +58,7 @@ impl Player<'_> {
         if self.standings[node] != Standing::Leading || self.is_blocked(node) || !self.uses("queued-calls") {
             return Ok(());
         }
-        let has_sent = self.trace().sent_in(step).any(|it| it.from == node);
+        let has_sent = self.sent_in(step).any(|it| it.from == node);
         self.pace.polling.calls_at_leaders[usize::from(has_sent)] += 1;
         let [silent, prompt] = self.pace.polling.calls_at_leaders;
         if prompt >= silent || self.has_output() {
@@ -75,7 +75,7 @@ impl Player<'_> {
         if let Some(limit_ms) = self.pace.polling.limit_ms() {
             self.wait(node, limit_ms)?;
             if self.has_output() {
-                self.pace.polling.record(self.last_elapsed_ms());
+                self.pace.polling.record(self.waited_ms);
             } else {
                 self.pace.polling.record_miss();
             }

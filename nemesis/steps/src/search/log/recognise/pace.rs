@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::background::Background;
 use super::blocking::Blocking;
 use super::polling::Polling;
 use crate::search::merge::{Merge, merge_fields};
@@ -19,6 +20,7 @@ const MERGED_TIMEOUTS_MAX: usize = 500;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Pace {
+    pub(crate) background: Background,
     pub(crate) polling: Polling,
     pub(crate) blocking: Blocking,
     /// Whether the surveys are over.
@@ -130,7 +132,7 @@ impl Pace {
 impl Merge for Pace {
     fn merge(&mut self, before: &Pace, after: &Pace) {
         merge_fields!(self, before, after: polling, blocking, is_known, responses_ms;
-            except serves_late, first_timeout_ms, timeouts_ms);
+            except background, serves_late, first_timeout_ms, timeouts_ms);
         self.first_timeout_ms = self.first_timeout_ms.or(after.first_timeout_ms);
         let mut known = before.timeouts_ms.iter().peekable();
         for new in after

@@ -3,7 +3,6 @@
 use std::mem::discriminant;
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
@@ -19,7 +18,6 @@ use crate::trace::{Action, Trace};
 const SAMPLES_MIN: usize = 3;
 /// The further attempts of each election, in a system whose elections also fail by chance.
 const EXTRA_ATTEMPTS: usize = 5;
-const FIRST_ELECTIONS_MAX: usize = 50;
 const BROADCASTS_WITH_PRE_VOTE: usize = 2;
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
@@ -43,11 +41,24 @@ pub(crate) struct Profile {
     pub(crate) has_unreliable_elections: bool,
     /// How many changes of leader failed after the reset of a connection, and how many succeeded.
     changes_after_resets: [usize; 2],
-    /// For the first rounds: the first candidate, and whether its election has succeeded.
-    first_elections: Vec<(usize, bool)>,
+    /// Whether new nodes cannot simply elect any candidate: they have to join first, differ in rank, or already have a leader.
+    pub(crate) needs_forming: bool,
+    /// Whether the timers of a follower seem to send more than its campaigns. `None` before the first survey.
+    pub(crate) suspects_background: Option<bool>,
 }
 
 impl Profile {
+    /// The profile with which the surveys begin again, once the background messages are known.
+    pub(crate) fn after_watch(nodes: usize) -> Profile {
+        Profile {
+            nodes,
+            suspects_background: Some(false),
+            // The nodes may need these messages to open their connections.
+            needs_forming: true,
+            ..Profile::default()
+        }
+    }
+
     pub(crate) fn lacks(&self, need: Need, options: &Options) -> bool {
         match need {
             Need::FiveNodes => self.nodes < 5,
@@ -75,7 +86,6 @@ impl Profile {
     /// Forgets the facts that the benchmark leaves out.
     pub(crate) fn leave_out(&mut self, options: &Options) {
         self.has_unreliable_elections &= options.uses("extra-attempts");
-        self.first_elections.retain(|_| options.uses("first-candidate"));
     }
 
     /// Whether enough elections have been watched to aim the next.
@@ -185,29 +195,6 @@ impl Profile {
         methods
     }
 
-    /// A node that is likely to win the first election of a round, if some nodes have lost it. New nodes may differ in their
-    /// priority, or in the first entry of their logs.
-    pub(crate) fn first_candidate(&self, rng: &mut ChaCha8Rng) -> Option<usize> {
-        if self.first_elections.iter().all(|&(_, has_won)| has_won) {
-            return None;
-        }
-        let count = |result| self.first_elections.iter().filter(|&&it| it == result).count() as f64;
-        let weight = |&node: &usize| {
-            let wins = count((node, true)) + 1.0;
-            (wins / (wins + count((node, false)))).powi(6)
-        };
-        Vec::from_iter(0..self.nodes)
-            .choose_weighted(rng, weight)
-            .ok()
-            .copied()
-    }
-
-    pub(crate) fn record_first_election(&mut self, candidate: usize, has_won: bool) {
-        if self.first_elections.len() < FIRST_ELECTIONS_MAX {
-            self.first_elections.push((candidate, has_won));
-        }
-    }
-
     /// Learns from an election of a survey. Only the first election of a round is easier than others.
     pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool) {
         if victory.follows_split_vote {
@@ -232,7 +219,7 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections,
-            changes_after_resets, first_elections, walks, has_sent_snapshot;
-            except nodes, is_leaderless, victories, tried_sign, sign_trials);
+            changes_after_resets, needs_forming, walks, has_sent_snapshot;
+            except suspects_background, nodes, is_leaderless, victories, tried_sign, sign_trials);
     }
 }

@@ -75,7 +75,7 @@ impl Round<'_> {
         };
         let mut nodes = Vec::from_iter(0..trace.nodes.len());
         if let Some(peer) = peers.iter().copied().find(is_endless)
-            && nodes.iter().all(|&node| self.majorities.is_dispensable(node))
+            && self.has_formed()
         {
             nodes.sort_by_key(|&node| (node != leader, node != peer));
             self.check_majority(&nodes)?;

@@ -31,9 +31,10 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    pub(crate) fn record<'b>(&'b self, trace: &'b Trace) -> Record<'b> {
+    pub(crate) fn record<'b>(&'b self, trace: &'b Trace, background: &'b [bool]) -> Record<'b> {
         Record {
             trace,
+            background,
             store: self.store,
             reigns: &self.reigns,
         }

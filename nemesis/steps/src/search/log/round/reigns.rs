@@ -47,7 +47,12 @@ impl Round<'_> {
         let mut steps = (0..trace.steps.len())
             .rev()
             .filter(|&step| trace.actor(step) == Some(node));
-        let step = steps.find(|&step| trace.delivered(step).is_some() || trace.is_restart(step))?;
+        let step = steps.find(|&step| {
+            trace
+                .delivered(step)
+                .is_some_and(|it| !self.player.background[it])
+                || trace.is_restart(step)
+        })?;
         (!trace.is_restart(step)).then_some(step)
     }
 }

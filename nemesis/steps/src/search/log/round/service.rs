@@ -13,8 +13,6 @@ use crate::stepper::Quorums;
 const TIMEOUTS_PER_SPAN: u64 = 8;
 /// The most keys that are read through a new leader.
 const READS_MAX: usize = 3;
-/// The time in which the nodes of a new cluster may join each other, in heartbeats.
-const FORMING_HEARTBEATS: usize = 2;
 
 impl Round<'_> {
     /// Each majority has to complete this many writes, one after another.
@@ -25,16 +23,13 @@ impl Round<'_> {
         let span_ms = self.span_ms(quorums);
         let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
         nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
-        if !nodes.iter().all(|&node| self.majorities.is_dispensable(node)) {
+        if !self.has_formed() {
             if !quorums.must_serve(&nodes, self.player.stepper()) {
                 return Ok(());
             }
-            // The cluster may need all nodes to form.
             self.make(Move::Flush)?;
             let leader = self.serve_within(&nodes, span_ms)?;
-            for _ in 0..FORMING_HEARTBEATS {
-                self.update_all(leader, &others(&nodes, leader))?;
-            }
+            self.finish_forming(leader, &nodes)?;
         }
         let (first, rest) = nodes.split_at(1);
         let reversed = Vec::from_iter(rest.iter().rev().copied());

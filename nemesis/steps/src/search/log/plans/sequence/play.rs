@@ -103,6 +103,19 @@ impl Sequence {
             0,
             first.map_or(0, |it| usize::from(it.actor)) % round.profile.nodes,
         );
+        // The leader of a cluster that has formed cannot campaign, so it gets the part that campaigns last.
+        if let Some(incumbent) = nodes.iter().position(|&node| round.is_leading(node))
+            && round.ledger.reigns.is_empty()
+        {
+            let campaign = |&party: &usize| {
+                let is_own = |it: &PartyMove| {
+                    usize::from(it.actor) == party && matches!(it.verb, Timer | Campaign | Elect | Succeed)
+                };
+                self.moves.iter().position(is_own).unwrap_or(usize::MAX)
+            };
+            let last = (0..nodes.len()).max_by_key(campaign).unwrap_or(incumbent);
+            nodes.swap(incumbent, last);
+        }
         for next in &self.moves {
             let group = self.group(next, &nodes);
             let reigns = round.ledger.reigns.len();

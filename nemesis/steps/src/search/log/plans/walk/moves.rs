@@ -372,12 +372,7 @@ impl Walk<'_, '_> {
 
     /// A majority has to complete a write, with or without the leader.
     pub(super) fn check_progress(&mut self) -> Played {
-        if !self
-            .order
-            .iter()
-            .all(|&node| self.round.majorities.is_dispensable(node))
-        {
-            // The cluster may need all nodes to form.
+        if !self.round.has_formed() {
             return Ok(());
         }
         let node = self.follower();
