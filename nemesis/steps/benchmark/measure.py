@@ -10,10 +10,11 @@ from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
 
-from mutants import read_list
+from mutants import Mutant, read_list
 from runners import Bug, Job, Real, Result, Simulated
 from thresholds import print_errors, print_thresholds
 
+SETS = ("tuning", "held-out", "surplus", "styles", "stalls", "crashes", "tutorials", "planted", "deep")
 MARKS = (30, 100, 300)
 # The work of each run in a comparison of parts: about 100 rounds of a log.
 COMPARED_STEPS = 15_000
@@ -29,6 +30,15 @@ def run(runner: Real | Simulated, jobs: list[Job]) -> Runs:
             word = "found" if result.is_found else "MISSED"
             print(f"{word:6} in {result.rounds:3} rounds, seed {job.seed}: {job.bug}", file=sys.stderr, flush=True)
     return runs
+
+
+def sample(bugs: list[Bug], size: int, rng: random.Random) -> list[Bug]:
+    names = {bug: str(replace(bug, style="") if isinstance(bug, Mutant) else bug) for bug in bugs}
+    programs = defaultdict(list)
+    for name in sorted(set(names.values())):
+        programs[name.split("/")[0]].append(name)
+    drawn = {name for own in programs.values() for name in rng.sample(own, min(size, len(own)))}
+    return [bug for bug in bugs if names[bug] in drawn]
 
 
 def count_finds(runs: Runs, rounds: int = sys.maxsize) -> int:
@@ -74,18 +84,23 @@ def compare_parts(runner: Simulated, jobs: list[Job], parts: list[str]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="The variable HARNESS names the program.")
-    parser.add_argument("set", choices=["tuning", "held-out", "surplus", "planted", "deep"], help="the set of bugs")
+    parser.add_argument("set", choices=SETS, help="the set of bugs")
     parser.add_argument("filter", nargs="?", default="", help="a regular expression for the names of the bugs")
     parser.add_argument("--rounds", type=int, default=MARKS[-1], help="the limit of each run")
     parser.add_argument("--runs", type=int, default=1, help="the number of runs for each bug")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the seed of the first run")
+    parser.add_argument("--sample", type=int, help="draw this many bugs of each program, the same in all styles")
     parser.add_argument("--simulated", action="store_true", help="simulate the nodes, which is much faster")
     parser.add_argument("--without", nargs="+", metavar="PART", help="simulate the search without each of these parts")
     arguments = parser.parse_args()
+    if arguments.set == "tutorials" and (arguments.simulated or arguments.without):
+        parser.error("the set tutorials runs only on real processes; leave out --simulated and --without")
     with tempfile.TemporaryDirectory() as work:
         runner = Simulated(Path(work)) if arguments.simulated or arguments.without else Real(Path(work))
         bugs: list[Bug] = [mutant for mutant in read_list() if mutant.set == arguments.set]
         bugs = [bug for bug in bugs or runner.planted(arguments.set) if re.search(arguments.filter, str(bug))]
+        if arguments.sample:
+            bugs = sample(bugs, arguments.sample, random.Random(arguments.seed))
         jobs = [Job(bug, seed, arguments.rounds) for seed, bug in enumerate(bugs * arguments.runs, arguments.seed)]
         if not jobs:
             parser.error(f"no bug in the set {arguments.set} matches the filter")

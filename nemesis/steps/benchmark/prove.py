@@ -12,6 +12,8 @@ from functools import cache
 from itertools import islice
 from pathlib import Path
 
+import tutorial_simulation
+import tutorials
 from mutants import (
     ASSERTS,
     EVERY_STYLE,
@@ -36,6 +38,7 @@ TRANSPORT_STYLES = 5
 # For each protocol: the size of the sets `stalls` and `crashes`.
 FAILING_MUTANTS = 25
 FAILURE_EVENTS = 50_000
+TUTORIAL_EVENTS = 30_000
 HARMS = {"stalls": "stall", "crashes": "crash"}
 
 
@@ -64,6 +67,8 @@ def shuffled_styles(protocol: str, *names: str) -> list[str]:
 
 def proof(mutant: Mutant, simulation: Path, limit: int = EVENTS) -> int:
     """The events until the harm of the mutant's set, or 0."""
+    if mutant.set == "tutorials":
+        return tutorial_simulation.prove(mutant.protocol, tutorials.sources(mutant.protocol)[mutant.mutation], TUTORIAL_EVENTS)
     harm = HARMS.get(mutant.set, "answer")
     result, *events = simulate(simulation, mutant.style, find_mutation(mutant)[0], mutant.scope, limit, harm).split()
     return int(events[0]) if result == "harmful" else 0
@@ -89,6 +94,12 @@ def failing_mutants(name: str, protocol: str, simulation: Path) -> Iterator[Muta
         if places[mutation.place] < 2 and broadest != "unproven" and (events := proof(mutant, simulation, FAILURE_EVENTS)):
             places[mutation.place] += 1
             yield replace(mutant, events=events)
+
+
+def tutorial_mutants(protocol: str) -> Iterator[Mutant]:
+    for name, source in tutorials.sources(protocol).items():
+        if events := tutorial_simulation.prove(protocol, source, TUTORIAL_EVENTS):
+            yield Mutant("tutorials", protocol, "tutorial", "always", name, events)
 
 
 def further_sets(harmful: list[Mutant], protocol: str, simulation: Path) -> Iterator[Mutant]:
@@ -123,6 +134,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as work:
         simulations = {it: build(it, "simulation.c", Path(work, it), "-O2") for it in PROTOCOLS}
         for protocol, simulation in simulations.items():
+            if tutorial_simulation.prove(protocol, tutorials.original(protocol), EVENTS):
+                raise SystemExit(f"error: the tutorial's unchanged {protocol} fails")
             for position, style in enumerate(styles(protocol)):
                 # Nodes that have not joined yet stall rightly.
                 stall_events = EVENTS if position < TRANSPORT_STYLES else 0
@@ -133,7 +146,7 @@ def main() -> None:
             mutants = []
             for protocol, simulation in simulations.items():
                 harmful = list(harmful_mutants(protocol, simulation))
-                mutants += [*harmful, *further_sets(harmful, protocol, simulation)]
+                mutants += [*harmful, *further_sets(harmful, protocol, simulation), *tutorial_mutants(protocol)]
             write_list(mutants)
         for it in read_list():
             if not proof(it, simulations[it.protocol]):

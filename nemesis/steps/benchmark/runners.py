@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import tutorials
 from mutants import (
     HERE,
     PROGRAMS,
@@ -51,6 +53,11 @@ class Result:
     rules: dict[str, RuleRounds]
 
 
+def only_fails(bug: Bug) -> bool:
+    """Whether a mutant is only proven to stall or crash."""
+    return isinstance(bug, Mutant) and bug.set in ("stalls", "crashes")
+
+
 def rule_rounds(rules: list[dict[str, Any]]) -> dict[str, RuleRounds]:
     return {rule["plan"]: RuleRounds(**rule["rounds"]) for rule in rules if rule["plan"] and "rounds" in rule}
 
@@ -80,7 +87,8 @@ class Simulated:
             assert process.stdout
             for job in jobs:
                 request = {"subject": self.subject(job.bug), "seed": job.seed, "rounds": job.rounds, "work": job.steps}
-                print(json.dumps(request | {"left_out": job.left_out}), file=process.stdin, flush=True)
+                request |= {"left_out": job.left_out, "counts_failures": only_fails(job.bug)}
+                print(json.dumps(request), file=process.stdin, flush=True)
                 if not (line := process.stdout.readline()):
                     raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
                 result = json.loads(line)
@@ -98,8 +106,13 @@ class Real:
         return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in self.groups[name] for bug in it["bugs"].split()}
 
     def mutant_options(self, bug: Mutant) -> list[str]:
+        if bug.set == "tutorials":
+            directory = Path(tempfile.mkdtemp(dir=self.work))
+            (directory / f"{bug.protocol}.py").write_text(tutorials.sources(bug.protocol)[bug.mutation])
+            return [str(shutil.copy(tutorials.EXAMPLES / f"{bug.protocol}.toml", directory))]
         settings = {"build": self.work, "style": bug.style, "mutation": find_mutation(bug)[0], "scope": bug.scope}
-        options = [str(PROGRAMS / f"{bug.protocol}.toml"), f"--node-count={styles(bug.protocol)[bug.style]}"]
+        descriptor = "paxos-timers.toml" if bug.style == "timers" else f"{bug.protocol}.toml"
+        options = [str(PROGRAMS / descriptor), f"--node-count={styles(bug.protocol)[bug.style]}"]
         return options + [f"--set={key}={value}" for key, value in settings.items()]
 
     def planted_options(self, bug: str) -> list[str]:
@@ -115,7 +128,7 @@ class Real:
         for job in jobs:
             options = self.planted_options(job.bug) if isinstance(job.bug, str) else self.mutant_options(job.bug)
             # Some deep bugs only stall or crash. Any other bug has to show as a wrong answer.
-            is_deep = job.bug in self.planted("deep")
+            is_deep = job.bug in self.planted("deep") or only_fails(job.bug)
             options += ["--steps=only", "--jobs=1", "--no-shrink", "--time-limit=1h", *["--fail-fast"] * is_deep]
             with tempfile.TemporaryDirectory() as store:
                 options += [f"--seed={job.seed}", f"--round-limit={job.rounds}", f"--store={store}"]

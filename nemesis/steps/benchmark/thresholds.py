@@ -33,6 +33,8 @@ PLANTED_RULES = {
 
 
 def rule_of(bug: Bug) -> str | None:
+    if isinstance(bug, Mutant) and bug.set in ("tutorials", "stalls", "crashes"):
+        return None
     return find_mutation(bug)[1].rule if isinstance(bug, Mutant) else PLANTED_RULES.get(bug.split("/")[-1])
 
 

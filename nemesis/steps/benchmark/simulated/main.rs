@@ -46,6 +46,8 @@ struct Job {
     rounds: usize,
     work: usize,
     left_out: Vec<String>,
+    /// Whether a stall or a crash is a find.
+    counts_failures: bool,
 }
 
 #[derive(Deserialize)]
@@ -137,7 +139,7 @@ impl Job {
         self.search(
             &mut cluster,
             options,
-            if setup.has_operator {
+            if setup.has_operator || self.counts_failures {
                 Finding::Stall
             } else {
                 Finding::Violation

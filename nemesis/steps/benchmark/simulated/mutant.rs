@@ -83,17 +83,17 @@ impl Mutant {
             timers: [Timers::AfterInput, Timers::OnlyInWaits][style.has_timer_thread as usize],
             ..STYLES[0]
         };
-let options = crate::logs::run::options(setup);
-let nodes_propose_unasked = self.style.as_c_str() == c"timers";
+        let options = crate::logs::run::options(setup);
+        let nodes_propose_unasked = self.style.as_c_str() == c"timers";
         let store = (setup.name == "raft").then_some(Store::Registers { has_cas: false });
         (
             setup,
             Options {
                 store,
                 may_duplicate: false,
-nodes_propose_unasked,
-// As in a real run, no check of progress is possible then.
-quorums: options.quorums.filter(|_| !nodes_propose_unasked),
+                nodes_propose_unasked,
+                // As in a real run, no check of progress is possible then.
+                quorums: options.quorums.filter(|_| !nodes_propose_unasked),
                 ..options
             },
         )
@@ -108,7 +108,7 @@ pub struct Node {
 
 impl Node {
     fn send_outputs(&self, machine: &mut Machine<Output>) {
-machine.has_exited = call!(has_aborted() -> bool);
+        machine.has_exited = call!(has_aborted() -> bool);
         for &output in (0..).map_while(|index| call!(output_at(index => u32) -> Option<&'static Output>)) {
             let outcome = match output.response {
                 -1 => Outcome::Fail,

@@ -1,4 +1,4 @@
-//! Chooses the list of sequences: tries variants of the present list on bugs, and keeps few that together expose most bugs.
+//! Chooses the list of sequences: keeps the starting sequences, and adds few variants that expose further bugs.
 
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -15,9 +15,6 @@ const TRUST: f64 = 0.9;
 const GAIN_MIN: f64 = 0.0015;
 /// A round costs at least this many steps, because some programs start slowly.
 const ROUND_WORK: usize = 120;
-
-/// A bug is easy if two of the first so many sequences expose it.
-const EARLY: usize = 20;
 
 /// Plays a sequence. Returns whether it has exposed the bug, and its work.
 pub type Play = Box<dyn FnMut(&Sequence) -> (bool, usize)>;
@@ -63,8 +60,8 @@ fn evaluate(sequence: Sequence, targets: &mut [Target], easy: &[bool]) -> Candid
     }
 }
 
-/// A greedy cover. Also returns the chance that the list misses each target.
-fn choose(candidates: &[Candidate], targets: &[Target]) -> (Vec<Choice>, Vec<f64>) {
+/// The first `fixed` candidates, and then a greedy cover. Also returns the chance that the list misses each target.
+fn choose(candidates: &[Candidate], fixed: usize, targets: &[Target]) -> (Vec<Choice>, Vec<f64>) {
     let (mut list, mut misses) = (Vec::<Choice>::new(), vec![1.0; targets.len()]);
     loop {
         let gain = |it: &Candidate| {
@@ -77,8 +74,10 @@ fn choose(candidates: &[Candidate], targets: &[Target]) -> (Vec<Choice>, Vec<f64
         let best = unused
             .map(|index| (index, gain(&candidates[index])))
             .max_by(|a, b| a.1.total_cmp(&b.1));
-        let Some((candidate, GAIN_MIN..)) = best else {
-            return (list, misses);
+        let candidate = match best {
+            _ if list.len() < fixed => list.len(),
+            Some((candidate, GAIN_MIN..)) => candidate,
+            _ => return (list, misses),
         };
         let chances = &candidates[candidate].chances;
         let targets =
@@ -91,46 +90,35 @@ fn choose(candidates: &[Candidate], targets: &[Target]) -> (Vec<Choice>, Vec<f64
     }
 }
 
-/// Removes the moves that none of these targets needs.
-fn shorten(mut sequence: Sequence, kept: &[usize], targets: &mut [Target]) -> Sequence {
+/// Removes the moves that a target does not need.
+fn shorten(mut sequence: Sequence, target: &mut Target) -> Sequence {
     for index in (0..sequence.moves.len()).rev() {
         let mut shorter = sequence.clone();
         shorter.moves.remove(index);
-        if !shorter.moves.is_empty()
-            && kept
-                .iter()
-                .all(|&target| (1..PLAYS).all(|_| (targets[target].play)(&shorter).0))
-        {
+        if !shorter.moves.is_empty() && (1..PLAYS).all(|_| (target.play)(&shorter).0) {
             sequence = shorter;
         }
     }
     sequence
 }
 
-/// Each attempt aims at a bug that the list misses, or exposes only late.
+/// Each attempt aims at a bug that the list is likely to miss.
 pub fn improve(first: Vec<Sequence>, targets: &mut [Target], attempts: usize, seed: u64) -> Vec<Sequence> {
     let rng = &mut ChaCha8Rng::seed_from_u64(seed);
     let (mut candidates, mut easy) = (Vec::new(), vec![false; targets.len()]);
+    let fixed = first.len();
     for sequence in first {
-        candidates.push(evaluate(sequence, targets, &easy));
-        for (index, is_easy) in easy.iter_mut().enumerate() {
-            *is_easy = candidates
-                .iter()
-                .take(EARLY)
-                .filter(|it| it.chances[index] == TRUST)
-                .count()
-                > 1;
+        let candidate = evaluate(sequence, targets, &easy);
+        for (is_easy, &chance) in easy.iter_mut().zip(&candidate.chances) {
+            *is_easy |= chance == TRUST;
         }
+        candidates.push(candidate);
     }
-    let (mut list, mut misses) = choose(&candidates, targets);
+    let (mut list, mut misses) = choose(&candidates, fixed, targets);
     let (indexes, mut tries) = (Vec::from_iter(0..targets.len()), vec![0.0; targets.len()]);
     for _ in 0..attempts {
-        let owner = |index: usize| list.iter().find(|it| it.targets.contains(&index));
-        let urgency = |&index: &usize| {
-            let sharers = owner(index).map_or(1, |it| it.targets.len()) as f64;
-            targets[index].weight.powi(2) * (misses[index].powi(2) + 0.3 / sharers.powi(2))
-                / (3.0 + tries[index])
-        };
+        let urgency =
+            |&index: &usize| (targets[index].weight * misses[index].powi(2)).powi(2) / (3.0 + tries[index]);
         let aim = *indexes.choose_weighted(rng, urgency).unwrap();
         tries[aim] += 1.0;
         // The same bug in another style or scope probably needs similar moves.
@@ -154,29 +142,22 @@ pub fn improve(first: Vec<Sequence>, targets: &mut [Target], attempts: usize, se
             let mut pair = [&candidates[parent.candidate].sequence, &donor.sequence];
             pair.rotate_left(rng.random_range(0..2));
             let variant = pair[0].variant(pair[1], rng);
-            let mut exposes = |&index: &usize| (targets[index].play)(&variant).0;
-            if !exposes(&aim) || misses[aim] < 1.0 && !(1..PLAYS).all(|_| exposes(&aim)) {
-                return None;
-            }
-            // A bug that has a sequence needs another only if that can replace two.
-            let mut kept = Vec::from_iter(parent.targets.sample(rng, 8).copied());
-            let merges = candidates[parent.candidate].chances[aim] == 0.0 && kept.iter().all(&mut exposes);
-            kept.extend(owner(aim).iter().flat_map(|it| it.targets.iter().take(8)));
-            (merges || misses[aim] > 0.3).then(|| {
-                (
-                    Vec::from_iter(kept.into_iter().filter(exposes).chain([aim])),
-                    variant.clone(),
-                )
-            })
+            (0..PLAYS)
+                .all(|_| (targets[aim].play)(&variant).0)
+                .then_some(variant)
         });
-        if let Some((kept, variant)) = found {
-            let sequence = shorten(variant, &kept, targets);
+        if let Some(variant) = found {
+            let sequence = shorten(variant, &mut targets[aim]);
             if candidates.iter().any(|it| it.sequence.moves == sequence.moves) {
                 continue;
             }
             candidates.push(evaluate(sequence, targets, &easy));
-            (list, misses) = choose(&candidates, targets);
+            (list, misses) = choose(&candidates, fixed, targets);
         }
+    }
+    for (number, choice) in (1..).zip(&list) {
+        let names = Vec::from_iter(choice.targets.iter().map(|&index| targets[index].name.as_str()));
+        eprintln!("sequence {number} is the first to expose: {}", names.join("; "));
     }
     for (target, miss) in targets
         .iter()
