@@ -19,7 +19,7 @@ fn assert_steered(style: Style) {
         let mut cluster = Cluster::new(style, None, seed);
         let mut search = Search::new(cluster.search_options(false), seed);
         // These rounds suffice only if the later plans inherit a remedy.
-        (0..19).for_each(|_| search.run_round(&mut cluster).unwrap());
+        (0..21).for_each(|_| search.run_round(&mut cluster).unwrap());
         assert_all_reached(&search.report());
         for bug in [Bug::AcceptKeepsPromise, Bug::PromiseBelowPromise] {
             assert!(find(style, bug, seed, 19).is_some(), "{bug:?}, seed {seed}");

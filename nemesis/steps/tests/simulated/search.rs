@@ -60,7 +60,7 @@ fn the_phases_and_the_quorum_of_every_style_are_recognised() {
 #[test]
 fn a_plan_counts_only_if_its_moves_happen() {
     // This proposer never asks an acceptor for a vote without its promise.
-    let report = report(style("roles-silent"), 20);
+    let report = report(style("roles-silent"), 21);
     assert!(
         !report.plans_reached.contains(&"unpromised-vote".to_owned()),
         "{report:?}"

@@ -98,6 +98,11 @@ fn hold_elections(round: &mut Round<'_>) -> Played {
             break;
         }
         round.update_all(victory.leader, &peers)?;
+        if !round.player.pace.background.is_empty() {
+            // The other nodes may first have to open their connections again.
+            round.make(Move::Flush)?;
+            round.finish_forming(victory.leader, &nodes)?;
+        }
     }
     Ok(())
 }

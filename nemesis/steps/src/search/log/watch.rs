@@ -64,6 +64,7 @@ pub(super) fn learn_background(round: &mut Round<'_>) -> Played {
         return played;
     }
     round.player.pace = Pace::default();
+    round.player.pace.record_timeout(round.player.waited_ms);
     round.player.set_background(background);
     *round.profile = Profile::after_watch(round.profile.nodes);
     Ok(())

@@ -38,7 +38,7 @@ pub(crate) enum Move {
     Retry(usize, Vec<usize>),
     /// Another client proposes, even if a call is pending.
     Propose(usize),
-    /// The messages to and from the proposer arrive in their order, whichever of its calls they belong to.
+    /// A second client proposes, and the messages of both calls arrive in their order.
     Interleave(usize),
     /// The proposer's held requests to these acceptors no longer precede its later requests.
     Lose(usize, Vec<usize>),
@@ -82,7 +82,13 @@ impl Round<'_> {
                 self.outrun(proposer, &self.profile.acceptors.clone())
             }
             Move::Propose(proposer) => self.propose(proposer).map(drop),
-            Move::Interleave(proposer) => self.interleave(proposer),
+            Move::Interleave(proposer) => {
+                // The requests of two calls can look like a retry, or like a vote without a promise.
+                let profile = self.profile.clone();
+                let played = self.interleave(proposer);
+                *self.profile = profile;
+                played
+            }
             Move::Lose(proposer, ref nodes) => self.lose_requests(proposer, nodes),
             Move::Reserve(proposer) => self.reserve_responses(proposer),
             Move::LateResponses(proposer, phase) => self.deliver_late(proposer, phase, &[proposer]),
@@ -251,6 +257,7 @@ impl Round<'_> {
     }
 
     fn interleave(&mut self, proposer: usize) -> Played {
+        self.propose(proposer)?;
         let acceptors = self.profile.acceptors.clone();
         let mut allowance = Allowance::new(6, 0);
         for _ in 0..INTERLEAVED_PER_ACCEPTOR * acceptors.len() {

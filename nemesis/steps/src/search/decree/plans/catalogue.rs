@@ -415,8 +415,8 @@ fn starvation(it: &Assignment<'_>) -> Moves {
 /// One proposer gets two calls at once, and no message is late. Exposes calls that share a ballot, a value or their promises.
 fn overlapping_calls(it: &Assignment<'_>) -> Moves {
     Moves {
-        situation: vec![Propose(it.a), Propose(it.a)],
-        consequence: vec![Interleave(it.a)],
+        situation: vec![Propose(it.a), Interleave(it.a)],
+        consequence: Vec::new(),
     }
 }
 

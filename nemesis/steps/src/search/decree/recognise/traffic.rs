@@ -245,7 +245,7 @@ impl Traffic {
                 if phase == PREPARE {
                     self.compare_ballots(broadcast, content, profile);
                 }
-                profile.retries |= broadcast.attempt > 1;
+
                 profile.asks_without_promise |=
                     phase == ACCEPT && !self.has_responded(trace, broadcast, message.to);
                 Role::Request(broadcast)
@@ -263,6 +263,8 @@ impl Traffic {
             ..broadcast
         };
         if let [Some(earlier), None] = [previous, broadcast].map(|it| self.example(Role::Request(it))) {
+            // After a further call, the same request to the next acceptor can look like a new attempt.
+            profile.retries |= earlier != content;
             profile.add_retry(earlier, content);
         }
     }

@@ -1,6 +1,9 @@
 //! Stretches without faults, in which timers fire in the order of their deadlines and all messages arrive.
 
+use std::collections::BTreeSet;
+
 use super::player::{Player, Standing};
+use crate::content;
 use crate::search::Played;
 use crate::trace::{Action, Fate, Operation};
 
@@ -54,21 +57,17 @@ impl Player<'_> {
     /// timers send are reset, to show how the nodes replace a connection.
     pub(crate) fn watch(&mut self, group: &[usize]) -> Played {
         let start = self.now();
-        let mut reset = Vec::new();
+        let mut reset = BTreeSet::new();
         let mut elapsed_ms = 0;
         while elapsed_ms < WATCH_MS && self.now() < start + STEPS_PER_NODE * group.len() {
             let node = self.wait_together(group, FIRST_WAIT_MS)?;
             elapsed_ms += self.trace().steps[self.now() - 1].elapsed_ms;
             let sent =
                 self.held(|_, it| it.from == node && group.contains(&it.to) && it.connection.is_some());
-            if node != group[0]
-                && !sent.is_empty()
-                && !reset.contains(&node)
-                && self.stepper().options().may_reset
-            {
-                reset.push(node);
+            if node != group[0] && self.stepper().options().may_reset {
                 for message in sent {
-                    if self.trace().is_ready(message) {
+                    let it = &self.trace().messages[message];
+                    if self.trace().is_ready(message) && reset.insert((it.from, it.to, content::kind(it))) {
                         self.step(Action::Drop { message })?;
                     }
                 }

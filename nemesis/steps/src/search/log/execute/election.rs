@@ -215,9 +215,11 @@ impl Player<'_> {
                     let has_won = next.is_some() || self.has_pulse(candidate, *timeouts)?;
                     return Ok(has_won.then_some((candidate, broadcasts + 1)));
                 }
-                // A write would wait for a leader, and the probes meanwhile would wear down the loyalty of the voters.
                 Sign::Completes(_)
-                    if next.is_none() && self.has_background() && self.is_unanswered(candidate, start) =>
+                    if next.is_none()
+                        && broadcasts == 0
+                        && self.has_background()
+                        && self.has_lost(candidate, start)? =>
                 {
                     return Ok(None);
                 }
@@ -243,9 +245,13 @@ impl Player<'_> {
         Ok((may_lead && self.has_pulse(candidate, 0)?).then_some((candidate, broadcasts)))
     }
 
-    fn is_unanswered(&self, candidate: usize, start: usize) -> bool {
+    /// Tells without a write that a candidate has lost. The write might wait for a leader, while probes wake the voters
+    /// and wear down their loyalty. A later campaign would then win unseen.
+    fn has_lost(&mut self, candidate: usize, start: usize) -> Played<bool> {
         let mut arrived = (start..self.now()).filter_map(|step| self.trace().delivered(step));
-        !arrived.any(|index| self.trace().messages[index].to == candidate && !self.background[index])
+        let is_answered =
+            arrived.any(|index| self.trace().messages[index].to == candidate && !self.background[index]);
+        Ok(!is_answered || !self.has_pulse(candidate, 0)?)
     }
 
     /// Whether a candidate that calls one peer after another has got the responses of its voters.

@@ -182,7 +182,9 @@ impl Profile {
     pub(crate) fn methods(&self, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Method> {
         let mut methods = match self.usual_method().unwrap_or((Method::Timeout, 1)) {
             (Method::Open, attempts) => vec![Method::Open; attempts + 2],
-            (Method::VotersFirst(_), 2..) => vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3],
+            (Method::VotersFirst(_), attempts) if attempts > 1 || !pace.background.is_empty() => {
+                vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3]
+            }
             (Method::VotersFirst(_), _) if rng.random_bool(0.95) => {
                 vec![Method::VotersFirst(Some(pace.loyalty_ms())), Method::Timeout]
             }

@@ -32,7 +32,7 @@ impl Round<'_> {
     }
 
     /// Lets all nodes hear from their first leader that they are members.
-    pub(super) fn finish_forming(&mut self, leader: usize, nodes: &[usize]) -> Played {
+    pub(crate) fn finish_forming(&mut self, leader: usize, nodes: &[usize]) -> Played {
         for _ in 0..FORMING_HEARTBEATS {
             self.update_all(leader, &others(nodes, leader))?;
         }
