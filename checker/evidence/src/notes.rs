@@ -5,8 +5,9 @@
 use history::exit::ExitRecord;
 use history::text::visible;
 use history::{ExtensionNote, FaultName, History};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
 use std::marker::PhantomData;
 use steps::{Coverage, NextSearch, OtherFinding, SearchReport, StallNote};
 
@@ -52,15 +53,18 @@ impl<T: DeserializeOwned> Kind<T> {
 }
 
 macro_rules! kinds {
-    ($($constant:ident: $type:ty = $name:expr;)+) => {
+    ($($constant:ident: $type:ty = $name:expr $(, needs $fields:expr)?;)+) => {
         $(pub(crate) const $constant: Kind<$type> = Kind($name, PhantomData);)+
 
-        /// `None` also for an unknown kind, which a later version may have written.
+        /// `None` also for an unknown kind, which a later version may have written, unless it resembles a known kind.
         fn problem(note: &ExtensionNote) -> Option<String> {
             $(if note.kind == $constant.0 {
-                return note.value::<$type>().err().map(|error| error.to_string());
+                return note.value::<$type>().err().map(|error| error.to_string())$(.or_else(|| missing_field(note, &$fields)))?;
             })+
-            None
+            if note.kind.is_empty() {
+                return Some("it has no field `f`".to_owned());
+            }
+            [$($constant.0),+].into_iter().find(|kind| strsim::osa_distance(kind, &note.kind) <= 2).map(|kind| format!("its name resembles `{kind}`"))
         }
     };
 }
@@ -76,11 +80,20 @@ kinds! {
     NEXT_SEARCH: NextSearch = NextSearch::NOTE;
     OPERATOR: OperatorNote = OperatorNote::NOTE;
     OTHER_FINDING: OtherFinding = OtherFinding::NOTE;
-    SEARCH: SearchReport = SearchReport::NOTE;
-    STALL: StallNote = StallNote::NOTE;
+    SEARCH: SearchReport = SearchReport::NOTE, needs ["rounds"];
+    STALL: StallNote = StallNote::NOTE, needs ["nodes", "function", "elapsed_ms"];
     UNCONFIRMED: String = steps::UNCONFIRMED_NOTE;
     UNRELIABLE: String = steps::UNRELIABLE_NOTE;
     UNSTEPPED: String = steps::UNSTEPPED_NOTE;
+}
+
+/// The types have defaults for the fields that earlier versions lack, but every version has written these.
+fn missing_field(note: &ExtensionNote, needed: &[&str]) -> Option<String> {
+    let fields: HashMap<String, IgnoredAny> = note.value().unwrap_or_default();
+    needed
+        .iter()
+        .find(|name| !fields.contains_key(**name))
+        .map(|name| format!("missing field `{name}`"))
 }
 
 /// The kind of the note of [`machine_limit`].

@@ -87,3 +87,22 @@ fn a_damaged_note_is_an_error_that_names_its_line_and_keeps_the_stored_verdict()
         assert_eq!(read(&run.join("results.json")), before);
     }
 }
+
+#[test]
+fn a_stall_without_its_name_or_a_field_is_an_error() {
+    for (intact, damaged) in [
+        (r#""f":"stall","#, ""),
+        (r#""stall""#, r#""stal""#),
+        (r#""function""#, r#""funktion""#),
+    ] {
+        let place = Place::new();
+        let run = stored(&place, "stall");
+        let history = fs::read_to_string(run.join("history.jsonl")).unwrap();
+        fs::write(run.join("history.jsonl"), history.replace(intact, damaged)).unwrap();
+        assert!(
+            place
+                .expect_words(255, &format!("check {}", run.display()))
+                .contains("cannot read the note")
+        );
+    }
+}
