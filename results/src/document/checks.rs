@@ -107,7 +107,7 @@ fn model_check(analysis: &AnyAnalysis) -> Check {
             (0, _) if keys.unknown > 0 && keys.total == 1 => "not decided".to_owned(),
             (0, _) if keys.unknown > 0 => format!("{} of {objects} not decided", count(keys.unknown)),
             (0, Some(levels)) => levels.level.to_string(),
-            (_, Some(levels)) if levels.holds() => format!("{}, but data was lost", levels.level),
+            (_, Some(levels)) if levels.holds() => format!("{}, but data is missing", levels.level),
             (_, Some(levels)) => format!("not {}", levels.level),
             (0, None) if keys.total == 1 => format!("the only {}", analysis.model.noun()),
             (0, None) => format!("all of {objects}"),

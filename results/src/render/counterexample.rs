@@ -197,7 +197,8 @@ fn claim(results: &Results, violation: &ViolationRow) -> String {
             "The revisions order all changes, so nothing else can explain it.".to_owned()
         }
         _ if violation.is_about_lasting_state() => {
-            "All updates had ended before the last reads, so nothing else can explain them.".to_owned()
+            "All updates had ended before the last reads, so no order of the operations explains them."
+                .to_owned()
         }
         [label] => format!("No other operation can explain {label}."),
         labels if violation.is_about_isolation() => format!(

@@ -42,7 +42,13 @@ pub(super) fn last_reads(transactions: &Transactions<'_>, catch_up_ns: u64) -> F
         for (reader, read) in reads {
             for step in transactions.steps(reader) {
                 if let TransactionStep::Read { key, seen } = *step {
-                    last.insert((key, Replica::of(history, read)), LastRead { reader, seen });
+                    let known = last
+                        .entry((key, Replica::of(history, read)))
+                        .or_insert(LastRead { reader, seen });
+                    // A fault does not excuse a result that the replica had returned before.
+                    if known.seen != seen || !outages.may_delay(read, catch_up_ns) {
+                        *known = LastRead { reader, seen };
+                    }
                 }
             }
         }

@@ -8,8 +8,8 @@
 use super::{SumBounds, is_read};
 use crate::objects::elements::{array_elements, array_text};
 use crate::search::groups::Groups;
-use history::replicas::Outages;
-use history::timeline::CATCH_UP_NS;
+use history::replicas::{Outages, Replica};
+use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, NEVER, Operation, Outcome};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::cell::LazyCell;
@@ -40,15 +40,26 @@ pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)
     finals
 }
 
-/// Drops the reads that miss an update while a fault may delay it. A read that has caught up counts even then.
+/// Drops the reads that miss an update while a fault may delay it. A read that has caught up counts even then, and
+/// so does a result that the replica had returned undisturbed.
 pub(super) fn without_delayed(history: &History, mut reads: Vec<u32>) -> Vec<u32> {
     let outages = Outages::new(history);
     let by_key = LazyCell::new(|| Groups::by_key(history));
     let operation = |number: &u32| &history.operations[*number as usize];
+    let result = |read: &Operation| (Replica::of(history, read), read.key, read.output);
+    let undisturbed = LazyCell::new(|| {
+        let (reads, updates): (Vec<_>, Vec<_>) =
+            history.operations.iter().partition(|it| is_read(history, it));
+        let from_ns = settled_ns(history, updates.into_iter(), CATCH_UP_NS).unwrap_or(u64::MAX);
+        let is_settled = |read: &&Operation| {
+            read.outcome == Outcome::Ok && read.start_ns >= from_ns && !outages.may_delay(read, CATCH_UP_NS)
+        };
+        FxHashSet::from_iter(reads.into_iter().filter(is_settled).map(result))
+    });
     let mut bounds = FxHashMap::default();
     reads.retain(|number| {
         let read = operation(number);
-        if !outages.may_delay(read, CATCH_UP_NS) {
+        if !outages.may_delay(read, CATCH_UP_NS) || undisturbed.contains(&result(read)) {
             return true;
         }
         let numbers = by_key.get(read.key);

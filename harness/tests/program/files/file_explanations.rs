@@ -146,3 +146,42 @@ fn a_message_is_not_called_lost_if_its_node_has_no_final_read() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+#[test]
+fn a_later_partition_does_not_excuse_an_earlier_loss() {
+    let place = Place::new();
+    for (model, update, read, empty) in [
+        (
+            "g-set",
+            r#""add","value":1"#,
+            r#""read","value":null"#,
+            r#""read","value":[]"#,
+        ),
+        (
+            "list-append --isolation serializable",
+            r#""txn","value":[["append",1,1]]"#,
+            r#""txn","value":[["r",1,null]]"#,
+            r#""txn","value":[["r",1,[]]]"#,
+        ),
+    ] {
+        let event = |process, kind, call, second| {
+            format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":{call},\"time\":{second}000000000}}\n")
+        };
+        let operation =
+            |call, result, second| event("0", "invoke", call, second) + &event("0", "ok", result, second + 1);
+        let partition = event(r#""nemesis""#, "info", r#""start-partition","value":null"#, 20).repeat(2);
+        let history = [
+            operation(update, update, 1),
+            operation(read, empty, 5),
+            partition,
+            operation(read, empty, 21),
+        ];
+        place.expect(
+            1,
+            &format!(
+                "check {} --model {model}",
+                place.write("history.jsonl", &history.concat())
+            ),
+        );
+    }
+}
