@@ -6,7 +6,7 @@ use history::text::visible;
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 use protocols::connector::grpc_path;
 use protox::file::{ChainFileResolver, File, FileResolver, GoogleFileResolver, IncludeFileResolver};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -145,17 +145,47 @@ impl FileResolver for MissingImport {
     }
 }
 
+/// A directory with sources. Like `protoc`, it accepts a byte order mark, and comments in other encodings than UTF-8.
+struct Sources {
+    directory: PathBuf,
+    /// The files that have been read.
+    paths: Rc<RefCell<Vec<PathBuf>>>,
+}
+
+impl FileResolver for Sources {
+    fn resolve_path(&self, path: &Path) -> Option<String> {
+        IncludeFileResolver::new(self.directory.clone()).resolve_path(path)
+    }
+
+    fn open_file(&self, name: &str) -> Result<File, protox::Error> {
+        let path = self.directory.join(name);
+        let Some(Ok(bytes)) = path.is_file().then(|| std::fs::read(&path)) else {
+            // This words the error.
+            return File::open(name, &path);
+        };
+        self.paths.borrow_mut().push(path);
+        File::from_source(
+            name,
+            String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}'),
+        )
+    }
+}
+
 /// Returns the definitions, and the paths of all files that were read.
 fn compile(
     dir: &Path,
     path: &Path,
     import_paths: &[&str],
 ) -> Result<(DescriptorPool, Vec<PathBuf>), ProtoError> {
+    let paths = Rc::default();
     let mut resolver = ChainFileResolver::new();
     let ancestors = path.ancestors().skip(2).take_while(|it| it.starts_with(dir));
     let around = path.parent().into_iter().chain(ancestors).map(Path::to_owned);
     for directory in import_paths.iter().map(|it| dir.join(it)).chain(around) {
-        resolver.add(IncludeFileResolver::new(directory));
+        resolver.add(Sources {
+            directory,
+            paths: Rc::clone(&paths),
+        });
     }
     resolver.add(GoogleFileResolver::new());
     let missing = Rc::default();
@@ -164,10 +194,7 @@ fn compile(
     if let Err(error) = compiler.open_file(path) {
         return Err(explain(&error, dir, missing.take()));
     }
-    let paths = compiler
-        .files()
-        .filter_map(|file| file.path().map(Path::to_owned));
-    Ok((compiler.descriptor_pool(), paths.collect()))
+    Ok((compiler.descriptor_pool(), paths.take()))
 }
 
 fn explain(error: &protox::Error, dir: &Path, missing_import: Option<String>) -> ProtoError {

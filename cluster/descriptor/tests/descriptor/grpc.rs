@@ -50,6 +50,8 @@ fn parse(text: &str) -> Result<System, DescriptorError> {
         .unwrap()
         .encode_file_descriptor_set();
     std::fs::write(dir.path().join("api/kv.protoset"), set).unwrap();
+    // As Visual Studio saves a file.
+    std::fs::write(dir.path().join(FILES[0].0), format!("\u{feff}{}", FILES[0].1)).unwrap();
     System::parse_in(
         dir.path().to_str().unwrap(),
         text,
