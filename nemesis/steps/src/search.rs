@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::{Finding, Symptom, Trace};
 use crate::trial::Clusters;
-use coverage::Standing;
+use coverage::{Copies, Standing};
 use decree::DecreeSearch;
 use log::LogSearch;
 use majorities::Majorities;
@@ -42,6 +42,7 @@ pub struct Search {
     rng: ChaCha8Rng,
     strategy: Strategy,
     majorities: Majorities,
+    copies: Copies,
     report: SearchReport,
 }
 
@@ -58,6 +59,7 @@ pub struct Fork {
     seed: u64,
     strategy: Strategy,
     majorities: Majorities,
+    copies: Copies,
     report: SearchReport,
 }
 
@@ -69,11 +71,13 @@ impl Fork {
             seed,
             strategy,
             majorities,
+            copies,
             report,
         } = self;
         let mut search = Search {
             strategy,
             majorities,
+            copies,
             report,
             ..Search::new(options, seed)
         };
@@ -83,6 +87,7 @@ impl Fork {
             options,
             strategy,
             majorities,
+            copies,
             report,
             ..
         } = search;
@@ -91,6 +96,7 @@ impl Fork {
             seed,
             strategy,
             majorities,
+            copies,
             report,
         }
     }
@@ -130,6 +136,7 @@ impl Search {
             options,
             rng: ChaCha8Rng::seed_from_u64(seed),
             majorities: Majorities::default(),
+            copies: Copies::default(),
             report: SearchReport::default(),
         }
     }
@@ -147,6 +154,7 @@ impl Search {
             Strategy::Log(search) => played = search.play_round(stepper, options, &mut self.majorities, rng),
         }
         self.majorities.served_rounds += usize::from(self.majorities.report.passed > passed);
+        self.copies.count(stepper.trace());
         self.report.count(stepper.trace());
         self.majorities.learn_from(stepper, options);
         played
@@ -182,6 +190,7 @@ impl Search {
             seed: self.rng.next_u64(),
             strategy,
             majorities: self.majorities.clone(),
+            copies: Copies::default(),
             report: SearchReport::default(),
         })
     }
@@ -196,7 +205,7 @@ impl Search {
             (Log(own), Log(old), Log(new)) => own.join(old, new, &before.options),
             _ => unreachable!("a fork keeps its strategy"),
         }
-        merge_fields!(self, before, after: majorities, report; except options, rng, strategy);
+        merge_fields!(self, before, after: majorities, copies, report; except options, rng, strategy);
     }
 
     /// Makes the last round with a finding smaller, by playing it with fewer moves. A move adapts to the nodes, so
@@ -275,6 +284,7 @@ impl Search {
     pub fn coverage(&self) -> Vec<Coverage> {
         coverage::rows(
             &self.standings(),
+            &self.copies,
             self.majorities.served_rounds,
             &self.report(),
             &self.options,

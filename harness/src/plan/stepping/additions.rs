@@ -15,24 +15,18 @@ const SIZE_PLACEHOLDERS: [&str; 3] = ["{count}", "{peers", "{others"];
 pub(super) fn further_faults(config: &RunConfig, task: &Task, is_store: bool) -> Vec<&'static str> {
     let mut faults = match task {
         Task::Replay(_) => Vec::new(),
-        Task::Search(_) if is_store => vec!["kill", "member"],
-        Task::Search(_) => vec!["kill", "disk", "packet:duplicate"],
+        Task::Search(_) if is_store => vec!["kill", "member", "packet"],
+        Task::Search(_) => vec!["kill", "disk", "packet"],
     };
-    faults.retain(|fault| !config.nemesis.is_all() && !has_fault(config, kind(fault)));
+    faults.retain(|fault| !config.nemesis.is_all() && !has_fault(config, fault));
     faults
-}
-
-fn kind(fault: &str) -> &str {
-    fault.split_once(':').map_or(fault, |(kind, _)| kind)
 }
 
 impl Stepping {
     pub(in crate::plan) fn restrict_further_faults(&mut self, capabilities: &dyn Capabilities) {
         self.further_faults.retain(|fault| {
             let packages = nemesis::parse(fault).expect("it is a fault");
-            availability::select(&packages, capabilities)
-                .unavailable
-                .is_empty()
+            availability::select(&packages, capabilities).has(fault)
         });
     }
 }
@@ -64,7 +58,8 @@ fn prerequisite(plan: &Plan, stepping: &Stepping, stores_state: bool, addition: 
             "first let the nodes keep their state in files".to_owned()
         }
         Addition::Fault(fault) if stepping.further_faults.contains(&fault) => return None,
-        Addition::Fault(fault) if has_fault(&plan.config, kind(fault)) => {
+        Addition::Fault("packet") => "use `packet` without forms in --nemesis".to_owned(),
+        Addition::Fault(fault) if has_fault(&plan.config, fault) => {
             format!("allow `{fault}` for all nodes, together with `kill`")
         }
         Addition::Fault(fault) => {

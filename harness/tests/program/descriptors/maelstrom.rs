@@ -456,11 +456,8 @@ fn impossible_options_are_refused_with_an_alternative() {
     );
     refused_with(&["--network", "switch"], &["cannot be used with"]);
     refused_with(
-        &["--nemesis", "packet"],
-        &[
-            "packet:duplicate is not supported",
-            "packet:delay+loss+reorder+rate+stutter+hold",
-        ],
+        &["--nemesis", "packet:delay+duplicate"],
+        &["packet:duplicate is not supported", "--nemesis packet:delay"],
     );
     refused_with(
         &["--nemesis", "disk"],

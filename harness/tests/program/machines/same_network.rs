@@ -138,3 +138,20 @@ client = create_connection((gethostname(), 4321)); server.accept()[0].close(); c
     let test = system(&place, "python3 -S serve.py", "");
     expect(&place, "docker-manual", 0, &format!("./harness {test} {STEPPED}"));
 }
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_search_of_udp_in_docker_names_duplicates_unless_it_has_packet() {
+    let place = prepared();
+    let test = format!(
+        "./harness {} --steps only --round-limit 2 --jobs 1 --evidence off",
+        system(&place, "", "")
+    );
+    for (faults, is_named) in [("partition", true), ("partition,packet", false)] {
+        expect(&place, "docker", 0, &format!("{test} --nemesis {faults}"));
+        assert_eq!(
+            place.read("results.json").contains("add `packet` to --nemesis"),
+            is_named
+        );
+    }
+}

@@ -69,7 +69,7 @@ impl Need {
         Some(match self {
             Need::Crashes => Addition::Fault("kill"),
             Need::PowerFailures => Addition::Fault("disk"),
-            Need::Duplicates => Addition::Fault("packet:duplicate"),
+            Need::Duplicates => Addition::Fault("packet"),
             Need::Members => Addition::Fault("member"),
             Need::FiveNodes => Addition::Nodes(5),
             _ => return None,
@@ -83,7 +83,9 @@ impl Need {
             Need::PowerFailures => {
                 Gap::new("no node may lose power", "add `disk` to --nemesis").about("power failures")
             }
-            Need::Duplicates => Gap::new("it needs duplicates", "add `packet` to --nemesis"),
+            Need::Duplicates => {
+                Gap::new("it needs duplicates", "add `packet` to --nemesis").about("duplicated datagrams")
+            }
             Need::Transfers => {
                 Gap::new("no request in [operator] has {member}", DESCRIBE).about("admin requests")
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Coverage, Gap, Need, Occurrence, Rule, SEE_MANUAL, progress};
+use super::{Copies, Coverage, Gap, Need, Occurrence, Rule, SEE_MANUAL, progress};
 use crate::search::merge::{Merge, merge_fields};
 use crate::search::{SearchReport, Sufficiency};
 use crate::stepper::Options;
@@ -89,6 +89,7 @@ impl Standing {
 /// One row for each rule, followed by the rows about progress. `served` is the number of rounds with a passed progress check.
 pub(crate) fn rows(
     standings: &[Standing],
+    copies: &Copies,
     served: usize,
     report: &SearchReport,
     options: &Options,
@@ -100,6 +101,7 @@ pub(crate) fn rows(
             row.gap.clone_from(&gap);
         }
     }
+    rows.extend(copies.row(options));
     rows.extend(progress::rows(served, report, options));
     rows
 }
