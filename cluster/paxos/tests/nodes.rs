@@ -471,8 +471,12 @@ async fn a_node_with_an_unreadable_table_stops_as_an_acceptor_and_responds() {
     let health = cluster.http.get(cluster.url(0, "/health")).send().await.unwrap();
     assert_eq!(health.status(), 503);
     let reason = health.text().await.unwrap();
+    // A checkpoint may meet the damage first.
     assert!(
-        reason.contains("cannot read ") && reason.contains("paxos.table"),
+        ["cannot read ", "cannot write "]
+            .iter()
+            .any(|it| reason.contains(it))
+            && reason.contains("paxos.table"),
         "{reason}"
     );
     assert_eq!(cluster.read(1, "d150").await, (200, json!({ "value": 150 })));

@@ -62,7 +62,7 @@ fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
 #[test]
 fn pauses_and_packet_faults_of_streams_take_effect() {
     let place = Place::new();
-    let nemesis = "pause,packet:delay+rate+stutter+hold+reset";
+    let nemesis = "pause,packet";
     let faults = [
         "--nemesis",
         nemesis,
@@ -137,7 +137,7 @@ fn default_faults_are_limited_to_proxy_capabilities() {
     );
     refused(
         &Place::new(),
-        &["--nemesis", "partition,kill,pause,packet"],
+        &["--nemesis", "partition,kill,pause,packet:loss"],
         &["packet:loss"],
     );
 }
