@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from itertools import count, product
 from pathlib import Path
-from socket import AF_INET, AF_INET6, SO_REUSEADDR, SO_REUSEPORT, SOCK_DGRAM, SOCK_STREAM, SOL_SOCKET
+from socket import AF_INET, AF_INET6, SOCK_DGRAM, SOCK_STREAM
 
 LIBC = ctypes.CDLL(None)
 NODE, OWN, PEER = sys.argv[1:4]
@@ -83,7 +83,7 @@ def two_binds(kind: int, hosts: tuple[str, str], option: int, port: int) -> None
     for host in hosts:
         server = new(kind)
         if option:
-            server.setsockopt(SOL_SOCKET, option, 1)
+            server.setsockopt(socket.SOL_SOCKET, option, 1)
         server.bind((host, port))
         port = server.getsockname()[1]
 
@@ -184,7 +184,7 @@ def main() -> None:
             show(closed_port, kind, host, port)
         for hosts in ("", ""), ("", local), (local, ""), (OWN, local), (OWN, ""):
             show(two_binds, kind, hosts, 0, 0)
-        for option in 0, SO_REUSEADDR, SO_REUSEPORT:
+        for option in 0, socket.SO_REUSEADDR, socket.SO_REUSEPORT:
             show(two_binds, kind, (OWN, OWN), option, next(PORTS))
     show(foreign_address, AF_INET, "10.0.0.2")
     show(foreign_address, AF_INET6, "::1")
