@@ -62,7 +62,7 @@ fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
 #[test]
 fn pauses_and_packet_faults_of_streams_take_effect() {
     let place = Place::new();
-    let nemesis = "pause,packet";
+    let nemesis = "pause,packet:delay+rate+stutter+hold+reset";
     let faults = [
         "--nemesis",
         nemesis,
@@ -128,7 +128,7 @@ fn default_faults_are_limited_to_proxy_capabilities() {
     ]);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let options: Value = serde_json::from_str(&place.read("options.json")).unwrap();
-    let nemesis = "partition,kill,pause,packet:delay+rate+stutter+hold+reset";
+    let nemesis = "partition,kill,pause,packet";
     assert_eq!(options["options"]["nemesis"], nemesis);
     assert!(
         place
