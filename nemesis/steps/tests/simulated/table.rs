@@ -25,7 +25,7 @@ fn finds_min(bug: Bug) -> usize {
         PromiseFromVote => 14,
         BallotReused | LatePromiseAsksAgain | RefusalLowersPromise | TimeoutEndsPromises
         | TimeoutEndsVoting => 17,
-        DuplicatePromises | StaleVotes => 19,
+        DuplicatePromises | StaleVotes | VotesKept => 19,
         _ => 22,
     }
 }
