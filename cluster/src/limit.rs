@@ -1,4 +1,4 @@
-//! The remaining differences between a node without namespaces and a machine of its own.
+//! How a node without namespaces still differs from a node on a separate machine.
 //!
 //! A node that meets a limit gets a result that no kernel would give it, so no finding of its run is certain.
 
@@ -27,7 +27,7 @@ const LIMITS: [(Limit, &str); 13] = [
     (Limit::Group, "uses broadcast or multicast"),
     (
         Limit::SecondAddress,
-        "tells several of its own addresses apart, such as 127.0.0.1 and 127.0.0.2",
+        "distinguishes between its local addresses, such as 127.0.0.1 and 127.0.0.2",
     ),
     (
         Limit::SourcePort,

@@ -151,7 +151,7 @@ fn unchanging<'a, 'l: 'a>(
     &constant - &changing
 }
 
-/// The middles of long values. A long name is no value, and a string can have fields of its own.
+/// The middle part of each long value. Long names are not values, and a string may contain nested fields.
 fn long_values(label: &str) -> impl Iterator<Item = Range<usize>> {
     let is_long = |text: &str| match text.len() {
         ..32 => false,

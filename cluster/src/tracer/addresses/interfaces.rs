@@ -1,6 +1,6 @@
 //! Shows a program the interfaces of the switch, `lo` and `eth0`. Programs ask for them to learn their own address.
 //!
-//! The formats are those of netdevice(7) and rtnetlink(7).
+//! See netdevice(7) and rtnetlink(7) for the formats.
 
 use super::super::buffer::Buffer;
 use crate::kernel::trace::Tracee;

@@ -86,7 +86,7 @@ fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
     for (statements, limit) in [
         (
             "a.bind(('127.0.0.1', 99)); b.bind(('127.0.0.2', 99))",
-            "its own addresses",
+            "its local addresses",
         ),
         ("a.setsockopt(socket.SOL_IP, 8, 1)", "destinations of datagrams"),
         (

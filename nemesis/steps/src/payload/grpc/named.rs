@@ -48,7 +48,7 @@ fn value(field: &Field, kind: &Kind) -> Value {
         Field::F32(number) => Value::single(*number),
         Field::F64(number) => Value::scalar(*number),
         Field::String(text) => Value::scalar(text.as_str()),
-        // The command in a log entry often has a format of its own.
+        // The command in a log entry often uses a different format.
         Field::Bytes(bytes) => match body(bytes) {
             Some(text) => Value::scalar(text),
             None if bytes.is_empty() => Value::scalar(""),
