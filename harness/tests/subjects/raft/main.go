@@ -1,4 +1,4 @@
-//go:build !simulation
+//go:build !simulation && !library
 
 // A key-value server on Raft, with pre-vote, snapshots and optional leader leases. This file has the flags and the
 // event loop; raft.go has the protocol.
@@ -22,6 +22,7 @@ var (
 	snapshotEvery = flag.Int("snapshot-every", 8, "applied entries between two snapshots; 0 disables snapshots")
 	maxEntries    = flag.Int("max-entries", 4, "maximum number of entries in one append request")
 	readMode      = flag.String("reads", "index", "how the leader confirms a read: index or lease")
+	printsState   = flag.Bool("print-state", false, "log a digest of the state after each applied entry")
 	joins         = flag.Int("joins", 0, "how often this node has joined as a new member; if not 0, -peers is ignored")
 	listenAddr    = flag.String("listen", "", "address for the other nodes; only with -joins")
 )
@@ -30,6 +31,10 @@ var started = time.Now()
 
 func uptime() time.Duration {
 	return time.Since(started)
+}
+
+func printState(index int, digest string) {
+	log.Printf("state %d %s", index, digest)
 }
 
 func check(err error) {

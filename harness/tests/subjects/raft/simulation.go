@@ -1,7 +1,7 @@
 //go:build simulation
 
 // A deterministic simulation of a cluster, which classifies a planted bug without the harness.
-// It replaces main.go, http.go and storage.go, and prints how many trials showed each class of ../README.md:
+// It prints how many trials showed each class of ../README.md:
 //
 //	go run -tags simulation .
 package main
@@ -15,91 +15,22 @@ import (
 	"math/rand"
 	"os"
 	"strconv"
-	"time"
 )
 
 const (
-	sizeMax      = 5
-	tickMs       = 20
-	tickInterval = tickMs * time.Millisecond
-	fairMs       = 60_000
-	retryMs      = 200
+	sizeMax = 5
+	fairMs  = 60_000
+	retryMs = 200
 )
 
 var (
-	snapshotEvery = flag.Int("snapshot-every", 8, "as in the server")
-	maxEntries    = flag.Int("max-entries", 4, "as in the server")
-	readMode      = flag.String("reads", "index", "as in the server")
-	isOperated    = flag.Bool("operated", false, "add retries, transfers, requested snapshots and membership changes")
-	reorders      = flag.Bool("reorder", false, "reorder and duplicate messages, and keep them across restarts")
+	isOperated = flag.Bool("operated", false, "add retries, transfers, requested snapshots and membership changes")
+	reorders   = flag.Bool("reorder", false, "reorder and duplicate messages, and keep them across restarts")
 	// An event counts several times if it is slow.
 	eventBudget = flag.Int("events", 1_000_000, "begin no trial after this many events")
 )
 
-var size, nowMs int
-
-func uptime() time.Duration { return time.Duration(nowMs) * time.Millisecond }
-
-func check(error) {}
-
-// Storage. A kill loses nothing, because the event loop syncs before it releases any output.
-
-type hardState struct{ Term, Vote int }
-
-type storage struct {
-	state hardState
-	log   raftLog
-}
-
-var disks map[string]*storage
-
-func cloneLog(l raftLog) raftLog {
-	return raftLog{l.snapshot, append([]entry(nil), l.entries...)}
-}
-
-func openStorage(dir string) (*storage, hardState, raftLog) {
-	if disks[dir] == nil {
-		disks[dir] = &storage{}
-	}
-	return disks[dir], disks[dir].state, cloneLog(disks[dir].log)
-}
-
-func (s *storage) saveState(state hardState) { s.state = state }
-
-func (s *storage) saveEntry(e entry) {
-	if e.Index > s.log.snapshot.Index && e.Index <= s.log.lastIndex()+1 {
-		s.log.put(e)
-	}
-}
-
-func (s *storage) saveAll(state hardState, l raftLog) {
-	s.state, s.log = state, raftLog{snapshot: l.snapshot}
-	for _, e := range l.entries {
-		s.saveEntry(e)
-	}
-}
-
 // Clients
-
-type outcome int
-
-const (
-	succeeded outcome = iota
-	mismatch
-	refused
-	unknown
-)
-
-type result struct {
-	outcome outcome
-	value   string
-}
-
-type request struct {
-	command
-	client chan result // Only identifies the call.
-	member member
-}
 
 type call struct {
 	request
@@ -373,15 +304,17 @@ func (t *trial) serves(op string, key int) bool {
 }
 
 func runTrial(counts map[string]int) {
-	disks = map[string]*storage{}
+	resetMachines()
 	t := trial{calls: map[chan result]call{}}
-	nowMs = 0
 	t.operator = newOperator()
 	for keys := choose(2, 4, 12); keys > 0; keys-- {
 		t.zones = append(t.zones, map[string]*zone{"null": {}})
 	}
 	defer func() {
 		t.countReplacements(counts)
+		if hasDisagreed {
+			counts["disagreement"]++
+		}
 		if t.hasWrongCas {
 			counts["wrong-cas"]++
 		}
