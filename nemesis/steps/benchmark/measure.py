@@ -90,18 +90,22 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=1, help="the number of runs for each bug")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the seed of the first run")
     parser.add_argument("--sample", type=int, help="draw this many bugs of each program, the same in all styles")
+    parser.add_argument("--agreement", action="store_true", help="compare the replicas of a deep bug")
     parser.add_argument("--simulated", action="store_true", help="simulate the nodes, which is much faster")
     parser.add_argument("--without", nargs="+", metavar="PART", help="simulate the search without each of these parts")
     arguments = parser.parse_args()
     if arguments.set == "tutorials" and (arguments.simulated or arguments.without):
         parser.error("the set tutorials runs only on real processes; leave out --simulated and --without")
+    if arguments.agreement and not arguments.set.startswith("deep"):
+        parser.error("only the program of the deep bugs prints its state; leave out --agreement")
     with tempfile.TemporaryDirectory() as work:
         runner = Simulated(Path(work)) if arguments.simulated or arguments.without else Real(Path(work))
         bugs: list[Bug] = [mutant for mutant in read_list() if mutant.set == arguments.set]
         bugs = [bug for bug in bugs or runner.planted(arguments.set) if re.search(arguments.filter, str(bug))]
         if arguments.sample:
             bugs = sample(bugs, arguments.sample, random.Random(arguments.seed))
-        jobs = [Job(bug, seed, arguments.rounds) for seed, bug in enumerate(bugs * arguments.runs, arguments.seed)]
+        seeded = enumerate(bugs * arguments.runs, arguments.seed)
+        jobs = [Job(bug, seed, arguments.rounds, arguments.agreement) for seed, bug in seeded]
         if not jobs:
             parser.error(f"no bug in the set {arguments.set} matches the filter")
         print(f"seeds from {arguments.seed}")

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -27,12 +28,25 @@ from mutants import (
 # A mutant, or the name of a planted bug.
 Bug = Mutant | str
 
+SUBJECTS = ROOT / "harness/tests/subjects"
+PLANTED = tomllib.loads((HERE / "planted.toml").read_text())
+
+
+def planted_groups(name: str) -> dict[str, dict[str, Any]]:
+    """The table of planted.toml for each bug of a set."""
+    return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in PLANTED[name] for bug in it["bugs"].split()}
+
+
+DEEP = planted_groups("deep")
+
 
 @dataclass(frozen=True)
 class Job:
     bug: Bug
     seed: int
     rounds: int
+    # Only for deep bugs.
+    compares_replicas: bool = False
     # Only for simulated nodes.
     steps: int = sys.maxsize
     left_out: tuple[str, ...] = ()
@@ -64,6 +78,7 @@ def rule_rounds(rules: list[dict[str, Any]]) -> dict[str, RuleRounds]:
 
 class Simulated:
     def __init__(self, work: Path) -> None:
+        self.go_raft = work / "go-raft"
         self.program = os.environ.get("SIMULATED") or self.compile()
         self.libraries = {it: str(build(it, "node.c", work / it, "-O1", "-shared", "-fPIC")) for it in PROTOCOLS}
 
@@ -74,19 +89,35 @@ class Simulated:
         return next(str(it["executable"]) for it in map(json.loads, lines) if it.get("executable"))
 
     def planted(self, name: str) -> list[str]:
-        bugs = subprocess.check_output([self.program, "list"], text=True).splitlines()
-        return [bug for bug in bugs if ("/operated/" in bug) == (name == "deep")]
+        if name != "planted":
+            return list(planted_groups(name))
+        return subprocess.check_output([self.program, "list"], text=True).splitlines()
 
-    def subject(self, bug: Bug) -> object:
+    def deep_subject(self, bug: str, compares_replicas: bool) -> object:
+        if not self.go_raft.exists():
+            command = ["go", "build", "-tags=library", "-buildmode=c-shared", f"-o={self.go_raft}", "."]
+            subprocess.run(command, cwd=SUBJECTS / "raft", check=True)
+        options = DEEP[bug].get("options", "")
+        nodes = re.search(r"--node-count (\d)", options)
+        return {
+            "library": str(self.go_raft),
+            "bug": bug.split("/")[1],
+            "nodes": int(nodes[1]) if nodes else 3,
+            "changes_members": "member" in options,
+            "compares_replicas": compares_replicas,
+        }
+
+    def subject(self, bug: Bug, compares_replicas: bool = False) -> object:
         if isinstance(bug, str):
-            return bug
+            return self.deep_subject(bug, compares_replicas) if bug in DEEP else bug
         return vars(bug) | {"library": self.libraries[bug.protocol], "mutation": find_mutation(bug)[0]}
 
     def run(self, jobs: list[Job]) -> Iterator[Result]:
         with subprocess.Popen([self.program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout
             for job in jobs:
-                request = {"subject": self.subject(job.bug), "seed": job.seed, "rounds": job.rounds, "work": job.steps}
+                subject = self.subject(job.bug, job.compares_replicas)
+                request = {"subject": subject, "seed": job.seed, "rounds": job.rounds, "work": job.steps}
                 request |= {"left_out": job.left_out, "counts_failures": only_fails(job.bug)}
                 print(json.dumps(request), file=process.stdin, flush=True)
                 if not (line := process.stdout.readline()):
@@ -98,12 +129,11 @@ class Simulated:
 class Real:
     def __init__(self, work: Path) -> None:
         self.work = work
-        self.groups = tomllib.loads((HERE / "planted.toml").read_text())
         for protocol in PROTOCOLS:
             build(protocol, "process.c", work / protocol, "-pthread")
 
-    def planted(self, name: str) -> dict[str, dict[str, Any]]:
-        return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in self.groups[name] for bug in it["bugs"].split()}
+    def planted(self, name: str) -> list[str]:
+        return list(planted_groups(name))
 
     def mutant_options(self, bug: Mutant) -> list[str]:
         if bug.set == "tutorials":
@@ -115,20 +145,27 @@ class Real:
         options = [str(PROGRAMS / descriptor), f"--node-count={styles(bug.protocol)[bug.style]}"]
         return options + [f"--set={key}={value}" for key, value in settings.items()]
 
-    def planted_options(self, bug: str) -> list[str]:
-        group, (subject, name) = (self.planted("planted") | self.planted("deep"))[bug], bug.split("/")
-        descriptor, built = ROOT / "harness/tests/subjects" / group["descriptor"], self.work / "planted" / subject
+    def planted_options(self, bug: str, compares_replicas: bool) -> list[str]:
+        group, (subject, name) = (planted_groups("planted") | DEEP)[bug], bug.split("/")
+        descriptor, built = SUBJECTS / group["descriptor"], self.work / "planted" / subject
         if not built.exists():
             built.mkdir(parents=True)
-            command = [word.format(build=built) for word in self.groups["build"][subject].split()]
+            command = [word.format(build=built) for word in PLANTED["build"][subject].split()]
             subprocess.run(command, cwd=descriptor.parent, check=True)
-        return [str(descriptor), f"--set=build={built}", f"--set=bug={name}", *group.get("options", "").split()]
+        options = [f"--set=build={built}", f"--set=bug={name}", *group.get("options", "").split()]
+        if not compares_replicas:
+            return [str(descriptor), *options]
+        (built / descriptor.name).write_text(descriptor.read_text() + descriptor.with_name("agreement.toml").read_text())
+        return [str(built / descriptor.name), "--set=print_state=true", *options]
 
     def run(self, jobs: list[Job]) -> Iterator[Result]:
         for job in jobs:
-            options = self.planted_options(job.bug) if isinstance(job.bug, str) else self.mutant_options(job.bug)
+            if isinstance(job.bug, str):
+                options = self.planted_options(job.bug, job.compares_replicas)
+            else:
+                options = self.mutant_options(job.bug)
             # Some deep bugs only stall or crash. Any other bug has to show as a wrong answer.
-            is_deep = job.bug in self.planted("deep") or only_fails(job.bug)
+            is_deep = job.bug in DEEP or only_fails(job.bug)
             options += ["--steps=only", "--jobs=1", "--no-shrink", "--time-limit=1h", *["--fail-fast"] * is_deep]
             with tempfile.TemporaryDirectory() as store:
                 options += [f"--seed={job.seed}", f"--round-limit={job.rounds}", f"--store={store}"]

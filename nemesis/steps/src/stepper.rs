@@ -92,6 +92,8 @@ pub struct Options {
     pub removable: Vec<usize>,
     /// Whether a client may send an update again.
     pub may_retry: bool,
+    /// Whether the nodes print lines on which they must agree. A write then shows damage as well as a read does.
+    pub compares_replicas: bool,
     /// The names of plans and other parts of the search that the benchmark leaves out, to measure what they add.
     pub left_out: Vec<String>,
 }

@@ -24,6 +24,7 @@ mod decrees {
     mod wire;
 }
 
+mod go_raft;
 mod mutant;
 mod selection;
 
@@ -55,6 +56,7 @@ struct Job {
 enum Subject {
     Planted(String),
     Mutant(mutant::Mutant),
+    GoRaft(go_raft::GoRaft),
 }
 
 #[derive(Deserialize)]
@@ -101,6 +103,10 @@ impl Job {
     fn run(&self) -> Value {
         let name = match &self.subject {
             Subject::Planted(name) => name,
+            Subject::GoRaft(raft) => {
+                let (setup, options) = raft.load();
+                return self.search_replicas::<go_raft::Node>(setup, options);
+            }
             Subject::Mutant(mutant) => {
                 let (setup, options) = mutant.load();
                 return self.search_replicas::<mutant::Node>(setup, options);
@@ -185,6 +191,7 @@ impl Selection {
                       }| {
             let play = match subject {
                 Subject::Mutant(mutant) => player::<mutant::Node>(self.seed, move || mutant.load()),
+                Subject::GoRaft(raft) => player::<go_raft::Node>(self.seed, move || raft.load()),
                 Subject::Planted(name) => {
                     let (_, setup) = planted_logs().find(|it| it.0 == name).unwrap();
                     let load = move || (setup, logs::run::options(setup));

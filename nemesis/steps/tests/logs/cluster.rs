@@ -9,11 +9,11 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use steps::{
-    Action, Attempt, Call, Crash, Exit, Fate, Message, Operation, Options, Outcome, Request, Step, Stepper,
-    Stopped, Trace,
+    Action, Attempt, Call, Crash, Exit, Fate, MemberStep, Message, Operation, Options, Outcome, Request,
+    Step, Stepper, Stopped, Trace,
 };
 
-use super::registers::{Command, has_one_value, is_linearizable};
+use super::registers::{Command, first_attempt, has_one_value, is_linearizable};
 use super::styles::{Habit, Setup, Timers, Transport};
 
 /// What a replica sees of its machine during one event.
@@ -24,6 +24,10 @@ pub struct Machine<P> {
     /// A bit for each node that the replica counts as a member.
     pub members: i64,
     pub has_exited: bool,
+    /// Whether the replica has printed another state than its peers.
+    pub has_disagreed: bool,
+    /// The client of the latest call. A retry has the client of its first attempt.
+    pub client: usize,
     rng: ChaCha8Rng,
     packets: VecDeque<(usize, P)>,
     /// Each response, with the time from which a timer sends it. 0 sends it at once.
@@ -95,6 +99,10 @@ pub trait Replica: Sized {
     /// Both ends of such a call learn that its connection has ended.
     fn fail_call(&mut self, _call: u64, _machine: &mut Machine<Self::Packet>) {}
 
+    /// For replicas whose state is in a library: all disks are erased, and this member leaves.
+    fn begin_round(_seed: u64) {}
+    fn retire(&self) {}
+
     fn disk_of_new_member() -> Self::Disk {
         Self::Disk::default()
     }
@@ -162,6 +170,8 @@ impl<R: Replica> Cluster<R> {
             rng: ChaCha8Rng::seed_from_u64(self.seed << 4 | id as u64),
             members: !0,
             has_exited: false,
+            has_disagreed: false,
+            client: 0,
             packets: VecDeque::new(),
             responses: Vec::new(),
         };
@@ -176,12 +186,15 @@ impl<R: Replica> Cluster<R> {
             if let Some(call) = call.checked_sub(operator::FIRST_CALL) {
                 let call = &mut self.trace.operator_calls[call];
                 // Only a change that was not attempted counts as failed.
-                let is_unknown = outcome == Outcome::Fail && call.started < step;
+                let is_unknown = outcome == Outcome::Fail && MemberStep::named(&call.request.name).is_some();
                 (call.ended, call.outcome) = (Some(step), if is_unknown { Outcome::Info } else { outcome });
             } else if let call @ Call { ended: None, .. } = &mut self.trace.calls[call] {
-                (call.ended, call.outcome) = (Some(step), outcome);
+                let is_lost = call.attempt == Attempt::ResponseLost && outcome != Outcome::Fail;
+                let is_unknown = is_lost || call.attempt == Attempt::Retry && outcome == Outcome::Fail;
+                (call.ended, call.outcome) = (Some(step), if is_unknown { Outcome::Info } else { outcome });
             }
         }
+        self.trace.is_violation |= machine.has_disagreed;
         if machine.has_exited {
             self.trace.exit = Some(Exit {
                 node,
@@ -273,18 +286,26 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
-    fn begin_call(&mut self, node: usize, function: &str, key: u64, argument: Option<Value>) {
+    fn begin_call(
+        &mut self,
+        node: usize,
+        function: &str,
+        key: u64,
+        argument: Option<Value>,
+        attempt: Attempt,
+    ) {
         let index = self.trace.calls.len();
         self.trace.calls.push(Call {
             node,
             function: function.to_owned(),
             key,
-            attempt: Attempt::First,
+            attempt,
             argument,
             started: self.trace.steps.len(),
             ended: None,
             outcome: Outcome::Pending,
         });
+        self.replicas[node].1.client = first_attempt(&self.trace.calls, index);
         let command = Command::of(&self.trace.calls[index]);
         self.input(node, Input::Request(index, command));
     }
@@ -382,6 +403,7 @@ impl<R: Replica> Cluster<R> {
         (self.now_ms, self.budget) = (self.now_ms + 10, self.budget - 14);
         self.inputs.retain(|(receiver, _)| *receiver != node);
         self.replicas[node] = self.start(node, disk);
+        self.handle(node, |_, _| {});
         self.lose(|_, message| message.to == node && message.connection.is_some());
     }
 
@@ -410,6 +432,7 @@ impl<R: Replica> Stepper for Cluster<R> {
         self.spend(25)?;
         let nodes = self.setup.nodes;
         (self.seed, self.now_ms) = (self.seed + u64::from(!self.is_repeating), 1000);
+        R::begin_round(self.seed);
         self.replicas = (0..nodes).map(|id| self.start(id, R::Disk::default())).collect();
         self.streams = (0..nodes as u64)
             .map(|from| Vec::from_iter(from * 10..from * 10 + 10))
@@ -473,8 +496,10 @@ impl<R: Replica> Stepper for Cluster<R> {
                 let disk = self.replicas[node].0.disks()[usize::from(kind == Crash::PowerFailure)];
                 self.restart(node, disk.clone());
             }
-            Action::Propose { node, value } => self.begin_call(node, "propose", 0, Some(value.into())),
-            Action::Read { node } => self.begin_call(node, "read", 0, None),
+            Action::Propose { node, value } => {
+                self.begin_call(node, "propose", 0, Some(value.into()), Attempt::First)
+            }
+            Action::Read { node } => self.begin_call(node, "read", 0, None, Attempt::First),
             _ => panic!("{action:?}"),
         }
         self.record(action, start_ms);
@@ -484,8 +509,13 @@ impl<R: Replica> Stepper for Cluster<R> {
     fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped> {
         self.spend(2)?;
         let argument = Some(operation.argument.clone()).filter(|argument| !argument.is_null());
-        self.begin_call(node, &operation.function, operation.key, argument);
-        self.trace.calls.last_mut().unwrap().attempt = operation.attempt;
+        self.begin_call(
+            node,
+            &operation.function,
+            operation.key,
+            argument,
+            operation.attempt,
+        );
         self.record(Action::Call { node }, self.now_ms);
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use steps::{Call, Outcome};
+use steps::{Attempt, Call, Outcome};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Command {
@@ -54,7 +54,28 @@ pub fn has_one_value(calls: &[Call]) -> bool {
         .is_none_or(|first| values.all(|call| call.outcome == first.outcome))
 }
 
+/// The index of the call that a call repeats, or else of the call itself.
+pub fn first_attempt(calls: &[Call], index: usize) -> usize {
+    let is_first = |call: &Call| call.attempt != Attempt::Retry && call.has_request_of(&calls[index]);
+    calls[..=index].iter().rposition(is_first).unwrap_or(index)
+}
+
+/// The calls on a key, with all attempts of an update as one call.
+fn operations(calls: &[Call], key: u64) -> Vec<Call> {
+    let mut operations = BTreeMap::new();
+    for (index, call) in calls.iter().enumerate().filter(|(_, call)| call.key == key) {
+        let first = operations
+            .entry(first_attempt(calls, index))
+            .or_insert(call.clone());
+        if !first.is_ok() {
+            (first.ended, first.outcome) = (call.ended, call.outcome.clone());
+        }
+    }
+    operations.into_values().collect()
+}
+
 pub fn is_linearizable(calls: &[Call], key: u64) -> bool {
+    let calls = operations(calls, key);
     let is_seen = |value: i64| {
         calls.iter().any(|call| {
             call.outcome == Outcome::Ok(value.into())
@@ -69,7 +90,7 @@ pub fn is_linearizable(calls: &[Call], key: u64) -> bool {
         }
         _ => false,
     };
-    let calls = Vec::from_iter(calls.iter().filter(|call| call.key == key).filter(matters));
+    let calls = Vec::from_iter(calls.iter().filter(matters));
     has_order(&calls, &Registers::default())
 }
 

@@ -13,27 +13,30 @@ impl<R: Replica> Cluster<R> {
         let (call, member) = (self.trace.operator_calls.len(), request.member.unwrap_or(node));
         let step = MemberStep::named(&request.name);
         let is_safe = step.is_none_or(|step| self.is_safe(step, node, member));
+        let is_retired = self.trace.has_attempted(MemberStep::Add, member);
+        let started = self.trace.steps.len();
         self.trace.operator_calls.push(OperatorCall {
             node,
             request: request.clone(),
-            started: self.trace.steps.len(),
-            ended: None,
-            outcome: Outcome::Pending,
+            started,
+            ended: (!is_safe).then_some(started),
+            outcome: if is_safe { Outcome::Pending } else { Outcome::Fail },
         });
         match step {
-            Some(MemberStep::Add) if is_safe => {
+            _ if !is_safe => return,
+            Some(MemberStep::Add) if !is_retired => {
+                self.replicas[member].0.retire();
                 self.restart(member, R::Disk::default());
                 self.lose(|_, message| message.from == member);
                 self.retired = Some(member);
             }
-            Some(MemberStep::Join) if is_safe => {
+            Some(MemberStep::Join) => {
                 self.restart(member, R::disk_of_new_member());
                 self.retired = None;
             }
             _ => {}
         }
         self.handle(node, |replica, machine| match step {
-            _ if !is_safe => machine.respond(FIRST_CALL + call, Outcome::Fail),
             Some(MemberStep::Join | MemberStep::Confirm) => {
                 machine.respond(FIRST_CALL + call, Outcome::Ok(Value::Null))
             }
@@ -47,7 +50,7 @@ impl<R: Replica> Cluster<R> {
         self.trace.allows(step, member)
             && match step {
                 MemberStep::Remove => lists_member(node),
-                MemberStep::Add => !others.any(lists_member),
+                MemberStep::Add => self.trace.has_attempted(step, member) || !others.any(lists_member),
                 MemberStep::Join => others.any(lists_member),
                 MemberStep::Confirm => (0..self.setup.nodes).all(lists_member),
             }
