@@ -72,9 +72,7 @@ pub fn no_stepped_rounds(history: &History) -> Option<String> {
 /// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
     let stall = notes::STALL.last(history)?;
-    let is_success =
-        |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
-    let is_refuted = stall.is_doubtful && history.operations.iter().any(is_success);
+    let is_refuted = stall.is_doubtful && has_ever_succeeded(history, &stall);
     (!is_refuted && !has_stepped_cause(history, &[Cause::NotSent])).then_some(stall)
 }
 
@@ -86,16 +84,25 @@ pub fn other_findings(history: &History) -> Vec<OtherFinding> {
         .collect()
 }
 
-/// Whether a stall is the system's, and not perhaps the descriptor's. If no update has ever succeeded, the clients
+/// Whether a stall is the system's, and not perhaps the descriptor's. If its function has never succeeded, the clients
 /// must at least have reached the nodes, and understood their responses.
 pub fn is_clear_stall(history: &History, stall: &StallNote) -> bool {
     let has_messages = search_report(history).is_some_and(|report| report.rounds_with_messages > 0);
-    !stall.is_doubtful
-        || has_messages
-            && !has_stepped_cause(
-                history,
-                &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
-            )
+    let is_understood = !has_stepped_cause(
+        history,
+        &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
+    );
+    if stall.is_of_reads {
+        is_understood || has_ever_succeeded(history, stall)
+    } else {
+        !stall.is_doubtful || has_messages && is_understood
+    }
+}
+
+fn has_ever_succeeded(history: &History, stall: &StallNote) -> bool {
+    let is_success =
+        |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
+    history.operations.iter().any(is_success)
 }
 
 fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {
@@ -113,11 +120,22 @@ pub fn stalled(history: &History, stall: &StallNote) -> Rule {
         Failure::Suspected
     };
     let names = |nodes: &[String]| listed(&Vec::from_iter(nodes.iter().map(|node| visible(node, 40))), "and");
-    let circumstance = match &stall.silent[..] {
+    let silent = Vec::from_iter(
+        stall
+            .silent
+            .iter()
+            .filter(|it| !stall.removed.contains(it))
+            .cloned(),
+    );
+    let mut circumstance = match &silent[..] {
+        [] if !stall.removed.is_empty() => "all members were connected".to_owned(),
         [] => "all nodes were connected".to_owned(),
         silent @ [_] => format!("they were connected and only {} was silent", names(silent)),
         silent => format!("they were connected and only {} were silent", names(silent)),
     };
+    if !stall.removed.is_empty() {
+        circumstance += &format!(", after the removal of {}", names(&stall.removed));
+    }
     let value = format!(
         "no {} succeeded on {} for {} s, although {circumstance}",
         visible(&stall.function, 40),

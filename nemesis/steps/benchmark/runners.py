@@ -37,7 +37,7 @@ def planted_groups(name: str) -> dict[str, dict[str, Any]]:
     return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in PLANTED[name] for bug in it["bugs"].split()}
 
 
-DEEP = planted_groups("deep")
+DEEP = planted_groups("deep") | planted_groups("deep-held-out")
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,5 @@
 //! The progress check: some nodes run without faults while the others stay silent, and have to complete an update.
+//! A store then has to complete a read too.
 //!
 //! The check is fair. Messages among the nodes arrive before more time passes, timers fire in the order of their
 //! deadlines, and clients retry at every node. If the first span brings no success, the check *confirms* the stall with
@@ -12,19 +13,22 @@
 //! | have proposers that duel in lockstep | prefers the newest messages in every other span |
 //! | block on a silent peer until the kernel's TCP timeout | resets the connections to the silent nodes |
 //!
-//! Read next: `offers` for the calls, `sample` for the steps that a story shows, `symptoms` for telling stalls apart.
+//! Read next: `offers` for the calls, `members` for the majorities, `sample` for the steps that a story shows,
+//! `symptoms` for telling stalls apart.
 
+mod members;
 mod offers;
 mod sample;
 mod symptoms;
 
+pub(crate) use members::has_enough_members;
 pub(crate) use symptoms::KnownSymptoms;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::stepper::{Quorums, Stepper, Stopped};
-use crate::trace::{Action, Fate, MemberStep, Operation, ProgressCheck, Trace};
+use crate::stepper::{Stepper, Stopped};
+use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
 use offers::Offers;
 
 /// The number of further spans that confirm a stall.
@@ -77,7 +81,11 @@ pub(crate) fn check(
     rigour: Rigour,
     known: &KnownSymptoms,
 ) -> Result<Service, Stopped> {
+    members::confirm_removals(stepper, nodes)?;
     let trace = stepper.trace();
+    if trace.has_finding() {
+        return Ok(Service::Finding);
+    }
     let check = ProgressCheck {
         nodes: nodes.to_vec(),
         first_step: trace.steps.len(),
@@ -85,6 +93,7 @@ pub(crate) fn check(
         confirms_from: None,
         elapsed_ms: 0,
         is_stall: false,
+        awaited_read: None,
     };
     let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
         return Ok(Service::Undecided);
@@ -106,7 +115,14 @@ pub(crate) fn check(
         shuffle: None,
         has_jumped: false,
     };
-    let ended = match run.play(rigour, known) {
+    let mut played = run.play(rigour, known);
+    if let Err(Ok(Service::Prompt(server))) = played
+        && let Some(function) = run.offers.await_read(run.stepper.trace(), server)
+    {
+        (run.check.awaited_read, run.check.elapsed_ms) = (Some(function), 0);
+        played = run.play(rigour, known);
+    }
+    let ended = match played {
         Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided),
         Ok(()) => {
             run.check.is_stall = true;
@@ -118,32 +134,6 @@ pub(crate) fn check(
     let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
     run.stepper.trace_mut().progress_check = is_needed.then_some(run.check);
     ended
-}
-
-/// Whether these nodes can serve under every membership that may be in force. Removed nodes take part only in a check of
-/// all nodes, in which the certain members suffice without them.
-pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
-    let trace = stepper.trace();
-    let members = |nodes: &[usize]| {
-        nodes
-            .iter()
-            .filter(|&&node| !trace.may_be_no_member(node))
-            .count()
-    };
-    let suffice = |quorums: &Quorums| {
-        members(&quorums.required) == quorums.required.len()
-            && quorums
-                .roles
-                .iter()
-                .all(|(role, needed)| members(role) >= *needed)
-    };
-    members(nodes) == nodes.len()
-        || nodes.len() == trace.nodes.len()
-            && 2 * members(nodes) > nodes.len()
-            && stepper.options().quorums.as_ref().is_none_or(suffice)
-            && !nodes
-                .iter()
-                .any(|&node| trace.has_attempted(MemberStep::Add, node))
 }
 
 /// `Err` ends the check with this result.

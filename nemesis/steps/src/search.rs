@@ -121,7 +121,7 @@ type Played<T = ()> = Result<T, End>;
 pub fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<(), Stopped> {
     match &options.store {
         None => decree::conclude(stepper, options),
-        Some(store) => log::conclude(stepper, options, store),
+        Some(_) => log::conclude(stepper, options),
     }
 }
 

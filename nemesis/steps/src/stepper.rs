@@ -192,6 +192,11 @@ impl Options {
             .map_or(call.argument.is_some(), |store| !store.is_read(call))
     }
 
+    /// Whether a store has no read, so that only the lines that its nodes print after a write can show damage.
+    pub(crate) fn audits_with_writes(&self) -> bool {
+        self.compares_replicas && self.readers.is_empty()
+    }
+
     /// Whether the search uses one of its parts.
     pub(crate) fn uses(&self, part: &str) -> bool {
         self.left_out.iter().all(|name| name != part)

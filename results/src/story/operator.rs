@@ -26,6 +26,9 @@ impl Story<'_> {
                 self.node(call.request.member?)
             ),
             Some(MemberStep::Join) => format!("{node} starts as a new member, without data"),
+            Some(MemberStep::Confirm) if self.trace.follows_removal(call) => {
+                format!("no member lists {node} any more")
+            }
             Some(MemberStep::Confirm) => format!("all nodes list {node} as a member"),
             Some(MemberStep::Remove) | None => format!("operator asks {node}: {request}"),
         })

@@ -87,8 +87,9 @@ impl Story<'_> {
             events.push((trace.steps.len().saturating_sub(1), vec![Span::plain(text)]));
         } else if let Some(check) = trace.progress_check.as_ref().filter(|check| check.is_stall) {
             let text = format!(
-                "from here on, {} are connected, but no call succeeds",
-                self.names(check.nodes.iter().copied())
+                "from here on, {} are connected, but no {} succeeds",
+                self.names(check.nodes.iter().copied()),
+                check.awaited_read.as_ref().map_or("call", |_| "read")
             );
             events.retain(|(step, _)| *step < check.first_step);
             events.push((check.first_step, vec![Span::plain(text)]));

@@ -27,15 +27,25 @@ impl Offer {
     }
 }
 
+/// The call that has to succeed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    Update,
+    /// Reads begin once updates have failed for a while. A decree may refuse proposals after its decision, and an own
+    /// model may refuse the updates that the search knows.
+    UpdateOrRead,
+    /// Updates resume once reads have failed for a while, because a new leader may first have to commit an entry.
+    Read,
+}
+
 pub(super) struct Offers {
     store: Option<Store>,
     key: u64,
     /// The first update of a store. A write is repeated for as long as it has certainly had no effect.
     update: Option<Operation>,
     servers: Vec<usize>,
-    /// The nodes whose read counts as a success, once updates have failed for a while. A decree may refuse proposals
-    /// after its decision, and an own model may refuse the updates that the search knows.
     readers: Vec<usize>,
+    goal: Goal,
     span_ms: u64,
     first_call: usize,
     /// When each call of the check began.
@@ -62,7 +72,12 @@ impl Offers {
             key: update.as_ref().map_or(trace.unused_key(), |update| update.key),
             update: update.filter(|_| has_registers),
             servers: Some(among(&options.proposers)).filter(|servers| !servers.is_empty())?,
-            readers: among(if has_registers { &[] } else { &options.readers }),
+            readers: among(&options.readers),
+            goal: if has_registers {
+                Goal::Update
+            } else {
+                Goal::UpdateOrRead
+            },
             span_ms: check.span_ms,
             first_call: trace.calls.len(),
             started_ms: Vec::new(),
@@ -72,11 +87,27 @@ impl Offers {
         })
     }
 
+    /// Starts again with reads, after a success at `server`. Returns their function, or `None` if no read is due.
+    pub(super) fn await_read(&mut self, trace: &Trace, server: usize) -> Option<String> {
+        let has_read = trace.calls[self.first_call..]
+            .iter()
+            .any(|call| call.is_ok() && self.is_read(call));
+        let store = self
+            .store
+            .as_ref()
+            .filter(|_| !has_read && self.readers.contains(&server))?;
+        self.readers.sort_by_key(|&node| node != server);
+        (self.goal, self.update, self.first_call) = (Goal::Read, None, trace.calls.len());
+        (self.started_ms, self.pass, self.next_pass_ms, self.waits) = Default::default();
+        Some(store.read(self.key).function)
+    }
+
     /// The node at which a call has succeeded.
     pub(super) fn server(&self, trace: &Trace) -> Option<usize> {
         let is_success = |call: &&Call| matches!(&call.outcome, Outcome::Ok(value) if self.store.is_some() || !value.is_null());
         trace.calls[self.first_call..]
             .iter()
+            .filter(|call| self.goal != Goal::Read || self.is_read(call))
             .find(is_success)
             .map(|call| call.node)
     }
@@ -93,13 +124,23 @@ impl Offers {
         if self.pass.is_empty() && now_ms >= self.next_pass_ms {
             self.next_pass_ms = now_ms + self.span_ms.div_ceil(RETRIES_PER_SPAN);
             let calls = &trace.calls[self.first_call..];
-            let readers = self.readers.iter().filter(|_| 4 * now_ms >= self.span_ms);
-            let mut pass = Vec::from_iter(
-                self.servers
-                    .iter()
-                    .map(|&node| (node, false))
-                    .chain(readers.map(|&node| (node, true))),
-            );
+            let is_late = 4 * now_ms >= self.span_ms;
+            let (has_updates, has_reads) = match self.goal {
+                Goal::Update => (true, false),
+                Goal::UpdateOrRead => (true, is_late),
+                Goal::Read => (is_late, true),
+            };
+            let updates = self
+                .servers
+                .iter()
+                .filter(|_| has_updates)
+                .map(|&node| (node, false));
+            let reads = self
+                .readers
+                .iter()
+                .filter(|_| has_reads)
+                .map(|&node| (node, true));
+            let mut pass = Vec::from_iter(updates.chain(reads));
             pass.sort_by_key(|&turn| {
                 calls
                     .iter()

@@ -35,7 +35,7 @@ use super::coverage::{self, Need, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
 use super::{End, LogReport, Played, SearchReport};
-use crate::stepper::{Options, Stepper, Stopped, Store};
+use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::{Finding, Trace};
 use crate::trial::Clusters;
 use agenda::{Agenda, Theme};
@@ -195,8 +195,8 @@ impl LogSearch {
 }
 
 /// Connects all nodes, finds the leader with a write to a new key, and reads every key there.
-pub(super) fn conclude(stepper: &mut impl Stepper, options: &Options, store: &Store) -> Result<(), Stopped> {
-    let ledger = Ledger::new(store);
+pub(super) fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<(), Stopped> {
+    let ledger = Ledger::new(options);
     let mut player = Player::new(stepper, Pace::default());
     let group: Vec<usize> = (0..player.trace().nodes.len()).collect();
     let mut play = || -> Played {
@@ -214,7 +214,7 @@ pub(super) fn conclude(stepper: &mut impl Stepper, options: &Options, store: &St
         };
         let leader = victory.leader;
         let reader = options.readers.iter().min_by_key(|&&node| node != leader);
-        let node = reader.copied().unwrap_or(leader);
+        let Some(&node) = reader else { return Ok(()) };
         for key in round::keys(player.trace()) {
             player.play(Move::Call(node, ledger.read(key)))?;
             let peers = Vec::from_iter(group.iter().copied().filter(|&peer| peer != node));

@@ -87,7 +87,7 @@ impl Quorums {
     /// The bare majority that prefers the first of `nodes`, in their order. `None` if it need not make progress.
     pub(super) fn majority(&self, nodes: &[usize], stepper: &dyn Stepper) -> Option<Vec<usize>> {
         let mut members = self.required.clone();
-        for (role, needed) in &self.roles {
+        for (role, needed) in self.current_roles(stepper.trace()) {
             let missing = needed.saturating_sub(role.iter().filter(|node| members.contains(node)).count());
             let mut others = Vec::from_iter(
                 nodes

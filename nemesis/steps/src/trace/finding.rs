@@ -11,7 +11,7 @@ const LONG_CHAIN: usize = 24;
 /// The kind of a finding. A greater kind takes the headline from a lesser kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
-    /// A connected majority completes no update.
+    /// A connected majority completes no update, or no read.
     Stall,
     /// A node exits, or cannot start again.
     Crash,
@@ -48,6 +48,9 @@ pub struct ProgressCheck {
     pub elapsed_ms: u64,
     /// Whether the check has failed.
     pub is_stall: bool,
+    /// The function of the read that has to succeed, once an update has succeeded. The time then counts from that update.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub awaited_read: Option<String>,
 }
 
 /// A trace for another process. Unlike a stored trace, it keeps the fields that only shrinking needs.
@@ -88,6 +91,10 @@ pub struct StallNote {
     pub silent: Vec<String>,
     /// The function that never succeeded.
     pub function: String,
+    /// Whether an update has succeeded, so that only reads stall.
+    pub is_of_reads: bool,
+    /// The names of the nodes that no longer count for a majority.
+    pub removed: Vec<String>,
     /// See [`ProgressCheck::elapsed_ms`].
     pub elapsed_ms: u64,
     /// Whether the search has never seen an update succeed, so that stepping itself may be the cause.
@@ -113,7 +120,12 @@ impl StallNote {
         Some(StallNote {
             nodes: names(true),
             silent: names(false),
-            function: call.function.clone(),
+            function: check.awaited_read.as_ref().unwrap_or(&call.function).clone(),
+            is_of_reads: check.awaited_read.is_some(),
+            removed: (0..trace.nodes.len())
+                .filter(|&node| trace.has_left(node))
+                .map(|node| trace.nodes[node].clone())
+                .collect(),
             elapsed_ms: check.elapsed_ms,
             is_doubtful,
             follows_restart: check.nodes.iter().any(|&node| trace.has_restarted(node)),
@@ -202,9 +214,14 @@ impl Trace {
 
     /// Whether this round has the finding of another round, so that the same headline fits both.
     pub fn repeats(&self, other: &Trace) -> bool {
-        let members = |trace: &Trace| trace.progress_check.as_ref().map(|check| check.nodes.clone());
+        let check = |trace: &Trace| {
+            let check = trace.progress_check.as_ref()?;
+            // Without the removals, the nodes may be a minority, which rightly stalls.
+            let left = Vec::from_iter((0..trace.nodes.len()).filter(|&node| trace.has_left(node)));
+            Some((check.nodes.clone(), check.awaited_read.clone(), left))
+        };
         self.finding() == other.finding()
-            && members(self) == members(other)
+            && check(self) == check(other)
             && self.violated_key == other.violated_key
             && (self.is_violation || self.exit == other.exit)
             && (self.is_stall_after_forming() || !other.is_stall_after_forming())

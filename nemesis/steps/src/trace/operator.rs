@@ -39,7 +39,8 @@ pub enum MemberStep {
     Add,
     /// The new member starts without data.
     Join,
-    /// All nodes list the new member, so that it counts for majorities again.
+    /// All nodes list the new member, so that it counts for majorities again. Between the removal and the addition: no
+    /// member lists the removed node, so that majorities shrink.
     Confirm,
 }
 
@@ -79,6 +80,11 @@ impl MemberStep {
 }
 
 impl OperatorCall {
+    /// Whether the request is this part of a replacement.
+    pub fn is(&self, step: MemberStep) -> bool {
+        self.request.name == step.name()
+    }
+
     /// Whether the request has succeeded.
     pub fn is_ok(&self) -> bool {
         matches!(self.outcome, Outcome::Ok(_))
@@ -93,13 +99,16 @@ impl Trace {
 
     /// The attempts at a part of the current replacement of a member.
     fn attempts(&self, step: MemberStep, member: usize) -> impl Iterator<Item = &OperatorCall> {
-        let calls = self.operator_calls.iter().rev();
-        calls
-            .filter(move |call| {
-                call.request.member.unwrap_or(call.node) == member && call.outcome != Outcome::Fail
-            })
-            .take_while(|call| call.request.name != MemberStep::Confirm.name())
-            .filter(move |call| call.request.name == step.name())
+        let mut current: Vec<&OperatorCall> = Vec::new();
+        for call in &self.operator_calls {
+            if call.request.member.unwrap_or(call.node) == member && call.outcome != Outcome::Fail {
+                current.push(call);
+                if call.is(MemberStep::Confirm) && current.iter().any(|it| it.is(MemberStep::Add)) {
+                    current.clear();
+                }
+            }
+        }
+        current.into_iter().filter(move |call| call.is(step))
     }
 
     /// Whether the current replacement of a member has come to this part.
@@ -110,6 +119,31 @@ impl Trace {
     /// Whether some membership that may be in force lacks this node. Even a refused removal may take effect.
     pub fn may_be_no_member(&self, node: usize) -> bool {
         self.has_attempted(MemberStep::Remove, node)
+    }
+
+    /// Whether the removal of a node has succeeded, and its addition has not begun. Some members may not know that yet.
+    pub fn is_removed(&self, node: usize) -> bool {
+        self.attempts(MemberStep::Remove, node).any(OperatorCall::is_ok)
+            && !self.has_attempted(MemberStep::Add, node)
+    }
+
+    /// Whether all members are known to count without a node. After a restart, a member may have to learn that again.
+    pub fn has_left(&self, node: usize) -> bool {
+        let is_current =
+            |call: &OperatorCall| !(call.started..self.steps.len()).any(|step| self.is_restart(step));
+        self.is_removed(node) && self.attempts(MemberStep::Confirm, node).any(is_current)
+    }
+
+    /// Whether a confirmation is about a removal, and not about an addition.
+    pub fn follows_removal(&self, confirmation: &OperatorCall) -> bool {
+        let earlier = self
+            .operator_calls
+            .iter()
+            .filter(|it| it.started < confirmation.started && it.is_ok());
+        earlier
+            .filter(|it| it.request.member == Some(confirmation.node))
+            .rfind(|it| it.is(MemberStep::Remove) || it.is(MemberStep::Add))
+            .is_some_and(|it| it.is(MemberStep::Remove))
     }
 
     /// Whether a careful operator would take this step, given the responses so far. A node that loses its data too early
@@ -127,7 +161,9 @@ impl Trace {
             MemberStep::Join => {
                 self.has_attempted(MemberStep::Add, member) && !has_succeeded(MemberStep::Join)
             }
-            MemberStep::Confirm => has_succeeded(MemberStep::Add) && has_succeeded(MemberStep::Join),
+            MemberStep::Confirm => {
+                self.is_removed(member) || has_succeeded(MemberStep::Add) && has_succeeded(MemberStep::Join)
+            }
         }
     }
 }
@@ -169,6 +205,26 @@ mod tests {
             );
         }
         assert!(!after(&[(Remove, 2, OK), (Add, 2, OK), (Join, 2, OK)]).allows(Join, 2));
+    }
+
+    #[test]
+    fn a_node_has_left_from_the_confirmation_of_its_removal_until_a_restart_or_its_addition() {
+        let calls = [Remove, Confirm, Add, Join, Confirm].map(|step| (step, 2, OK));
+        let traces = [1, 2, 3, 4, 5].map(|count| after(&calls[..count]));
+        assert_eq!(
+            traces.each_ref().map(|it| it.has_left(2)),
+            [false, true, false, false, false]
+        );
+        assert_eq!(
+            traces.map(|it| it.may_be_no_member(2)),
+            [true, true, true, true, false]
+        );
+        assert!(!after(&[(Remove, 2, Outcome::Info)]).allows(Confirm, 2));
+
+        let mut trace = after(&calls[..2]);
+        let kill = r#"[{"action": {"do": "crash", "node": 0, "kind": "kill"}, "elapsed_ms": 0, "log": []}]"#;
+        trace.steps = serde_json::from_str(kill).unwrap();
+        assert!(!trace.has_left(2));
     }
 
     #[test]

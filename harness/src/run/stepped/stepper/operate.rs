@@ -34,7 +34,9 @@ impl ClusterStepper<'_> {
             Some(MemberStep::Remove) => self.remove(node, member)?,
             Some(MemberStep::Add) => self.add(node, member)?,
             Some(MemberStep::Join) => self.join(member)?.then(|| ready(SUCCESS).boxed()),
-            Some(MemberStep::Confirm) => self.all_agree(member, true)?.then(|| ready(SUCCESS).boxed()),
+            Some(MemberStep::Confirm) => self
+                .all_agree(member, !self.trace.is_removed(member))?
+                .then(|| ready(SUCCESS).boxed()),
         };
         let response = response.unwrap_or_else(|| ready(Outcome::Fail).boxed());
         self.operator.start(&mut self.trace, node, request, response);
@@ -88,9 +90,10 @@ impl ClusterStepper<'_> {
         settled.map(|()| Handle::current().block_on(task).ok().flatten())
     }
 
-    /// Whether all members list a node, or all other members do not.
+    /// Whether all nodes list a member, or no certain member does.
     fn all_agree(&self, member: usize, is_listed: bool) -> Stepped<bool> {
-        for node in (0..self.plan.nodes.len()).filter(|&node| is_listed || node != member) {
+        for node in (0..self.plan.nodes.len()).filter(|&node| is_listed || !self.trace.may_be_no_member(node))
+        {
             if self
                 .member_list(node)?
                 .map(|it| it.contains_key(&self.plan.nodes[member]))

@@ -19,6 +19,8 @@ const LEADERLESS: [&str; 2] = ["competing-calls", "walk"];
 pub(crate) struct Record<'a> {
     pub(crate) trace: &'a Trace,
     pub(crate) store: &'a Store,
+    /// Whether a write stands in for a read, because it makes its node print what the node has applied.
+    pub(crate) audits_with_writes: bool,
     /// For each message, whether it is no part of the protocol, as a health probe is.
     pub(crate) background: &'a [bool],
     /// For each election that showed the signs of a victory: its first step, and its winner.

@@ -22,6 +22,7 @@ pub(crate) enum Need {
     Compactions,
     Members,
     Retries,
+    Reads,
     /// The majority of a leader has a voter that the majority of its rival lacks.
     FiveNodes,
     /// An election has to end before the new leader has replicated anything.
@@ -51,6 +52,7 @@ impl Need {
             Need::Compactions => options.requests.iter().all(|it| it.names_member),
             Need::Members => options.removable.is_empty(),
             Need::Retries => !options.may_retry,
+            Need::Reads => options.audits_with_writes(),
             Need::ClientProposals => options.nodes_propose_unasked || options.proposals_start_nodes,
             _ => false,
         }
@@ -116,6 +118,7 @@ impl Need {
                 "if they should, write a step file",
             ),
             Need::ClientProposals => Gap::not_applicable("it needs nodes that take proposals from clients"),
+            Need::Reads => Gap::not_applicable("it needs reads"),
             Need::Datagrams => Gap::not_applicable("it needs UDP"),
             Need::LastingConnections => Gap::not_applicable("it needs lasting connections"),
             Need::QuorumReads => Gap::not_applicable("it needs reads that ask the acceptors"),

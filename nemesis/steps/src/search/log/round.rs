@@ -76,7 +76,7 @@ impl<'a> Round<'a> {
     ) -> Round<'a> {
         player.known_symptoms.clone_from(&majorities.known_symptoms);
         Round {
-            ledger: Ledger::new(options.store.as_ref().expect("a log has a store")),
+            ledger: Ledger::new(options),
             faults: Faults::default(),
             audited: 0,
             crashes: 0,
@@ -97,11 +97,17 @@ impl<'a> Round<'a> {
         self.rng.random_bool(probability)
     }
 
-    /// The size of a bare majority.
+    /// The size of a bare majority of the current members.
     pub(crate) fn majority(&self) -> usize {
-        self.player.trace().nodes.len() / 2 + 1
+        let trace = self.player.trace();
+        (0..trace.nodes.len())
+            .filter(|&node| !trace.is_removed(node))
+            .count()
+            / 2
+            + 1
     }
 
+    /// All nodes in a random order, but the removed nodes last.
     pub(crate) fn shuffled_nodes(&mut self) -> Vec<usize> {
         let mut nodes: Vec<usize> = (0..self.player.trace().nodes.len()).collect();
         nodes.shuffle(self.rng);
@@ -112,6 +118,7 @@ impl<'a> Round<'a> {
         if self.player.now() == self.first_step {
             nodes.sort_by_key(|&node| self.is_leading(node));
         }
+        nodes.sort_by_key(|&node| self.player.trace().is_removed(node));
         nodes
     }
 

@@ -52,6 +52,9 @@ impl<R: Replica> Cluster<R> {
                 MemberStep::Remove => lists_member(node),
                 MemberStep::Add => self.trace.has_attempted(step, member) || !others.any(lists_member),
                 MemberStep::Join => others.any(lists_member),
+                MemberStep::Confirm if self.trace.is_removed(member) => {
+                    !others.any(|node| !self.trace.may_be_no_member(node) && lists_member(node))
+                }
                 MemberStep::Confirm => (0..self.setup.nodes).all(lists_member),
             }
     }

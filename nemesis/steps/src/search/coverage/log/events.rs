@@ -188,6 +188,11 @@ fn add_call(timeline: &mut Timeline, trace: &Trace, record: Record<'_>, call: &C
     if record.store.is_read(call) {
         return timeline.push((started, Event::GetsRead(node)));
     }
+    timeline.extend(
+        record
+            .audits_with_writes
+            .then_some((started, Event::GetsRead(node))),
+    );
     timeline.extend((call.attempt == Attempt::Retry).then_some((started, Event::GetsRetry(node))));
     let success = call.ended.filter(|_| call.is_ok());
     let is_refused =

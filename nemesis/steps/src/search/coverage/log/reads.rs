@@ -13,6 +13,11 @@ pub(super) fn add(timeline: &mut Timeline, record: Record<'_>) {
         .calls
         .iter()
         .partition(|call| record.store.is_read(call));
+    let reads = if record.audits_with_writes {
+        updates.clone()
+    } else {
+        reads
+    };
     let do_reads_work = reads.iter().any(|read| read.is_ok());
     for read in &reads {
         let earlier = || {
@@ -133,6 +138,7 @@ mod tests {
                 store,
                 reigns,
                 background: &[],
+                audits_with_writes: false,
             },
         );
         timeline.into_iter().map(|it| it.1).collect()

@@ -31,7 +31,7 @@ pub(super) static RULES: [LogRule; 32] = {
             rule: Rule {
                 name: "deposed-leader",
                 text: "reads at a deposed leader",
-                needs: &[],
+                needs: &[Need::Reads],
                 enough: 10,
             },
             situation: &[Wins(A), Acknowledges(B), GetsRead(A)],

@@ -35,9 +35,12 @@ impl Round<'_> {
         Ok(())
     }
 
+    /// In a store without reads, a write makes the node apply and print its entries.
     pub(crate) fn read(&mut self, node: usize, key: u64) -> Played {
         if self.options.readers.contains(&node) {
             self.make(Move::Call(node, self.ledger.read(key)))?;
+        } else if self.options.audits_with_writes() && self.options.proposers.contains(&node) {
+            self.make(Move::Call(node, self.ledger.write(self.player.trace(), key)))?;
         }
         Ok(())
     }

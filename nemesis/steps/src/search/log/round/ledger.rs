@@ -6,11 +6,12 @@ use serde_json::json;
 
 use crate::search::LogReport;
 use crate::search::coverage::log::Record;
-use crate::stepper::Store;
+use crate::stepper::{Options, Store};
 use crate::trace::{Call, Operation, Outcome, Trace};
 
 pub(crate) struct Ledger<'a> {
     store: &'a Store,
+    audits_with_writes: bool,
     /// For each reign, the first step of its election, and its leader.
     pub(crate) reigns: Vec<(usize, usize)>,
 }
@@ -24,9 +25,10 @@ pub(crate) fn keys(trace: &Trace) -> Vec<u64> {
 }
 
 impl<'a> Ledger<'a> {
-    pub(crate) fn new(store: &'a Store) -> Ledger<'a> {
+    pub(crate) fn new(options: &'a Options) -> Ledger<'a> {
         Ledger {
-            store,
+            store: options.store.as_ref().expect("a log has a store"),
+            audits_with_writes: options.audits_with_writes(),
             reigns: Vec::new(),
         }
     }
@@ -36,6 +38,7 @@ impl<'a> Ledger<'a> {
             trace,
             background,
             store: self.store,
+            audits_with_writes: self.audits_with_writes,
             reigns: &self.reigns,
         }
     }
@@ -160,7 +163,9 @@ impl<'a> Ledger<'a> {
                 } else {
                     change.copied()
                 };
-                self.is_read(read) && read.key == write.key && since.is_some_and(|at| read.started > at)
+                (self.is_read(read) || self.audits_with_writes)
+                    && read.key == write.key
+                    && since.is_some_and(|at| read.started > at)
             };
             report.acknowledged_writes += 1;
             report.writes_read_again += usize::from(successes().any(is_check));

@@ -28,6 +28,18 @@ impl Round<'_> {
         Ok(self.operator_call(call).is_some_and(OperatorCall::is_ok))
     }
 
+    /// Asks the members whether they know of the removals, if fewer nodes then have to serve.
+    pub(crate) fn confirm_removals(&mut self) -> Played {
+        let nodes = self.profile.nodes;
+        for node in 0..nodes {
+            let trace = self.player.trace();
+            if self.majority() <= nodes / 2 && trace.is_removed(node) && !trace.has_left(node) {
+                self.admit(MemberStep::Confirm, node)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes a member with the help of some peers, and returns whether that has succeeded.
     pub(crate) fn remove(&mut self, leader: usize, peers: &[usize], member: usize) -> Played<bool> {
         let call = self.change(leader, MemberStep::Remove, member)?;

@@ -27,6 +27,7 @@ impl Round<'_> {
     /// Elects the first of `nodes`, or else another member of its majority.
     pub(crate) fn elect_any(&mut self, mut nodes: Vec<usize>) -> Played<Option<(usize, Vec<usize>)>> {
         let (start, majority) = (self.player.now(), self.majority());
+        nodes.sort_by_key(|&node| self.player.trace().is_removed(node));
         let mut leader = None;
         // A correct system may refuse the first candidates, but not all.
         for _ in 0..if self.profile.is_open() { 1 } else { majority } {

@@ -31,6 +31,7 @@ impl Round<'_> {
             let leader = self.serve_within(&nodes, span_ms)?;
             self.finish_forming(leader, &nodes)?;
         }
+        self.confirm_removals()?;
         let (first, rest) = nodes.split_at(1);
         let reversed = Vec::from_iter(rest.iter().rev().copied());
         let mut orders = vec![nodes.clone(), [first, &reversed].concat(), [rest, first].concat()];
@@ -81,6 +82,7 @@ impl Round<'_> {
 
     /// Checks the majority that prefers the first of `nodes`, in a cluster that has formed.
     pub(crate) fn check_majority(&mut self, nodes: &[usize]) -> Played {
+        self.confirm_removals()?;
         if let Some(quorums) = &self.options.quorums
             && let Some(members) = quorums.majority(nodes, self.player.stepper())
         {
