@@ -68,11 +68,13 @@ pub fn no_stepped_rounds(history: &History) -> Option<String> {
     notes::UNSTEPPED.last(history)
 }
 
-/// The stall of a stepped round. If stepping never worked, the stall counts only if no update ever succeeded.
+/// The stall of a stepped round. If its function never worked in steps, the stall counts only if that function never succeeded.
 /// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
     let stall = notes::STALL.last(history)?;
-    let is_refuted = stall.is_doubtful && has_ever_succeeded(history, &stall);
+    let is_stepped = |it: &Operation| history.setup.is_stepped(history.keys[it.key as usize]);
+    let is_doubtful = stall.is_doubtful || stall.is_of_reads && !successes(history, &stall).any(is_stepped);
+    let is_refuted = is_doubtful && successes(history, &stall).next().is_some();
     (!is_refuted && !has_stepped_cause(history, &[Cause::NotSent])).then_some(stall)
 }
 
@@ -93,16 +95,16 @@ pub fn is_clear_stall(history: &History, stall: &StallNote) -> bool {
         &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
     );
     if stall.is_of_reads {
-        is_understood || has_ever_succeeded(history, stall)
+        is_understood || successes(history, stall).next().is_some()
     } else {
         !stall.is_doubtful || has_messages && is_understood
     }
 }
 
-fn has_ever_succeeded(history: &History, stall: &StallNote) -> bool {
-    let is_success =
-        |it: &Operation| it.outcome == Outcome::Ok && history.function_name(it) == stall.function;
-    history.operations.iter().any(is_success)
+/// The successful operations with the function of a stall.
+fn successes<'a>(history: &'a History, stall: &StallNote) -> impl Iterator<Item = &'a Operation> {
+    let operations = history.operations.iter();
+    operations.filter(|it| it.outcome == Outcome::Ok && history.function_name(it) == stall.function)
 }
 
 fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {

@@ -67,9 +67,9 @@ class Result:
     rules: dict[str, RuleRounds]
 
 
-def only_fails(bug: Bug) -> bool:
-    """Whether a mutant is only proven to stall or crash."""
-    return isinstance(bug, Mutant) and bug.set in ("stalls", "crashes")
+def counts_failures(bug: Bug) -> bool:
+    """Whether a stall or a crash is a find. Any other bug has to show as a wrong answer."""
+    return bug.set in ("stalls", "crashes", "tutorials") if isinstance(bug, Mutant) else bug in DEEP
 
 
 def rule_rounds(rules: list[dict[str, Any]]) -> dict[str, RuleRounds]:
@@ -118,7 +118,7 @@ class Simulated:
             for job in jobs:
                 subject = self.subject(job.bug, job.compares_replicas)
                 request = {"subject": subject, "seed": job.seed, "rounds": job.rounds, "work": job.steps}
-                request |= {"left_out": job.left_out, "counts_failures": only_fails(job.bug)}
+                request |= {"left_out": job.left_out, "counts_failures": counts_failures(job.bug)}
                 print(json.dumps(request), file=process.stdin, flush=True)
                 if not (line := process.stdout.readline()):
                     raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
@@ -164,9 +164,8 @@ class Real:
                 options = self.planted_options(job.bug, job.compares_replicas)
             else:
                 options = self.mutant_options(job.bug)
-            # Some deep bugs only stall or crash. Any other bug has to show as a wrong answer.
-            is_deep = job.bug in DEEP or only_fails(job.bug)
-            options += ["--steps=only", "--jobs=1", "--no-shrink", "--time-limit=1h", *["--fail-fast"] * is_deep]
+            fails_fast = counts_failures(job.bug)
+            options += ["--steps=only", "--jobs=1", "--no-shrink", "--time-limit=1h", *["--fail-fast"] * fails_fast]
             with tempfile.TemporaryDirectory() as store:
                 options += [f"--seed={job.seed}", f"--round-limit={job.rounds}", f"--store={store}"]
                 command = [os.environ.get("HARNESS", "harness"), "test", *options]
@@ -176,6 +175,6 @@ class Real:
                 results = json.loads(path.read_text())
             trace = results.get("steps") or {}
             has_failed = trace.get("exit") or (trace.get("progress_check") or {}).get("is_stall")
-            is_found = bool(results["violations"] or is_deep and has_failed)
+            is_found = bool(results["violations"] or trace.get("is_violation") or fails_fast and has_failed)
             rounds = (results.get("search") or {}).get("rounds", 0)
             yield Result(is_found, rounds, rule_rounds(results.get("protocol_rules") or []))

@@ -40,11 +40,7 @@ pub(super) fn confirm_removals(stepper: &mut dyn Stepper, nodes: &[usize]) -> Re
 pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
     let trace = stepper.trace();
     // A step file may expect service from any nodes.
-    if !trace
-        .operator_calls
-        .iter()
-        .any(|call| call.is(MemberStep::Remove))
-    {
+    if !trace.has_removals() {
         return true;
     }
     let all = Vec::from_iter(0..trace.nodes.len());

@@ -121,6 +121,11 @@ impl Trace {
         self.has_attempted(MemberStep::Remove, node)
     }
 
+    /// Whether any step has aimed at a removal, even without a request.
+    pub(crate) fn has_removals(&self) -> bool {
+        self.operator_calls.iter().any(|call| call.is(MemberStep::Remove))
+    }
+
     /// Whether the removal of a node has succeeded, and its addition has not begun. Some members may not know that yet.
     pub fn is_removed(&self, node: usize) -> bool {
         self.attempts(MemberStep::Remove, node).any(OperatorCall::is_ok)

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::plans::{self, COMPETING_CALLS, PLANS, Plan, SEQUENCE, Sequence, WALK};
+use super::plans::{self, COMPETING_CALLS, CROSSING, PLANS, Plan, SCRIPT, SEQUENCE, Sequence, WALK};
 use super::recognise::{Profile, Sign};
 use super::round::Round;
 use crate::search::coverage::Need;
@@ -16,14 +16,15 @@ const SERVICE_WRITES: [usize; 2] = [1, 6];
 const START_WORK: usize = 50;
 const RUNNING_WORK: usize = 200;
 /// Each plan begins with this much work, so that plans with small shares come later. A walk is long, and comes later too.
-const FIRST_WORK: usize = 20;
+const FIRST_WORK: usize = 10;
 const FIRST_WALK_WORK: usize = 600;
-/// Sequences get this multiple of their share until their list is played, and so does a script in its first turns.
-const EARLY_FACTOR: usize = 8;
+/// Sequences get this multiple of their share until their list is played. So does a plan for one rule, in its first turns.
+const LIST_FACTOR: usize = 26;
+const EARLY_FACTOR: usize = 12;
 /// The share of competing calls in a store without a leader.
 const LEADERLESS_SHARE: usize = 500;
 
-/// A rule without a script counts as played after this many sequences.
+/// A rule without a plan counts as played after this many sequences.
 const FIRST_SEQUENCES: usize = 30;
 
 /// What a round does.
@@ -79,7 +80,7 @@ impl Agenda {
     fn next_plan(&self, options: &Options, profile: &Profile) -> usize {
         let used_share = |&index: &usize| {
             let (first_work, share) = match (PLANS[index].name, PLANS[index].share) {
-                (WALK, share) => (FIRST_WALK_WORK, share),
+                (WALK | CROSSING, share) => (FIRST_WALK_WORK, share),
                 (COMPETING_CALLS, _) if profile.is_leaderless => (0, LEADERLESS_SHARE),
                 (SEQUENCE, share) if !profile.is_leaderless => (0, share),
                 (_, share) => (FIRST_WORK, share),
@@ -93,15 +94,15 @@ impl Agenda {
     /// Notes the work of a round. A round that was cut off is no turn of its plan.
     pub(super) fn record(&mut self, plan: usize, round: &Round<'_>, is_cut_off: bool) {
         let (trace, options, profile) = (round.player.trace(), round.options, &*round.profile);
-        let is_early = match PLANS[plan].name {
-            SEQUENCE => round.turn < Sequence::list(options, profile.nodes).len(),
-            WALK => false,
-            _ => round.turn + 1 < early_turns(&PLANS[plan], profile),
-        };
-        let factor = if is_early && !profile.is_leaderless {
-            EARLY_FACTOR
-        } else {
-            1
+        let scripts = Sequence::scripts(options, profile.nodes).len();
+        let factor = match PLANS[plan].name {
+            _ if profile.is_leaderless => 1,
+            SEQUENCE if round.turn < Sequence::list(options, profile.nodes).len() => LIST_FACTOR,
+            // Each script then gets its first turn equally soon, however many the options allow.
+            SCRIPT if round.turn < scripts => 2 * scripts,
+            SEQUENCE | SCRIPT | WALK | CROSSING => 1,
+            _ if round.turn + 1 < early_turns(&PLANS[plan], profile) => EARLY_FACTOR,
+            _ => 1,
         };
         self.work[plan] += (START_WORK + trace.messages.len()) / factor;
         self.turns[plan] += usize::from(!is_cut_off);
@@ -123,12 +124,12 @@ impl Agenda {
     }
 }
 
-/// The turns that a script gets early. It draws one of its variants in each turn, and a script with a large share has many.
+/// The turns that a plan gets early. It draws one of its variants in each turn, and a plan with a large share has many.
 fn early_turns(plan: &Plan, profile: &Profile) -> usize {
     if plan.needs().contains(&Need::Snapshots) && !profile.has_sent_snapshot {
         1
     } else {
-        plan.share.div_ceil(2)
+        plan.share
     }
 }
 

@@ -1,13 +1,11 @@
-//! The ways to play a round. `sequence`, `walk` and `competition` are general. The other plans are scripts for what short
-//! sequences do not reach: requests of an operator, snapshots and stalls.
+//! The ways to play a round. Sequences, scripts and walks share the moves of `verbs`. The plans in `membership` and
+//! `snapshots` are scripts that depend on the number of nodes, or on the moment of a compaction.
 
-mod campaigns;
 mod competition;
 mod membership;
-mod operator;
-mod retries;
 mod sequence;
 mod snapshots;
+mod verbs;
 mod walk;
 
 pub use sequence::{PartyMove, Sequence};
@@ -19,6 +17,8 @@ use crate::search::coverage::{self, Need};
 use crate::stepper::Options;
 
 pub(super) const SEQUENCE: &str = "sequence";
+pub(super) const SCRIPT: &str = "script";
+pub(super) const CROSSING: &str = "crossing";
 pub(super) const WALK: &str = "walk";
 pub(super) const COMPETING_CALLS: &str = "competing-calls";
 
@@ -31,24 +31,17 @@ pub(super) struct Plan {
     pub(super) play: fn(&mut Round<'_>) -> Played,
 }
 
-pub(super) static PLANS: [Plan; 17] = [
-    plan(SEQUENCE, 30, sequence::play),
-    plan(WALK, 90, walk::play),
-    plan(COMPETING_CALLS, 3, competition::play),
-    plan("retry", 8, retries::play),
-    plan("transfer", 6, operator::transfer),
-    plan("late-transfer", 2, operator::late_transfer),
-    plan("abandoned-transfer", 6, operator::abandoned_transfer),
-    plan("rival-removals", 10, membership::rival_removals),
-    plan("replaced-member", 6, membership::replaced_member),
-    plan("removed-voters", 5, membership::removed_voters),
-    plan("requested-snapshot", 6, snapshots::play),
-    plan("snapshot", 6, snapshots::play),
+pub(super) static PLANS: [Plan; 10] = [
+    plan(SEQUENCE, 15, sequence::play),
+    plan(SCRIPT, 6, sequence::play_script),
+    plan(CROSSING, 70, walk::cross),
+    plan(WALK, 45, walk::play),
+    plan(COMPETING_CALLS, 2, competition::play),
+    plan("rival-removals", 6, membership::rival_removals),
+    plan("removed-voters", 2, membership::removed_voters),
     plan("needless-snapshot", 2, snapshots::needless_snapshot),
     plan("fresh-snapshot", 1, snapshots::fresh_snapshot),
     plan("compacted-follower", 1, snapshots::compacted_follower),
-    plan("outcast", 2, campaigns::outcast),
-    plan("interrupted-campaign", 1, campaigns::interrupted_campaign),
 ];
 
 const fn plan(name: &'static str, share: usize, play: fn(&mut Round<'_>) -> Played) -> Plan {

@@ -14,9 +14,8 @@ mod retries;
 mod service;
 mod sides;
 
-pub(super) use compaction::{PAIRS_MAX, SHORT_FILL};
+pub(super) use compaction::{FILL_KEYS, PAIRS_MAX, SHORT_FILL};
 pub(super) use ledger::{Ledger, keys};
-pub(super) use retries::retry_of;
 pub(super) use sides::Side;
 
 use rand::RngExt;
@@ -28,7 +27,7 @@ use super::recognise::{Method, Profile, Sign};
 use crate::search::Played;
 use crate::search::majorities::Majorities;
 use crate::stepper::Options;
-use crate::trace::Crash;
+use crate::trace::{Crash, MemberStep};
 
 /// The most crashes in a round. A restart takes as long as dozens of other steps.
 const CRASHES_MAX: usize = 4;
@@ -60,10 +59,12 @@ pub(crate) struct Faults {
     pub(crate) duplicates: bool,
     /// Whether connections with a backlog are reset, which costs fewer steps than delivering the backlog.
     pub(crate) resets: bool,
-    /// Whether the operator may act before any move.
-    pub(crate) operator: bool,
+    /// Whether majorities shrink as soon as a removal is requested, as they do for the nodes that have its entry.
+    pub(crate) hasty_majorities: bool,
     /// Whether some responses are lost, and clients retry at later leaders.
     pub(crate) retries: bool,
+    /// Whether the next fill of a random size passes most thresholds for snapshots.
+    pub(crate) large_fill: bool,
 }
 
 impl<'a> Round<'a> {
@@ -99,12 +100,16 @@ impl<'a> Round<'a> {
 
     /// The size of a bare majority of the current members.
     pub(crate) fn majority(&self) -> usize {
+        (0..self.profile.nodes).filter(|&node| !self.is_out(node)).count() / 2 + 1
+    }
+
+    /// Whether the moves count without a node.
+    pub(crate) fn is_out(&self, node: usize) -> bool {
         let trace = self.player.trace();
-        (0..trace.nodes.len())
-            .filter(|&node| !trace.is_removed(node))
-            .count()
-            / 2
-            + 1
+        trace.is_removed(node)
+            || self.faults.hasty_majorities
+                && trace.may_be_no_member(node)
+                && !trace.has_attempted(MemberStep::Add, node)
     }
 
     /// All nodes in a random order, but the removed nodes last.
@@ -118,12 +123,11 @@ impl<'a> Round<'a> {
         if self.player.now() == self.first_step {
             nodes.sort_by_key(|&node| self.is_leading(node));
         }
-        nodes.sort_by_key(|&node| self.player.trace().is_removed(node));
+        nodes.sort_by_key(|&node| self.is_out(node));
         nodes
     }
 
     pub(crate) fn make(&mut self, next: Move) -> Played {
-        self.interfere()?;
         self.player.play(next).map(drop)
     }
 

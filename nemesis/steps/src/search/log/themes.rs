@@ -30,7 +30,6 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
         Err(End::Over) if !round.player.trace().has_finding() => round.player.steps_max *= 2,
         played => played?,
     }
-    round.faults.operator = false;
     if round.needs_checks || round.majorities.are_due() {
         round.check_majorities(1)
     } else {
@@ -45,15 +44,21 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
         crashes: round.options.may_crash() && round.chance(0.5),
         duplicates: round.options.may_duplicate && round.chance(0.25),
         resets: round.options.may_reset && round.chance(round.profile.reset_share()),
-        operator: !(round.options.requests.is_empty() && round.options.removable.is_empty())
-            && round.chance(0.3),
+        hasty_majorities: !round.options.removable.is_empty()
+            && round.chance(if round.profile.nodes > 3 { 0.4 } else { 0.15 }),
         retries: round.options.may_retry && round.chance(0.5),
+        large_fill: false,
     };
     (plan.play)(round)?;
     if round.needs_checks {
         return Ok(());
     }
-    round.audit_last_writes()
+    round.audit_last_writes()?;
+    match round.ledger.leader().filter(|_| round.options.compares_replicas) {
+        // A follower prints its state only when it hears of a commit.
+        Some(leader) => round.update_all(leader, &others(&Vec::from_iter(0..round.profile.nodes), leader)),
+        None => Ok(()),
+    }
 }
 
 fn survey(round: &mut Round<'_>) -> Played {

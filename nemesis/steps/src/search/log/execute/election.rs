@@ -239,9 +239,11 @@ impl Player<'_> {
                 break;
             }
         }
-        // After a split vote, a candidate may skip its pre-vote, and then leads with fewer broadcasts.
+        // After a split vote, a candidate may skip its pre-vote, and then leads with fewer broadcasts. After a removal,
+        // there may be no third node to address.
         let broadcasts = self.broadcasts(candidate);
-        let may_lead = matches!(election.sign, Sign::Broadcasts(_)) && broadcasts > 0;
+        let may_lead =
+            matches!(election.sign, Sign::Broadcasts(_)) && (broadcasts > 0 || self.trace().has_removals());
         Ok((may_lead && self.has_pulse(candidate, 0)?).then_some((candidate, broadcasts)))
     }
 

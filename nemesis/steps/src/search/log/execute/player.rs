@@ -206,6 +206,13 @@ impl<'a> Player<'a> {
         self.flag_background();
         if let Service::Prompt(server) = service {
             self.began[server] = self.now();
+            for &node in nodes {
+                self.standings[node] = if node == server {
+                    Standing::Leading
+                } else {
+                    Standing::Following
+                };
+            }
             self.latest_leader = Some((server, nodes.to_vec()));
         }
         Ok(service)

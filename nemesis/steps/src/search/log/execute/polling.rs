@@ -24,7 +24,9 @@ impl Player<'_> {
             Content::of(&self.trace().messages[message]).type_hash(),
             self.trace().is_response(message),
         );
-        let Some(limit_ms) = self.pace.polling.reply_limit_ms(kind, is_response) else {
+        // The heartbeat of a leader with one peer looks like a reply.
+        let may_learn = !self.trace().has_removals();
+        let Some(limit_ms) = self.pace.polling.reply_limit_ms(kind, may_learn && !is_response) else {
             return self.let_poll(node);
         };
         self.wait(node, limit_ms)?;
@@ -33,7 +35,9 @@ impl Player<'_> {
             self.wait(node, limit_ms)?;
         }
         let (has_replied, elapsed_ms) = (self.has_replied(message, step), self.waited_ms);
-        self.pace.polling.record_reply_wait(kind, has_replied, elapsed_ms);
+        if may_learn {
+            self.pace.polling.record_reply_wait(kind, has_replied, elapsed_ms);
+        }
         Ok(())
     }
 
@@ -59,7 +63,8 @@ impl Player<'_> {
             return Ok(());
         }
         let has_sent = self.sent_in(step).any(|it| it.from == node);
-        self.pace.polling.calls_at_leaders[usize::from(has_sent)] += 1;
+        self.pace.polling.calls_at_leaders[usize::from(has_sent)] +=
+            usize::from(!self.trace().has_removals());
         let [silent, prompt] = self.pace.polling.calls_at_leaders;
         if prompt >= silent || self.has_output() {
             return Ok(());

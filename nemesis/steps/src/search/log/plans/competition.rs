@@ -15,7 +15,6 @@ const KEYS: [usize; 2] = [3, 16];
 const RESPONSE: f64 = 0.85;
 
 pub(super) fn play(round: &mut Round<'_>) -> Played {
-    round.faults.operator = false;
     if !round.profile.is_leaderless && round.begin_with_all_nodes()?.is_none() {
         return Ok(());
     }

@@ -3,6 +3,7 @@
 //! Few random sequences expose a bug, and a run has time for only about a hundred. So the benchmark tries many on simulated
 //! bugs, and keeps the best in `list.txt`. A run plays that list, and then random variants of its sequences.
 
+mod crossing;
 mod play;
 
 use std::fmt;
@@ -11,14 +12,13 @@ use std::sync::LazyLock;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, RngExt};
 
+use super::verbs::{VERBS, Verb};
 use crate::search::Played;
-use crate::search::coverage::Need;
-use crate::search::log::round::Round;
+use crate::search::log::round::{Faults, Round};
 use crate::stepper::Options;
-use play::{VERBS, Verb};
 
 const MOVES_MAX: usize = 32;
-/// The chance that a variant also gets random resets, duplicates and requests of the operator.
+/// The chance that a variant also gets random resets and duplicates.
 const RANDOM_FAULTS: f64 = 0.3;
 
 /// The moves of a round, for three or five parties.
@@ -40,6 +40,26 @@ static LIST: LazyLock<Vec<Sequence>> = LazyLock::new(|| {
     Sequence::parse_list(include_str!("sequence/list.txt")).expect("a test has parsed the list")
 });
 
+static SCRIPTS: LazyLock<Vec<Sequence>> = LazyLock::new(|| {
+    Sequence::parse_list(include_str!("sequence/scripts.txt")).expect("a test has parsed the scripts")
+});
+
+/// Plays the next script, or else a variant.
+pub(super) fn play_script(round: &mut Round<'_>) -> Played {
+    let scripts = Sequence::scripts(round.options, round.profile.nodes);
+    let mut script = scripts[round.turn % scripts.len()].clone();
+    if round.turn < scripts.len() {
+        round.faults = Faults::default();
+    } else if round.chance(0.6) {
+        script = script.variant(
+            scripts.choose(round.rng).expect("some scripts need nothing"),
+            round.rng,
+        );
+    }
+    round.needs_checks = true;
+    script.play(round)
+}
+
 /// Plays the next sequence of the list, or else a variant. A sequence has its own faults.
 pub(super) fn play(round: &mut Round<'_>) -> Played {
     let list = Sequence::list(round.options, round.profile.nodes);
@@ -59,7 +79,9 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
 impl Sequence {
     /// Reads one sequence from each line that is no comment. An error is the first wrong move.
     pub fn parse_list(text: &str) -> Result<Vec<Sequence>, &str> {
-        let lines = text.lines().filter(|line| !line.starts_with('#'));
+        let lines = text
+            .lines()
+            .filter(|line| !line.is_empty() && !line.starts_with('#'));
         lines
             .map(|line| {
                 Ok(Sequence {
@@ -91,14 +113,17 @@ impl Sequence {
         list.into_iter().map(|(_, sequence)| sequence).collect()
     }
 
-    /// A sequence with a forbidden restart remains useful, and is played without that restart.
+    /// The scripts that a run can play.
+    pub(crate) fn scripts(options: &Options, nodes: usize) -> Vec<&'static Sequence> {
+        SCRIPTS
+            .iter()
+            .filter(|it| it.is_possible(options, nodes))
+            .collect()
+    }
+
     pub(crate) fn is_possible(&self, options: &Options, nodes: usize) -> bool {
-        let is_denied = |it: &PartyMove| match it.verb {
-            Verb::CutPower => Need::PowerFailures.is_denied_by(options),
-            Verb::Duplicate => Need::Duplicates.is_denied_by(options),
-            _ => false,
-        };
-        usize::from(self.parties()) <= nodes.max(3) && !self.moves.iter().any(is_denied)
+        usize::from(self.parties()) <= nodes.max(3)
+            && self.moves.iter().all(|it| it.verb.is_possible(options))
     }
 
     fn parties(&self) -> u8 {
@@ -221,7 +246,7 @@ mod tests {
     #[test]
     fn the_list_and_its_variants_read_as_they_are_written() {
         let rng = &mut ChaCha8Rng::seed_from_u64(1);
-        for sequence in LIST.iter() {
+        for sequence in LIST.iter().chain(SCRIPTS.iter()) {
             let variant = sequence.variant(LIST.choose(rng).unwrap(), rng);
             assert_eq!(
                 Sequence::parse_list(&format!("{sequence}\n{variant}")),

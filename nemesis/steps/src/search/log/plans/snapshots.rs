@@ -1,90 +1,15 @@
-//! A node falls so far behind that it needs a snapshot, which is late, interrupted, or followed by restarts.
+//! Races at the moment of a compaction. These plans write until a node shows one.
 
 use rand::RngExt;
 
 use crate::search::Played;
-use crate::search::log::execute::{Move, Talk, Until};
+use crate::search::log::execute::{Move, Until};
 use crate::search::log::recognise::SnapshotSigns;
 use crate::search::log::round::{PAIRS_MAX, Round, SHORT_FILL, Side, others};
 use crate::trace::Call;
 
 /// The time for a compaction in the background. It is shorter than usual election timeouts.
 const COMPACTION_MS: u64 = 40;
-
-/// `a` keeps writes that `b` replaces and compacts. `a` catches up under disturbances, and takes over.
-pub(super) fn play(round: &mut Round<'_>) -> Played {
-    let Some((a, b, _)) = round.begin_with_all_nodes()? else {
-        return Ok(());
-    };
-    let peer = a.leader;
-    // The conflicting entries may end before or after the snapshot.
-    round.write_some(peer, &[0, 1, 3, 12, 12])?;
-    round.lose_backlog(peer, a.peers())?;
-    let Some((mut leader, _)) = round.elect_any(b.nodes.clone())? else {
-        return Ok(());
-    };
-    if !round.compact(&[vec![leader], others(b.group(), leader)].concat())? {
-        return Ok(());
-    }
-    round.lose_backlog(leader, &others(a.group(), leader))?;
-    round.approach_snapshot(leader, peer)?;
-    if round.chance(0.4) {
-        leader = delay(round, leader, &b.nodes)?;
-    } else if round.chance(0.6) {
-        interrupt(round, leader, peer)?;
-    }
-    let voters = others(a.group(), leader)[..a.voters.len()].to_vec();
-    round.repair(leader, &voters)?;
-    if round.chance(0.75) {
-        round.commit_with(leader, &voters)?;
-    }
-    round.make(Move::LateRequests(peer))?;
-    round.make(Move::LateResponses(leader))?;
-    if round.chance(0.55) {
-        round.crash(peer)?;
-    }
-    // An election would cure a leader that cannot repair the peer.
-    if round.chance(0.5) {
-        round.check_majority(&[vec![leader], others(&a.nodes, leader)].concat())?;
-    }
-    round.audit_successor([others(&a.nodes, leader), vec![leader]].concat(), 4)
-}
-
-/// The snapshot stays in the network, while its sender or a successor goes on. Returns that leader.
-fn delay(round: &mut Round<'_>, leader: usize, nodes: &[usize]) -> Played<usize> {
-    round.make(Move::Abandon(leader))?;
-    // On the same TCP connection, no later request can overtake the snapshot.
-    let has_datagrams = round
-        .player
-        .trace()
-        .messages
-        .iter()
-        .any(|it| it.connection.is_none() && it.from != it.to);
-    if has_datagrams || round.chance(0.3) {
-        return Ok(leader);
-    }
-    let nodes = [others(nodes, leader), vec![leader]].concat();
-    Ok(round.elect(&nodes)?.unwrap_or(leader))
-}
-
-/// The peer gets the snapshot, or its first part, and restarts or times out before the leader hears of that.
-fn interrupt(round: &mut Round<'_>, leader: usize, peer: usize) -> Played {
-    if round.options.may_cut_power && round.chance(0.4) && round.take_crash(peer) {
-        return round.make(Move::Talk(Talk {
-            cuts_power: true,
-            ..Talk::new(leader, &[peer], Until::FirstResponse)
-        }));
-    }
-    if round.chance(0.7) {
-        round.make(Move::Withhold { leader, peer })?;
-    }
-    round.make(Move::Abandon(leader))?;
-    if round.options.may_crash() && round.chance(0.7) {
-        round.crash(peer)
-    } else {
-        round.make(Move::Campaign(peer))
-    }
-}
 
 /// A follower compacts entries that the leader believes it to lack, because its responses are late or lost. So the next
 /// request begins inside its snapshot. The follower must neither refuse for ever, nor acknowledge entries that it skips.

@@ -6,26 +6,29 @@
 mod choice;
 mod moves;
 
+use std::cmp::Reverse;
+
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use super::{PLANS, WALK};
 use crate::search::Played;
-use crate::search::log::execute::Until;
+use crate::search::log::execute::{Move, Until};
 use crate::search::log::recognise::Method;
 use crate::search::log::round::{Round, others};
-use choice::Choice;
+use crate::trace::{Attempt, MemberStep, Outcome};
+use choice::{Choice, Kind};
 
 /// The first walk has the fewest moves. Each walk may have two more.
 const MOVES_MIN: usize = 8;
-const MOVES_MAX: usize = 40;
+const MOVES_MAX: usize = 28;
 /// No move begins after this many steps or messages, so that the round has room for its end.
 const STEPS_MAX: usize = 450;
 const MESSAGES_MAX: usize = 2500;
 /// One of so many walks has a large fill, which passes most thresholds for snapshots.
 const LARGE_FILL_PERIOD: usize = 5;
-/// The chance that a plan starts from the state that a walk has left.
-const SEQUEL: f64 = 0.2;
+/// The most moves before and after the race of a crossing.
+const PRELUDE_MAX: usize = 4;
+const SEQUEL_MAX: usize = 3;
 /// The keys that each node is asked for at the end.
 const FINAL_READS: usize = 4;
 /// How often all nodes time out, until a walk without a leader ends.
@@ -41,7 +44,6 @@ struct Walk<'a, 'b> {
     is_follow_up: bool,
     /// A node that takes no part until it restarts.
     down: Option<usize>,
-    owes_large_fill: bool,
     /// Whether isolated leaders are asked to remove a member. Such a member stays in doubt, which limits progress checks.
     removes_in_isolation: bool,
 }
@@ -50,50 +52,90 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
     let count = round
         .rng
         .random_range(MOVES_MIN..=(MOVES_MIN + 2 * round.profile.walks).min(MOVES_MAX));
-    let has_sequel = round.profile.walks > 0 && round.chance(SEQUEL);
     round.profile.walks += 1;
-    round.faults.operator = false;
-    let order = round.shuffled_nodes();
-    let mut walk = Walk {
-        touched: order[order.len() - 1],
-        is_follow_up: false,
-        down: None,
-        owes_large_fill: round.profile.walks % LARGE_FILL_PERIOD == 2,
-        removes_in_isolation: !round.options.removable.is_empty() && round.chance(0.4),
-        order,
-        round,
-    };
-    // Before the first leader, no node refuses its vote out of loyalty.
-    let has_early_campaign = walk.round.chance(0.25);
-    if has_early_campaign {
-        walk.campaign()?;
-        walk.order.sort_by_key(|&node| node == walk.touched);
-    }
-    walk.elect(walk.order.clone())?;
-    if !has_early_campaign {
-        walk.connect_all()?;
-    }
-    let mut choice = Choice::new(walk.round.options, walk.round.rng);
-    for _ in 0..if has_sequel { count / 2 } else { count } {
-        if walk.round.player.now() > STEPS_MAX || walk.round.player.trace().messages.len() > MESSAGES_MAX {
-            break;
-        }
-        let (kind, is_follow_up) = choice.next(walk.round.rng);
-        walk.is_follow_up = is_follow_up;
-        let start = walk.round.player.now();
-        walk.make(kind)?;
-        if walk.has_lost_leader(start) && !walk.find_leader()? {
-            break;
-        }
-    }
-    if has_sequel {
-        walk.play_plan()
-    } else {
-        walk.conclude()
-    }
+    round.faults.large_fill = round.profile.walks % LARGE_FILL_PERIOD == 2;
+    let mut walk = Walk::new(round);
+    walk.begin()?;
+    walk.wander(count)?;
+    walk.conclude()
 }
 
-impl Walk<'_, '_> {
+/// A short walk around one crossed sequence, so that an exact race meets a rich state.
+pub(super) fn cross(round: &mut Round<'_>) -> Played {
+    let [before, after] = [PRELUDE_MAX, SEQUEL_MAX].map(|most| {
+        if round.chance(0.5) {
+            round.rng.random_range(1..=most)
+        } else {
+            0
+        }
+    });
+    let mut walk = Walk::new(round);
+    if before > 0 {
+        walk.begin()?;
+        walk.wander(before)?;
+    }
+    walk.race()?;
+    walk.wander(after)?;
+    walk.conclude()
+}
+
+impl<'a, 'b> Walk<'a, 'b> {
+    fn new(round: &'b mut Round<'a>) -> Self {
+        let order = round.shuffled_nodes();
+        Walk {
+            touched: order[order.len() - 1],
+            is_follow_up: false,
+            down: None,
+            removes_in_isolation: !round.options.removable.is_empty() && round.chance(0.25),
+            order,
+            round,
+        }
+    }
+
+    fn begin(&mut self) -> Played {
+        // Before the first leader, no node refuses its vote out of loyalty.
+        let has_early_campaign = self.round.chance(0.25);
+        if has_early_campaign {
+            self.campaign()?;
+            self.order.sort_by_key(|&node| node == self.touched);
+        }
+        self.elect(self.order.clone())?;
+        if has_early_campaign {
+            Ok(())
+        } else {
+            self.connect_all()
+        }
+    }
+
+    fn wander(&mut self, moves: usize) -> Played {
+        let mut choice = Choice::new(self.round.options, self.round.rng);
+        for _ in 0..moves {
+            let start = self.round.player.now();
+            if start > STEPS_MAX || self.round.player.trace().messages.len() > MESSAGES_MAX {
+                break;
+            }
+            let (kind, is_follow_up) = choice.next(self.round.rng);
+            self.is_follow_up = is_follow_up;
+            self.make(kind)?;
+            if self.has_lost_leader(start) && !self.find_leader()? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes on with the winner of the last election, and with the members that have last heard something.
+    fn follow_leader(&mut self) -> Played {
+        let round = &*self.round;
+        let leader = round.ledger.leader().unwrap_or(self.order[0]);
+        self.order
+            .sort_by_key(|&node| (node != leader, round.is_out(node), Reverse(round.last_news(node))));
+        if !round.is_leading(leader) || round.player.trace().is_removed(leader) {
+            self.make(Kind::ChangeLeader)?;
+        }
+        Ok(())
+    }
+
     fn leader(&self) -> usize {
         self.order[0]
     }
@@ -166,11 +208,20 @@ impl Walk<'_, '_> {
         nodes
     }
 
-    /// Elects the first of `nodes`, or else another member of its majority. After a failure, a write shows whether the old
-    /// leader goes on.
+    /// Elects the first of `nodes`, or else another member of its majority. After a failure, that majority gets a
+    /// progress check, or a write shows whether the old leader goes on.
     fn elect(&mut self, nodes: Vec<usize>) -> Played {
-        match self.round.elect_any(nodes)? {
+        // In a cluster of two, the leader would have to vote against itself.
+        let leader = self.leader();
+        if self.round.is_leading(leader)
+            && nodes[1..self.round.majority()].contains(&leader)
+            && self.round.chance(0.7)
+        {
+            self.round.crash(leader)?;
+        }
+        match self.round.elect_any(nodes.clone())? {
             Some((leader, peers)) => self.order = [vec![leader], peers].concat(),
+            None if self.round.chance(0.5) => self.check(&nodes)?,
             None => drop(self.round.commit_with(self.leader(), &self.group()[1..])?),
         }
         Ok(())
@@ -214,59 +265,92 @@ impl Walk<'_, '_> {
         self.round.update_all(self.leader(), &peers)
     }
 
-    /// Asks the leader for the newest acknowledged key, and for random others.
+    /// Asks the leader for the newest acknowledged key, retried keys and random others, and for as many refused or open writes.
     fn audit(&mut self, count: usize) -> Played {
-        let mut keys = self.round.ledger.promised_since(self.round.player.trace(), 0);
+        let (trace, ledger, leader) = (self.round.player.trace(), &self.round.ledger, self.leader());
+        let mut keys = ledger.promised_since(trace, 0);
+        let mut unsettled = ledger.unsettled(trace);
         if let [_, older @ ..] = &mut keys[..] {
             older.shuffle(self.round.rng);
+            older.sort_by_key(|&key| {
+                !trace
+                    .calls
+                    .iter()
+                    .any(|it| it.key == key && it.attempt == Attempt::Retry)
+            });
         }
-        for key in keys.into_iter().take(count) {
-            self.round.read(self.leader(), key)?;
+        keys.truncate(count);
+        unsettled.truncate(count);
+        for key in keys.into_iter().chain(unsettled) {
+            self.round.read(leader, key)?;
         }
-        self.round
-            .talk(self.leader(), &self.group()[1..], Until::Responses)
+        let voters = &self.group()[1..];
+        self.round.talk(leader, voters, Until::Responses)?;
+        // The next election would cure a leader that does not respond.
+        if self
+            .round
+            .player
+            .trace()
+            .calls
+            .last()
+            .is_some_and(|call| call.ended.is_none())
+        {
+            self.check(&self.order.clone())
+        } else if self.round.faults.retries {
+            self.round.retry_one(leader, voters)
+        } else {
+            Ok(())
+        }
     }
 
     /// Each node catches up, leads and is read, the touched node first.
     fn conclude(&mut self) -> Played {
+        self.round.make(Move::LateResponses(self.leader()))?;
+        // A node may have kept a removal that has never succeeded.
+        let mut removals = self
+            .round
+            .player
+            .trace()
+            .operator_calls
+            .iter()
+            .filter(|it| it.is(MemberStep::Remove));
+        if let Some(node) = removals
+            .find(|it| !it.is_ok() && it.outcome != Outcome::Fail && it.ended != Some(it.started))
+            .map(|it| it.node)
+            && self.round.chance(0.7)
+        {
+            (self.touched, self.removes_in_isolation) = (node, true);
+        }
         // An election would cure a leader that is stuck.
         if self.round.chance(0.4) {
             self.check_progress()?;
+        } else {
+            self.audit(2)?;
         }
         self.down = None;
         for node in self.order_for(self.touched) {
-            if node != self.leader() {
+            if self.round.player.trace().is_removed(node) && self.round.chance(0.6) {
+                continue;
+            } else if node != self.leader() {
                 if node != self.touched || self.round.chance(0.7) {
+                    if self.round.chance(0.3) {
+                        self.round.maintain(self.leader())?;
+                    }
                     self.round.lose_backlog(self.leader(), &[node])?;
                     self.round.repair(self.leader(), &[node])?;
+                }
+                if self.round.faults.crashes && self.round.chance(0.3) {
+                    self.round.crash(node)?;
                 }
                 let nodes = self.order_for(node);
                 self.elect(nodes)?;
             }
             self.audit(FINAL_READS)?;
-            // No read shows a wrong membership.
             if self.removes_in_isolation {
-                self.isolate_leader()?;
+                self.test_membership()?;
             }
         }
         self.round.audited = self.round.player.now();
         Ok(())
-    }
-
-    fn play_plan(&mut self) -> Played {
-        if self.round.chance(0.5) {
-            self.round.lose_backlog(self.leader(), &self.order[1..])?;
-            self.connect_all()?;
-        }
-        let round = &mut *self.round;
-        let plans = Vec::from_iter(
-            PLANS
-                .iter()
-                .filter(|plan| plan.name != WALK && plan.is_possible(round.options, round.profile)),
-        );
-        (plans
-            .choose_weighted(round.rng, |plan| plan.share)
-            .expect("some plans need nothing")
-            .play)(round)
     }
 }

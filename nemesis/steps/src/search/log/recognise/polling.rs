@@ -60,10 +60,10 @@ impl Polling {
     }
 
     /// The limit of a wait for the reply to a message of this type. Until a reply has been late, only the first
-    /// requests get such a wait.
-    pub(crate) fn reply_limit_ms(&self, kind: u64, is_response: bool) -> Option<u64> {
+    /// messages with `may_try` get such a wait.
+    pub(crate) fn reply_limit_ms(&self, kind: u64, may_try: bool) -> Option<u64> {
         let waits = self.replies_by_type.get(&kind).copied().unwrap_or_default();
-        let is_promising = waits.effective > 0 || !is_response && self.replies.are_promising();
+        let is_promising = waits.effective > 0 || may_try && self.replies.are_promising();
         (is_promising && waits.are_promising()).then(|| (2 * self.longest_ms).clamp(POLL_MS, SLOW_POLL_MS))
     }
 

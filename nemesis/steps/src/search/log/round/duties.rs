@@ -89,13 +89,4 @@ impl Round<'_> {
         self.make(Move::LateResponses(node))?;
         self.read(node, key)
     }
-
-    /// Leaves responses to a heartbeat in the network.
-    pub(crate) fn leave_responses(&mut self, leader: usize, voters: &[usize]) -> Played {
-        self.make(Move::Heartbeat(leader))?;
-        for &peer in voters {
-            self.make(Move::Withhold { leader, peer })?;
-        }
-        Ok(())
-    }
 }

@@ -120,6 +120,31 @@ impl<'a> Ledger<'a> {
         keys
     }
 
+    /// The keys of the refused and open writes that no read has followed. A refusal that took time comes first, because
+    /// its write was probably in a log. Then the oldest comes first.
+    pub(crate) fn unsettled(&self, trace: &Trace) -> Vec<u64> {
+        let is_settled = |write: &Call| {
+            trace.calls.iter().any(|it| {
+                it.key == write.key && it.is_ok() && it.started >= write.ended.unwrap_or(write.started)
+            })
+        };
+        let mut writes = Vec::from_iter(
+            trace
+                .calls
+                .iter()
+                .filter(|it| !it.is_ok() && !self.is_read(it) && !is_settled(it)),
+        );
+        writes.sort_by_key(|it| {
+            (
+                it.ended.is_some_and(|end| trace.input_step(end) == it.started),
+                it.outcome != Outcome::Fail,
+            )
+        });
+        let mut keys = Vec::from_iter(writes.iter().map(|it| it.key));
+        keys.dedup();
+        keys
+    }
+
     /// The first steps of the reigns in which another node than before completed a call.
     fn changes(&self, trace: &Trace) -> Vec<usize> {
         let ends = self

@@ -3,10 +3,12 @@
 use super::Round;
 use crate::search::Played;
 use crate::search::log::execute::Move;
-use crate::trace::{MemberStep, OperatorCall};
+use crate::trace::{MemberStep, OperatorCall, Outcome};
 
 /// The most heartbeats for a change.
 const HEARTBEATS_MAX: usize = 4;
+/// The chance that a removal is requested from a follower, or in a cluster of two.
+const UNPROMISING_REMOVAL: f64 = 0.12;
 
 impl Round<'_> {
     /// Takes a step of the replacement of a member, and returns the index of its call.
@@ -22,19 +24,47 @@ impl Round<'_> {
         self.player.trace().operator_calls.get(index?)
     }
 
-    /// Takes a step that needs no request, and returns whether it has succeeded.
-    pub(crate) fn admit(&mut self, step: MemberStep, member: usize) -> Played<bool> {
-        let call = self.change(member, step, member)?;
-        Ok(self.operator_call(call).is_some_and(OperatorCall::is_ok))
+    /// Asks for a removal, unless that could leave no member. Returns whether the request was sent.
+    pub(crate) fn request_removal(&mut self, leader: usize, member: usize) -> Played<bool> {
+        let trace = self.player.trace();
+        let resignation = MemberStep::Remove.request(leader);
+        let resigns = member == leader
+            || trace
+                .operator_calls
+                .iter()
+                .any(|it| it.node == leader && it.request == resignation);
+        if resigns && (0..self.profile.nodes).all(|node| node == member || trace.may_be_no_member(node)) {
+            return Ok(false);
+        }
+        // Few races are possible with one member, and even a refused request puts its member in doubt.
+        let members = (0..self.profile.nodes)
+            .filter(|&node| !trace.is_removed(node))
+            .count();
+        if (members <= 2 || !self.is_leading(leader)) && !self.chance(UNPROMISING_REMOVAL) {
+            return Ok(false);
+        }
+        let call = self.change(leader, MemberStep::Remove, member)?;
+        Ok(self
+            .operator_call(call)
+            .is_some_and(|call| call.outcome != Outcome::Fail))
     }
 
-    /// Asks the members whether they know of the removals, if fewer nodes then have to serve.
-    pub(crate) fn confirm_removals(&mut self) -> Played {
+    /// Takes a step for the member that is ready for it, if there is one.
+    pub(crate) fn continue_replacement(&mut self, leader: usize, step: MemberStep) -> Played {
+        if let Some(member) = (0..self.profile.nodes).find(|&node| self.player.trace().allows(step, node)) {
+            self.change(if step.names_member() { leader } else { member }, step, member)?;
+        }
+        Ok(())
+    }
+
+    /// Asks the members whether they know of the finished changes, if other nodes then have to serve.
+    pub(crate) fn confirm_changes(&mut self) -> Played {
         let nodes = self.profile.nodes;
         for node in 0..nodes {
             let trace = self.player.trace();
-            if self.majority() <= nodes / 2 && trace.is_removed(node) && !trace.has_left(node) {
-                self.admit(MemberStep::Confirm, node)?;
+            let matters = !trace.is_removed(node) || self.majority() <= nodes / 2 && !trace.has_left(node);
+            if matters && trace.allows(MemberStep::Confirm, node) {
+                self.change(node, MemberStep::Confirm, node)?;
             }
         }
         Ok(())

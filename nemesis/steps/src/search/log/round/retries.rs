@@ -48,17 +48,22 @@ impl Round<'_> {
         )
     }
 
-    /// A retry arrives before the first attempt is committed. A compare-and-set or an own update shows a second effect.
-    pub(crate) fn retry_at_once(&mut self, leader: usize, voters: &[usize]) -> Played {
-        let key = self.commit_with(leader, voters)?;
-        let update = self.ledger.replace(self.player.trace(), key);
-        self.make(Move::Call(leader, update.clone()))?;
-        self.complete(leader, voters, retry_of(update))?;
-        self.complete(leader, voters, self.ledger.read(key))
+    /// Starts a retry, and leaves it open. Another client may write between the two attempts.
+    pub(crate) fn repeat_update(&mut self, node: usize) -> Played {
+        let Some(retry) = self.next_retry() else {
+            return Ok(());
+        };
+        if self.chance(0.5) {
+            self.make(Move::Call(
+                node,
+                self.ledger.write(self.player.trace(), retry.key),
+            ))?;
+        }
+        self.make(Move::Call(node, retry))
     }
 }
 
-pub(crate) fn retry_of(operation: Operation) -> Operation {
+fn retry_of(operation: Operation) -> Operation {
     Operation {
         attempt: Attempt::Retry,
         ..operation

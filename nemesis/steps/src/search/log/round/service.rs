@@ -31,7 +31,7 @@ impl Round<'_> {
             let leader = self.serve_within(&nodes, span_ms)?;
             self.finish_forming(leader, &nodes)?;
         }
-        self.confirm_removals()?;
+        self.confirm_changes()?;
         let (first, rest) = nodes.split_at(1);
         let reversed = Vec::from_iter(rest.iter().rev().copied());
         let mut orders = vec![nodes.clone(), [first, &reversed].concat(), [rest, first].concat()];
@@ -82,13 +82,26 @@ impl Round<'_> {
 
     /// Checks the majority that prefers the first of `nodes`, in a cluster that has formed.
     pub(crate) fn check_majority(&mut self, nodes: &[usize]) -> Played {
-        self.confirm_removals()?;
+        self.confirm_changes()?;
         if let Some(quorums) = &self.options.quorums
             && let Some(members) = quorums.majority(nodes, self.player.stepper())
         {
             self.serve_within(&members, self.span_ms(quorums))?;
         }
         Ok(())
+    }
+
+    /// Checks the majority that prefers a group, and before that all nodes, if its first node may have been removed.
+    pub(crate) fn check_group(&mut self, group: &[usize]) -> Played {
+        if !self.has_formed() {
+            return Ok(());
+        }
+        let mut nodes = self.shuffled_nodes();
+        nodes.sort_by_key(|node| group.iter().position(|it| it == node).unwrap_or(usize::MAX));
+        if self.player.trace().may_be_no_member(group[0]) {
+            self.check_with_removed_nodes()?;
+        }
+        self.check_majority(&nodes)
     }
 
     /// Returns the node that has completed a write. Any other result ends the round.

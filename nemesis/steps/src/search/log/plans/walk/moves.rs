@@ -1,6 +1,4 @@
-//! The moves of a walk. A move that the system or its state rules out does nothing.
-
-use std::ops::RangeInclusive;
+//! The moves of a walk: each chooses the nodes for one or a few verbs. A move that the system or its state rules out does nothing.
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -9,17 +7,22 @@ use super::Walk;
 use super::choice::Kind;
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
-use crate::search::log::round::{Side, others};
-use crate::trace::{KEYS_PER_ROUND, MemberStep, Outcome};
+use crate::search::log::plans::Sequence;
+use crate::search::log::plans::verbs::{self, VERBS, Verb};
+use crate::search::log::round::{FILL_KEYS, others};
+use crate::trace::MemberStep;
 
-/// A fill has between one and two times its size, which doubles with this chance.
-const FILL_SIZES: RangeInclusive<usize> = 4..=64;
-const DOUBLING: f64 = 0.55;
-/// The writes of a large fill. Each earlier walk adds some.
-const LARGE_FILLS: RangeInclusive<usize> = 130..=520;
-const LARGE_FILL_GROWTH: usize = 8;
-/// The last keys of a round stay for single writes.
-const FILL_KEYS: u64 = KEYS_PER_ROUND - 12;
+/// What clients and operators ask of a leader, each with its weight.
+const REQUESTS: [(&[Verb], usize); 8] = [
+    (&[Verb::Write], 3),
+    (&[Verb::Burst], 1),
+    (&[Verb::Read], 2),
+    (&[Verb::Write, Verb::Repeat], 2),
+    (&[Verb::Repeat], 1),
+    (&[Verb::Transfer], 2),
+    (&[Verb::Remove], 3),
+    (&[Verb::Resign], 1),
+];
 
 impl Walk<'_, '_> {
     pub(super) fn make(&mut self, kind: Kind) -> Played {
@@ -27,15 +30,16 @@ impl Walk<'_, '_> {
             Kind::ChangeLeader => self.change_leader(),
             Kind::IsolateLeader => self.isolate_leader(),
             Kind::Campaign => self.campaign(),
-            Kind::Write => self.write(),
-            Kind::Commit => self.commit(),
-            Kind::Fill => self.fill(),
-            Kind::Inform => self.inform(),
+            Kind::AnyVerbs => self.any_verbs(),
+            Kind::Request => self.request(),
             Kind::Withhold => self.withhold(),
             Kind::DeliverLate => self.deliver_late(),
+            Kind::Race => self.race(),
+            Kind::Commit => self.commit(),
+            Kind::Fill => verbs::make(self.round, Verb::Fill, &self.group()),
+            Kind::Inform => self.inform(),
             Kind::Restart => self.restart(),
             Kind::TakeDown => self.take_down(),
-            Kind::Read => self.read(),
             Kind::Maintain => self.maintain(),
             Kind::Transfer => self.transfer(),
             Kind::ChangeMembers => self.change_members(),
@@ -54,6 +58,9 @@ impl Walk<'_, '_> {
     }
 
     fn change_leader(&mut self) -> Played {
+        if self.round.chance(0.3) {
+            self.round.make(Move::LateResponses(self.leader()))?;
+        }
         let candidate = self.follower();
         let nodes = self.order_for(candidate);
         self.elect(nodes)?;
@@ -65,7 +72,7 @@ impl Walk<'_, '_> {
     }
 
     /// The leader gets requests that reach only a minority, and the other nodes replace it. It must complete none of them.
-    pub(super) fn isolate_leader(&mut self) -> Played {
+    fn isolate_leader(&mut self) -> Played {
         let leader = self.leader();
         // A leader may refuse requests until it has committed an entry.
         if self.round.chance(0.8) {
@@ -104,26 +111,25 @@ impl Walk<'_, '_> {
         if has_acknowledged { self.audit(2) } else { Ok(()) }
     }
 
+    /// No read shows a wrong membership. So a minority with the leader tries to commit a removal and a write.
+    pub(super) fn test_membership(&mut self) -> Played {
+        let minority = self.order[..self.round.majority().max(2) - 1].to_vec();
+        self.request_removal(&minority)?;
+        verbs::make(self.round, Verb::Write, &minority)?;
+        verbs::make(self.round, Verb::Settle, &minority)?;
+        self.round.lose_backlog(self.leader(), &self.order[1..])?;
+        let mut nodes = self.order.clone();
+        nodes.sort_by_key(|node| (minority.contains(node), *node == minority[0]));
+        self.round.faults.hasty_majorities = false;
+        self.elect(nodes)?;
+        self.audit(1)
+    }
+
     /// Asks the leader to remove a node that it lists, outside its minority. A leader with a wrong membership may then take
     /// that minority for a majority.
     fn request_removal(&mut self, minority: &[usize]) -> Played {
-        let (leader, resignation) = (self.leader(), MemberStep::Remove.request(self.leader()));
-        // A leader that has removed itself could remove the last member.
-        if self
-            .round
-            .player
-            .trace()
-            .operator_calls
-            .iter()
-            .any(|call| call.node == leader && call.request == resignation)
-        {
-            return Ok(());
-        }
         for member in self.round.shuffled_nodes() {
-            if !minority.contains(&member)
-                && let Some(call) = self.round.change(leader, MemberStep::Remove, member)?
-                && self.round.player.trace().operator_calls[call].outcome != Outcome::Fail
-            {
+            if !minority.contains(&member) && self.round.request_removal(self.leader(), member)? {
                 break;
             }
         }
@@ -156,40 +162,122 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn write(&mut self) -> Played {
-        let (server, _) = self.server();
-        self.round.write_some(server, &[1, 1, 2, 4, 8])
+    /// The leader gets requests that stay half done: no peer hears of them, or some do, or some also respond.
+    fn request(&mut self) -> Played {
+        let (group, follower) = (self.group(), self.follower());
+        let (leader, options) = (group[0], self.round.options);
+        // A leader may refuse requests until it has committed an entry.
+        if self.round.chance(0.7) {
+            verbs::make(self.round, Verb::Settle, &group)?;
+        }
+        for _ in 0..self.round.rng.random_range(1..=2) {
+            let weight =
+                |it: &(&[Verb], usize)| it.1 * usize::from(it.0.iter().all(|verb| verb.is_possible(options)));
+            for &verb in REQUESTS
+                .choose_weighted(self.round.rng, weight)
+                .expect("a write is possible")
+                .0
+            {
+                let verb = match verb {
+                    Verb::Remove
+                        if self
+                            .order
+                            .iter()
+                            .any(|&it| self.round.player.trace().allows(MemberStep::Add, it))
+                            && self.round.chance(0.7) =>
+                    {
+                        Verb::Add
+                    }
+                    verb => verb,
+                };
+                verbs::make(self.round, verb, &[leader, follower])?;
+            }
+        }
+        let reached = if self.round.chance(0.7) {
+            group
+        } else {
+            vec![leader, follower]
+        };
+        if let Some(&verb) =
+            [Verb::Lose, Verb::Send, Verb::Exchange, Verb::Serve].get(self.round.rng.random_range(0..5))
+        {
+            if verb == Verb::Lose {
+                // A connection with a single message is not reset.
+                verbs::make(self.round, Verb::Timer, &reached)?;
+            }
+            verbs::make(self.round, verb, &reached)?;
+        }
+        self.touched = *reached.choose(self.round.rng).expect("a group has its leader");
+        Ok(())
+    }
+
+    /// A follower, which may lag, responds to a heartbeat. The response stays held while the leader works with other nodes.
+    fn withhold(&mut self) -> Played {
+        self.touched = self.follower();
+        self.order[1..].sort_by_key(|&node| (Some(node) == self.down, node == self.touched));
+        [Verb::Timer, Verb::Send]
+            .into_iter()
+            .try_for_each(|verb| verbs::make(self.round, verb, &[self.order[0], self.touched]))
+    }
+
+    /// The leader or another node gets old messages from all its peers.
+    fn deliver_late(&mut self) -> Played {
+        let node = if self.round.chance(0.5) {
+            self.leader()
+        } else {
+            self.node()
+        };
+        for from in others(&self.order, node) {
+            let verb = if self.round.chance(0.5) {
+                Verb::SendOldest
+            } else {
+                Verb::Drain
+            };
+            verbs::make(self.round, verb, &[from, node])?;
+        }
+        Ok(())
+    }
+
+    /// A few verbs of the whole vocabulary, mostly between the leader and one follower.
+    fn any_verbs(&mut self) -> Played {
+        self.touched = self.follower();
+        for _ in 0..self.round.rng.random_range(1..=4) {
+            let &(verb, ..) = VERBS
+                .choose_weighted(self.round.rng, |it| it.2.max(2))
+                .expect("the weights are positive");
+            let mut group = self.group();
+            if !group.contains(&self.touched) {
+                group.insert(1, self.touched);
+            }
+            group.truncate(self.round.majority().max(2));
+            if self.round.chance(0.3) {
+                group.shuffle(self.round.rng);
+            }
+            verbs::make(self.round, verb, &group)?;
+        }
+        self.follow_leader()
+    }
+
+    /// A crossed sequence. Its elections expect logs that are equally long, but a lag makes other races.
+    pub(super) fn race(&mut self) -> Played {
+        self.down = None;
+        let leader = self
+            .round
+            .ledger
+            .leader()
+            .filter(|_| self.round.rng.random_bool(0.7));
+        if self.round.ledger.leader().is_some() && self.round.chance(0.6) {
+            self.round.lose_backlog(self.leader(), &self.order[1..])?;
+            self.connect_all()?;
+        }
+        Sequence::crossing(self.round).play_after(self.round, leader)?;
+        self.follow_leader()
     }
 
     fn commit(&mut self) -> Played {
         let ((server, peers), until) = (self.server(), self.until(Until::Responses));
         self.round.write(server)?;
         self.round.talk(server, &peers, until)
-    }
-
-    fn fill(&mut self) -> Played {
-        let mut size = *FILL_SIZES.start();
-        while size < *FILL_SIZES.end() && self.round.chance(DOUBLING) {
-            size *= 2;
-        }
-        let count = if std::mem::take(&mut self.owes_large_fill) {
-            let most =
-                (LARGE_FILLS.start() + LARGE_FILL_GROWTH * self.round.profile.walks).min(*LARGE_FILLS.end());
-            self.round.rng.random_range(most * 3 / 4..=most)
-        } else {
-            self.round.rng.random_range(size..2 * size)
-        };
-        let mut key = self.round.player.trace().unused_key();
-        if key + count.min(20) as u64 > FILL_KEYS {
-            key = self.round.rng.random_range(1..FILL_KEYS / 2);
-        }
-        let per_key = count.div_ceil((FILL_KEYS - key) as usize);
-        self.round.make(Move::Fill {
-            nodes: self.group(),
-            key,
-            count,
-            per_key,
-        })
     }
 
     /// One node or all nodes hear from the leader. One node may then stay in its majority.
@@ -224,28 +312,6 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn withhold(&mut self) -> Played {
-        let (server, peers) = self.server();
-        self.round.leave_responses(server, &peers)
-    }
-
-    fn deliver_late(&mut self) -> Played {
-        let node = self.node();
-        for _ in 0..self.round.rng.random_range(1..=6) {
-            let from = *self.order.choose(self.round.rng).expect("there are nodes");
-            let age = *[0, 1, 2, usize::MAX, usize::MAX]
-                .choose(self.round.rng)
-                .expect("there are ages");
-            self.round.make(Move::Exchange {
-                from,
-                to: node,
-                age,
-                hops: 1,
-            })?;
-        }
-        Ok(())
-    }
-
     fn restart(&mut self) -> Played {
         self.touched = self.down.take().unwrap_or_else(|| self.node());
         self.round.crash(self.touched)?;
@@ -271,14 +337,6 @@ impl Walk<'_, '_> {
         Ok(())
     }
 
-    fn read(&mut self) -> Played {
-        let (node, keys) = (
-            self.node(),
-            self.round.ledger.promised_since(self.round.player.trace(), 0),
-        );
-        keys.first().map_or(Ok(()), |&key| self.round.read(node, key))
-    }
-
     fn maintain(&mut self) -> Played {
         let node = if self.round.chance(0.5) {
             self.leader()
@@ -295,13 +353,8 @@ impl Walk<'_, '_> {
         }
         self.round.request_transfer(leader, heir)?;
         let nodes = self.order_for(heir);
-        let side = Side {
-            leader: heir,
-            voters: nodes[1..self.round.majority()].to_vec(),
-            nodes,
-        };
-        if self.round.chance(0.8) && self.round.hand_over(leader, &side)? {
-            self.order = side.nodes;
+        if self.round.chance(0.8) && self.round.hand_over(leader, &nodes[..self.round.majority()])? {
+            self.order = nodes;
         }
         Ok(())
     }
@@ -372,14 +425,16 @@ impl Walk<'_, '_> {
 
     /// A majority has to complete a write, with or without the leader.
     pub(super) fn check_progress(&mut self) -> Played {
-        if !self.round.has_formed() {
-            return Ok(());
-        }
         let node = self.follower();
         let (mut nodes, keeps_leader) = (self.order_for(node), self.round.chance(0.6));
         nodes.sort_by_key(|&node| keeps_leader && node != self.leader());
+        self.check(&nodes)
+    }
+
+    /// Checks the majority that prefers the first of all `nodes`, and goes on with the node that has served.
+    pub(super) fn check(&mut self, nodes: &[usize]) -> Played {
         let start = self.round.player.now();
-        self.round.check_majority(&nodes)?;
+        verbs::make(self.round, Verb::Check, nodes)?;
         let calls = &self.round.player.trace().calls;
         if let Some(server) = calls
             .iter()
@@ -390,7 +445,7 @@ impl Walk<'_, '_> {
                 .ledger
                 .reigns
                 .extend((server != self.order[0]).then_some((start, server)));
-            self.order = [vec![server], others(&nodes, server)].concat();
+            self.order = [vec![server], others(nodes, server)].concat();
         }
         Ok(())
     }
