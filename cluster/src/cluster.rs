@@ -474,6 +474,13 @@ impl Cluster {
         self.node(node).watches.follow(pattern)
     }
 
+    /// Passes the whole lines of all nodes to `follower`, until it is dropped.
+    pub fn follow_whole_lines(&self, follower: &Arc<impl crate::LineFollower + 'static>) {
+        for (index, node) in self.shared.nodes.iter().enumerate() {
+            node.watches.add_follower(index, Arc::downgrade(follower) as _);
+        }
+    }
+
     /// The text that a node has printed after the last newline of its stdout and of its stderr.
     ///
     /// # Panics

@@ -13,7 +13,7 @@ mod watch;
 
 pub use tail::{last_lines, last_output};
 pub(crate) use watch::Watches;
-pub use watch::{LogMatch, LogStream, LogWatch};
+pub use watch::{LineFollower, LogMatch, LogStream, LogWatch};
 
 use protocols::secret;
 use std::fs::File;
@@ -69,12 +69,14 @@ pub fn follow(
     epoch: Instant,
     name: &str,
     line_bytes_max: usize,
-    on_line: impl FnMut(&[u8], Duration) + Send + 'static,
+    mut on_line: impl FnMut(&[u8], Duration) + Send + 'static,
 ) -> io::Result<oneshot::Receiver<()>> {
+    let on_line = move |line: &[u8], at, _| on_line(line, at);
     follow_with_partial(stream, file, epoch, name, line_bytes_max, on_line, |_| ())
 }
 
-/// Like [`follow`], but also calls `on_partial_line` with the beginning of an unterminated line.
+/// Like [`follow`], but also calls `on_partial_line` with the beginning of an unterminated line. The last argument of
+/// `on_line` is false if the line was truncated, or the stream ended before its newline.
 ///
 /// # Errors
 /// When the thread cannot be started.
@@ -84,7 +86,7 @@ pub fn follow_with_partial(
     epoch: Instant,
     name: &str,
     line_bytes_max: usize,
-    mut on_line: impl FnMut(&[u8], Duration) + Send + 'static,
+    mut on_line: impl FnMut(&[u8], Duration, bool) + Send + 'static,
     mut on_partial_line: impl FnMut(&[u8]) + Send + 'static,
 ) -> io::Result<oneshot::Receiver<()>> {
     let (done_sender, done) = oneshot::channel();
@@ -113,7 +115,7 @@ fn copy(
     mut file: File,
     epoch: Instant,
     line_bytes_max: usize,
-    on_line: &mut impl FnMut(&[u8], Duration),
+    on_line: &mut impl FnMut(&[u8], Duration, bool),
     on_partial_line: &mut impl FnMut(&[u8]),
 ) -> io::Result<()> {
     let mut chunk = vec![0; 64 * 1024];
@@ -130,7 +132,7 @@ fn copy(
             Ok(bytes) => bytes,
         };
         let at = epoch.elapsed();
-        let mut report = |line: &[u8]| on_line(line, at);
+        let mut report = |line: &[u8], is_truncated: bool| on_line(line, at, bytes > 0 && !is_truncated);
         match bytes {
             0 => stamper.finish(&mut out, &mut report),
             _ => stamper.push(&chunk[..bytes], at, &mut out, &mut report),
@@ -183,8 +185,8 @@ impl LineStamper {
     }
 
     /// Adds bytes that arrived at time `at`, and appends the completed lines to `out`. `on_line` gets each
-    /// completed line without its timestamp.
-    fn push(&mut self, chunk: &[u8], at: Duration, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8])) {
+    /// completed line without its timestamp, and whether it was truncated.
+    fn push(&mut self, chunk: &[u8], at: Duration, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8], bool)) {
         let stamp = Stamp(at).to_string();
         for piece in chunk.split_inclusive(|byte| *byte == b'\n') {
             if !self.in_line {
@@ -208,11 +210,11 @@ impl LineStamper {
     }
 
     /// Appends the incomplete line to `out`, if there is one.
-    fn finish(&mut self, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8])) {
+    fn finish(&mut self, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8], bool)) {
         if !self.in_line {
             return;
         }
-        on_line(&self.pending[self.text_from..]);
+        on_line(&self.pending[self.text_from..], self.cut_bytes > 0);
         let (stamp, text) = self.pending.split_at(self.text_from);
         out.extend_from_slice(stamp);
         out.extend_from_slice(&secret::mask_bytes(text));
@@ -241,9 +243,9 @@ mod tests {
     fn stamp(chunks: &[(u64, &[u8])]) -> String {
         let (mut stamper, mut out) = (LineStamper::new(LINE_BYTES_MAX), Vec::new());
         for (at_ms, chunk) in chunks {
-            stamper.push(chunk, Duration::from_millis(*at_ms), &mut out, &mut |_| ());
+            stamper.push(chunk, Duration::from_millis(*at_ms), &mut out, &mut |_, _| ());
         }
-        stamper.finish(&mut out, &mut |_| ());
+        stamper.finish(&mut out, &mut |_, _| ());
         String::from_utf8_lossy(&out).into_owned()
     }
 
@@ -256,7 +258,7 @@ mod tests {
     #[test]
     fn bytes_are_kept_as_they_are() {
         let (mut stamper, mut out) = (LineStamper::new(LINE_BYTES_MAX), Vec::new());
-        stamper.push(b"\xff\x1b[2J\r\n", Duration::ZERO, &mut out, &mut |_| ());
+        stamper.push(b"\xff\x1b[2J\r\n", Duration::ZERO, &mut out, &mut |_, _| ());
         assert_eq!(out, b"0.000000 \xff\x1b[2J\r\n");
     }
 
@@ -273,7 +275,7 @@ mod tests {
     #[test]
     fn the_callback_gets_each_complete_line_once_without_its_stamp() {
         let (mut stamper, mut out, mut lines) = (LineStamper::new(LINE_BYTES_MAX), Vec::new(), Vec::new());
-        let mut on_line = |line: &[u8]| lines.push(String::from_utf8_lossy(line).into_owned());
+        let mut on_line = |line: &[u8], _| lines.push(String::from_utf8_lossy(line).into_owned());
         stamper.push(b"one\ntw", Duration::ZERO, &mut out, &mut on_line);
         stamper.push(b"o\n\nen", Duration::ZERO, &mut out, &mut on_line);
         stamper.finish(&mut out, &mut on_line);

@@ -8,6 +8,7 @@
 //! Read next: `script` for the operations, `operations`, `faults` and `failover` for the checks,
 //! `experiments` for the causes of failures, `report` and `hints` for the output.
 
+mod agreement;
 mod custom_script;
 mod experiments;
 mod failover;
@@ -34,6 +35,7 @@ pub use report::Report;
 use crate::plan::config::{RunConfig, parse_consistency};
 use crate::plan::systems;
 use crate::plan::workload::{self, ALL};
+use crate::run::monitors::agreement::AgreementMonitor;
 use anyhow::{Result, bail};
 use checker::{Capability, Consistency};
 use cluster::network::Addressing;
@@ -256,6 +258,10 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
         return Ok(());
     }
     let mut testbed = Testbed::new(&target.system, &target.nodes, target, dir.join("together"), site)?;
+    let lines = AgreementMonitor::start(
+        &testbed.cluster,
+        target.workloads.iter().any(Workload::is_write_only),
+    );
     if !start_all(&testbed, report).await {
         return Ok(());
     }
@@ -283,6 +289,9 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     }
     if working.is_some() {
         stepped::check(target, &testbed, report);
+        if let Some(lines) = lines {
+            agreement::check(&lines.take(), report);
+        }
     }
     testbed.cluster.stop_all().await;
     drop(testbed);

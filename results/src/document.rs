@@ -23,6 +23,7 @@ mod counts;
 mod coverage;
 pub mod crash_points;
 mod crashes;
+mod disagreement;
 mod elements;
 mod errors;
 mod failure;
@@ -188,6 +189,9 @@ pub struct Results {
     pub checks: Vec<Check>,
     /// Violations with an explanation.
     pub violations: Vec<ViolationRow>,
+    /// The first two lines of `[[node.agreement]]` with different values for one position. Absent if the nodes agreed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disagreement: Option<steps::Disagreement>,
     /// What the registers, sets or lists that lost acknowledged data have in common. Absent if none did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub losses: Option<LossesRow>,

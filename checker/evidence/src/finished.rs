@@ -132,7 +132,9 @@ fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Cover
     if !history.notes.iter().any(is_early) {
         return Rule::new(NAME, true, "the run finished");
     }
-    let has_reason = !analysis.violations.is_empty() || !coverage.progress.stalls.is_empty();
+    let has_reason = !analysis.violations.is_empty()
+        || !coverage.progress.stalls.is_empty()
+        || crate::agreement::disagreement(history).is_some();
     let value = "the run was stopped early, before its final reads".to_owned();
     if has_reason {
         Rule::not_applicable(NAME, value)

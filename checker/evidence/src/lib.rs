@@ -11,6 +11,7 @@
 //! [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
 //! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
+pub mod agreement;
 pub mod coverage;
 pub mod crashes;
 mod elements;
@@ -79,16 +80,21 @@ pub fn rules(
     rules.extend(rounds::findings_confirmed(history));
     rules.extend(rounds::steps_fit(history));
     rules.extend(rounds::steps_repeated(history));
+    let lines = agreement::Comparison::of(history);
+    rules.extend(lines.as_ref().map(agreement::Comparison::rule));
+    let lines = lines.unwrap_or_default();
+    let is_invalid = analysis.verdict == Verdict::Invalid || !lines.disagreements.is_empty();
     let stall = stepped_stall(history);
     rules.extend(stall.as_ref().map(|stall| rounds::stalled(history, stall)));
     rules.extend(rounds::messages_held(history, has_main_phase));
     if is_stepped && analysis.model.has(Capability::DecidedOnce) {
         rules.push(rounds::stepped(history, has_main_phase));
     } else if is_stepped {
-        rules.push(rounds::writes_read(history, has_main_phase));
+        if !lines.is_only_check {
+            rules.push(rounds::writes_read(history, has_main_phase));
+        }
         rules.extend(
-            rounds::plans_reached(history)
-                .filter(|_| !has_main_phase && analysis.verdict != Verdict::Invalid && stall.is_none()),
+            rounds::plans_reached(history).filter(|_| !has_main_phase && !is_invalid && stall.is_none()),
         );
     }
     if !has_main_phase {

@@ -9,7 +9,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::marker::PhantomData;
-use steps::{Coverage, NextSearch, OtherFinding, SearchReport, StallNote};
+use steps::{Coverage, Disagreement, NextSearch, OtherFinding, SearchReport, StallNote};
 
 /// The response to a request of `[operator]`, as the history records it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -27,6 +27,28 @@ pub struct OperatorNote {
 impl OperatorNote {
     /// The kind of the note.
     pub const NOTE: &str = "operator";
+}
+
+/// The result of comparing the lines of a stepped round, or of the timed part of a run.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Comparison {
+    /// In the order of the descriptor.
+    pub patterns: Vec<PatternCount>,
+    /// The first disagreement, if there is one. A list, so that a note without this field counts as damaged.
+    pub disagreements: Vec<Disagreement>,
+    /// Whether the workload has no read, so that only the lines can show a violation.
+    pub is_only_check: bool,
+}
+
+/// How much one pattern has checked.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PatternCount {
+    /// The regular expression.
+    pub pattern: String,
+    /// The number of matching lines.
+    pub matched: usize,
+    /// The lines whose position another node had printed first. If the value is the node, all matching lines.
+    pub compared: usize,
 }
 
 /// The notes with one name.
@@ -70,6 +92,7 @@ macro_rules! kinds {
 }
 
 kinds! {
+    AGREEMENT: Comparison = Comparison::NOTE;
     COVERAGE: Vec<Coverage> = Coverage::NOTE;
     EXIT: ExitRecord = ExitRecord::NOTE;
     FAILOVER: u64 = "measured_failover_ns";

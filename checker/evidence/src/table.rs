@@ -82,6 +82,10 @@ rules! {
         "a step file was replayed as often as its reliability needs";
     ANSWERED_AT_THE_END = "answered-at-the-end", Strict,
         "in the file of another tool, no object stopped answering while others worked";
+    NODES_AGREED = "nodes-agreed", Off,
+        "the lines that match a pattern of `node.agreement` had one value for each position";
+    LINES_COMPARED = "lines-compared", Off,
+        "in a workload without a read, each pattern of `node.agreement` compared a line";
     AVAILABILITY = "availability", Off,
         "with --availability, that share of the operations succeeded";
 }

@@ -54,6 +54,7 @@ pub use error::Invalid;
 pub use layout::all_ports;
 pub use milliseconds::{Failover, Milliseconds};
 pub use needs::NeededFile;
+pub use node::agreement::AgreementPattern;
 pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
 pub use node::hook::{Hook, HookCall, HookEvent};

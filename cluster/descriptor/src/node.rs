@@ -6,6 +6,7 @@
 //! `member` for the requests that faults use. `tls` and `login` configure the connections of clients, and
 //! `hook` has the requests that prepare a node or the cluster.
 
+pub(crate) mod agreement;
 pub(crate) mod companion;
 mod descriptor;
 mod differences;
@@ -105,6 +106,8 @@ pub struct NodeRecipe {
     pub ready: Readiness,
     /// How to ask a node whether it is the primary, if the system has one.
     pub primary: Option<PrimaryRecipe>,
+    /// The lines of output on which the nodes must agree.
+    pub agreement: Vec<crate::AgreementPattern>,
     /// How to remove and add members, if the descriptor defines it.
     pub member: Option<MemberRecipe>,
     /// The versions that the descriptor defines, in upgrade order.

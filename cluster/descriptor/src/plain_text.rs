@@ -43,6 +43,7 @@ const KEYS: &[(&str, Supported)] = &[
     ("ready.reply", Supported::Nothing),
     ("primary.reply", Supported::Nothing),
     ("primary.log", Supported::Nothing),
+    ("agreement.log", Supported::Nothing),
     ("read.log", Supported::Nothing),
     ("watch.events", Supported::Nothing),
     ("watch-all.events", Supported::Nothing),

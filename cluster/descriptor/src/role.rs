@@ -18,7 +18,8 @@ use toml::de::{DeTable, DeValue};
 const ROLE_KEYS: [&str; 3] = ["nodes", "serves_clients", "votes"];
 
 /// The keys of `[node]` that describe the whole cluster.
-const CLUSTER_KEYS: [&str; 9] = [
+const CLUSTER_KEYS: [&str; 10] = [
+    "agreement",
     "aliases",
     "database",
     "directory_sync",

@@ -46,6 +46,7 @@ impl Cluster {
         {
             self.stop_all().await;
         }
+        self.shared.nodes.iter().for_each(|node| node.watches.reset());
         self.shared.network.flush();
         self.shared.node_files.forget_round();
         let (has_view, shared) = (view.is_some(), Arc::clone(&self.shared));

@@ -479,13 +479,14 @@ impl Agent {
         if !self.devices.covers(&data) {
             fs::create_dir_all(data)?;
         }
-        let watches = Watches::with_sink(move |stream, line, at| {
+        let watches = Watches::with_sink(move |stream, line, at, is_whole| {
             // Drop the line if the queue is full: a slow connection must not slow down the node.
             let _ = output.try_send(Message::Line {
                 process: number,
                 is_stderr: stream == LogStream::Stderr,
                 at_ns: u64::try_from(at.as_nanos()).unwrap_or(u64::MAX),
                 text: BASE64_STANDARD.encode(line),
+                is_whole,
             });
         });
         let spec = ProcessSpec {

@@ -254,11 +254,12 @@ impl Shared {
                     is_stderr,
                     at_ns,
                     text,
+                    is_whole,
                 } => {
                     let at = lock(&self.clock).at(at_ns, Instant::now());
                     let text = BASE64_STANDARD.decode(text).unwrap_or_default();
                     if let Some(sink) = lock(&self.processes).get_mut(&process) {
-                        sink.line(is_stderr, &text, at);
+                        sink.line(is_stderr, &text, at, is_whole);
                     }
                 }
                 Message::Ended { process, exit } => {

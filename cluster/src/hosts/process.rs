@@ -38,8 +38,8 @@ pub struct ProcessSink {
     exit: watch::Sender<Option<Exit>>,
 }
 
-/// Receives each line and its time.
-type OnLine = Box<dyn FnMut(&[u8], Duration) + Send>;
+/// Receives each line, its time, and whether it is whole.
+type OnLine = Box<dyn FnMut(&[u8], Duration, bool) + Send>;
 
 struct OpenLog {
     file: File,
@@ -141,10 +141,10 @@ impl Control for HostProcess {
 
 impl ProcessSink {
     /// Writes a line to its log.
-    pub fn line(&mut self, is_stderr: bool, text: &[u8], at: Instant) {
+    pub fn line(&mut self, is_stderr: bool, text: &[u8], at: Instant, is_whole: bool) {
         let at = at.saturating_duration_since(self.epoch);
         let log = &mut self.logs[usize::from(is_stderr)];
-        (log.on_line)(text, at);
+        (log.on_line)(text, at, is_whole);
         let line = log::stamped(text, at);
         log.room_bytes = log.room_bytes.saturating_sub(line.len() as u64);
         if log.room_bytes > 0

@@ -276,6 +276,9 @@ pub enum Message {
         at_ns: u64,
         /// In base64, because it may contain any bytes.
         text: String,
+        /// False if the line was truncated, or lacks its newline.
+        #[serde(default)]
+        is_whole: bool,
     },
     Ended {
         process: ProcessNumber,

@@ -7,8 +7,8 @@
 use crate::threads::lock;
 use history::text::{visible, without_terminal_codes};
 use regex::bytes::Regex;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use tokio::sync::mpsc;
 
@@ -50,6 +50,16 @@ impl LogWatch {
     }
 }
 
+/// Receives the whole lines of nodes, on the threads that read them. It gets no line that was truncated or lacks its
+/// newline, and no late output of a process from before a reset.
+pub trait LineFollower: Send + Sync {
+    /// `node` is an index, and `at` is on the run's clock.
+    fn line(&self, node: usize, line: &[u8], at: Duration);
+
+    /// All nodes have stopped, and will start without data. Called once for each node.
+    fn reset(&self);
+}
+
 /// The log subscriptions of one node.
 #[derive(Debug, Default, Clone)]
 pub struct Watches(Arc<Inner>);
@@ -61,6 +71,10 @@ struct Inner {
     /// Whether there may be a subscription. Lets logs without subscribers skip the lock.
     any: AtomicBool,
     waiting: Mutex<Vec<Waiter>>,
+    /// Each with the index of this node.
+    followers: Mutex<Vec<(usize, Weak<dyn LineFollower>)>>,
+    /// The number of resets. It changes only under the lock of `followers`.
+    resets: AtomicU64,
     /// For each stream, the beginning of the line whose newline has not arrived.
     unfinished: [Mutex<Vec<u8>>; 2],
 }
@@ -68,7 +82,7 @@ struct Inner {
 /// A callback for every line of a node.
 struct LineSink(OnLine);
 
-type OnLine = Box<dyn Fn(LogStream, &[u8], Duration) + Send + Sync>;
+type OnLine = Box<dyn Fn(LogStream, &[u8], Duration, bool) + Send + Sync>;
 
 impl std::fmt::Debug for LineSink {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -87,7 +101,7 @@ struct Waiter {
 impl Watches {
     /// Forwards every line to `sink`. The agent uses this, because the subscribers are on the harness's
     /// machine.
-    pub fn with_sink(sink: impl Fn(LogStream, &[u8], Duration) + Send + Sync + 'static) -> Watches {
+    pub fn with_sink(sink: impl Fn(LogStream, &[u8], Duration, bool) + Send + Sync + 'static) -> Watches {
         Watches(Arc::new(Inner {
             sink: Some(LineSink(Box::new(sink))),
             ..Inner::default()
@@ -119,13 +133,34 @@ impl Watches {
         receiver
     }
 
-    /// Returns a callback that checks every line of a stream.
-    pub fn observer(&self, stream: LogStream) -> impl FnMut(&[u8], Duration) + Send + 'static {
+    /// Reports whole lines as the lines of `node`, until the follower is dropped.
+    pub fn add_follower(&self, node: usize, follower: Weak<dyn LineFollower>) {
+        lock(&self.0.followers).push((node, follower));
+    }
+
+    /// Hides the further output of all earlier processes from the followers.
+    pub fn reset(&self) {
+        let mut followers = lock(&self.0.followers);
+        self.0.resets.fetch_add(1, Ordering::Relaxed);
+        followers.retain(|(_, follower)| follower.upgrade().inspect(|it| it.reset()).is_some());
+    }
+
+    /// Returns a callback that checks every line of a stream. Its last argument says whether the line is whole.
+    pub fn observer(&self, stream: LogStream) -> impl FnMut(&[u8], Duration, bool) + Send + 'static {
         let watches = self.clone();
-        move |line, at| {
+        let resets = self.0.resets.load(Ordering::Relaxed);
+        move |line, at, is_whole| {
+            for (node, follower) in lock(&watches.0.followers).iter() {
+                if is_whole
+                    && watches.0.resets.load(Ordering::Relaxed) == resets
+                    && let Some(follower) = follower.upgrade()
+                {
+                    follower.line(*node, line, at);
+                }
+            }
             lock(&watches.0.unfinished[stream as usize]).clear();
             if let Some(LineSink(sink)) = &watches.0.sink {
-                sink(stream, line, at);
+                sink(stream, line, at, is_whole);
             }
             if watches.0.any.load(Ordering::Acquire) {
                 watches.check(stream, line, at);
@@ -181,17 +216,17 @@ mod tests {
     fn a_watch_reports_the_first_line_that_matches_after_its_start() {
         let watches = Watches::default();
         let mut observe = watches.observer(LogStream::Stderr);
-        observe(b"became leader", Duration::ZERO);
+        observe(b"became leader", Duration::ZERO, true);
         let mut watch = watches.add(pattern("became (leader|candidate)$"));
-        observe(b"will not become leader today", Duration::from_nanos(1));
+        observe(b"will not become leader today", Duration::from_nanos(1), true);
         assert!(
             watch.matched.try_recv().is_err(),
             "earlier lines do not count, and this one does not match"
         );
-        observe(b"\xff n1 became \x1b leader", Duration::from_nanos(2));
+        observe(b"\xff n1 became \x1b leader", Duration::from_nanos(2), true);
         assert!(watch.matched.try_recv().is_err());
-        observe(b"\xff\x1b n1 became leader", Duration::from_nanos(3));
-        observe(b"became leader", Duration::from_nanos(4));
+        observe(b"\xff\x1b n1 became leader", Duration::from_nanos(3), true);
+        observe(b"became leader", Duration::from_nanos(4), true);
         let reported = watch.matched.try_recv().unwrap();
         assert_eq!((reported.stream, reported.at_ns), (LogStream::Stderr, 3));
         assert_eq!(reported.line, "\u{fffd}\\u{1b} n1 became leader");
@@ -202,9 +237,9 @@ mod tests {
         let watches = Watches::default();
         let mut observe = watches.observer(LogStream::Stdout);
         let mut matches = watches.follow(pattern("leader"));
-        observe(b"became leader", Duration::ZERO);
-        observe(b"something else", Duration::from_nanos(1));
-        observe(b"no longer leader", Duration::from_nanos(2));
+        observe(b"became leader", Duration::ZERO, true);
+        observe(b"something else", Duration::from_nanos(1), true);
+        observe(b"no longer leader", Duration::from_nanos(2), true);
         let mut lines = Vec::new();
         while let Ok(matched) = matches.try_recv() {
             lines.push((matched.at_ns, matched.line));
@@ -212,8 +247,31 @@ mod tests {
         let expected: [(u64, &str); 2] = [(0, "became leader"), (2, "no longer leader")];
         assert_eq!(lines, expected.map(|(at_ns, line)| (at_ns, line.to_owned())));
         drop(matches);
-        observe(b"leader", Duration::ZERO);
+        observe(b"leader", Duration::ZERO, true);
         assert!(lock(&watches.0.waiting).is_empty());
+    }
+
+    impl LineFollower for Mutex<Vec<Vec<u8>>> {
+        fn line(&self, _: usize, line: &[u8], _: Duration) {
+            lock(self).push(line.to_vec());
+        }
+
+        fn reset(&self) {
+            lock(self).clear();
+        }
+    }
+
+    #[test]
+    fn output_from_before_a_reset_reaches_no_follower() {
+        let watches = Watches::default();
+        let lines = Arc::new(Mutex::new(Vec::<Vec<u8>>::new()));
+        watches.add_follower(0, Arc::downgrade(&lines) as _);
+        let mut old_process = watches.observer(LogStream::Stdout);
+        old_process(b"early", Duration::ZERO, true);
+        watches.reset();
+        old_process(b"late", Duration::ZERO, true);
+        watches.observer(LogStream::Stdout)(b"new", Duration::ZERO, true);
+        assert_eq!(*lock(&lines), [b"new"]);
     }
 
     #[test]
@@ -223,12 +281,12 @@ mod tests {
         drop(watches.add(pattern("never")));
         let watch = watches.add(pattern("now"));
         assert_eq!(lock(&watches.0.waiting).len(), 1);
-        observe(b"now", Duration::ZERO);
+        observe(b"now", Duration::ZERO, true);
         assert!(lock(&watches.0.waiting).is_empty());
         assert!(!watches.0.any.load(Ordering::Acquire));
         drop(watch);
         drop(watches.add(pattern("never")));
-        observe(b"something", Duration::ZERO);
+        observe(b"something", Duration::ZERO, true);
         assert!(lock(&watches.0.waiting).is_empty());
     }
 }

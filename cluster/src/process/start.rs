@@ -152,8 +152,8 @@ fn follow_stdout(
         );
     };
     let router = Arc::clone(&messages);
-    let on_line = move |line: &[u8], at: Duration| {
-        observe(line, at);
+    let on_line = move |line: &[u8], at: Duration, is_whole| {
+        observe(line, at, is_whole);
         router.receive_line(node, line);
     };
     let on_partial_line = move |start: &[u8]| {

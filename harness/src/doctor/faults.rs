@@ -124,6 +124,9 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     if result.is_err() || !serves_again(testbed, session, report, "after SIGKILL").await? {
         return Ok(false);
     }
+    if session.workload.is_write_only() {
+        return Ok(true);
+    }
     let timeout = testbed.recovery_timeout;
     let mut attempt = session
         .verify_with_retries(session.home, key_before, timeout)
@@ -365,7 +368,7 @@ async fn check_reported_outcome(
     key: u64,
     when: &'static str,
 ) -> Result<()> {
-    if session.is_contradicted {
+    if session.is_contradicted || session.workload.is_write_only() {
         return Ok(());
     }
     let mut attempt = session.verify(session.home, key).await?;

@@ -116,6 +116,17 @@ impl Script {
         }
     }
 
+    /// The script for a log service without a read.
+    pub fn of_writes() -> Script {
+        Script {
+            steps: vec![call("write", json!(1)), call("write", json!(2))],
+            other_nodes: vec![call("write", json!(3))],
+            update: call("write", json!(1)),
+            verify: call("write", json!(100)),
+            has_single_object: false,
+        }
+    }
+
     /// The script for a workload, with the optional functions that the system `supports`.
     pub fn new(kind: &Kind, supports: &dyn Fn(&str) -> bool) -> Script {
         let has = |f: &str| kind.functions.contains(&f) || (kind.optional.contains(&f) && supports(f));

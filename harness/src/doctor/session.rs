@@ -73,6 +73,12 @@ pub struct Session {
     pub diagnosis: Option<String>,
 }
 
+impl Workload {
+    pub fn is_write_only(&self) -> bool {
+        self.kind.is_write_only(&self.operations)
+    }
+}
+
 /// The probe operation of [`Session::probe_until_ok`], which tests whether a node serves requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
@@ -247,6 +253,7 @@ impl Session {
         let script = match workload.kind.model.variant() {
             Some(Model::Decree) if !has_read || may_lag => Script::of_proposals(has_read),
             _ if model_program::is_custom(workload.kind.model) => super::custom_script::script(workload.kind),
+            _ if workload.is_write_only() => Script::of_writes(),
             _ => Script::new(workload.kind, &has_function),
         };
         Ok(Session {

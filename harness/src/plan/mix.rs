@@ -3,7 +3,7 @@
 use super::Subscriptions;
 use crate::plan::config::RunConfig;
 use crate::plan::workload::{
-    Chosen, Decrees, ReadShare, SingleObject, TransactionLimits, Workload, WorkloadOptions,
+    Chosen, Decrees, ReadShare, SingleObject, TransactionLimits, Workload, WorkloadOptions, WriteOnly,
 };
 use anyhow::{Result, bail};
 use checker::Model;
@@ -50,6 +50,7 @@ impl Mix {
                 has_read: chosen.operations.has("read"),
                 reads_may_lag: chosen.reads_may_lag,
             }),
+            _ if chosen.kind.is_write_only(&chosen.operations) => Arc::new(WriteOnly(workload)),
             _ => workload,
         };
         let workload: Arc<dyn Workload> = if chosen.is_keyless() {

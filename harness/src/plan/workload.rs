@@ -29,6 +29,7 @@ mod set;
 mod single_object;
 mod transactions;
 mod watch;
+mod write_only;
 
 use bank::BankWorkload;
 use checker::{AnyModel, Capability, Model};
@@ -54,6 +55,7 @@ use std::sync::Arc;
 use transactions::TransactionWorkload;
 pub use watch::LASTING_KEY;
 use watch::WatchWorkload;
+pub use write_only::WriteOnly;
 
 /// Random stream of the operations. Fault schedules use other streams.
 const STREAM_OPERATIONS: u64 = 100;
@@ -416,6 +418,11 @@ pub const ALL: [Kind; 16] = [
 ];
 
 impl Kind {
+    /// Whether a system runs this workload as [`WriteOnly`].
+    pub fn is_write_only(&self, operations: &descriptor::Operations) -> bool {
+        self.name == "register" && !operations.has("read")
+    }
+
     /// All kinds, including workloads that use the functions of another workload.
     pub fn every() -> impl Iterator<Item = &'static Kind> {
         ALL.iter().chain(&JOBS).chain([&LONG_FORK])

@@ -1,5 +1,6 @@
 //! What watches a run while it lasts, and may end it early.
 
+pub mod agreement;
 pub mod data_files;
 pub mod dead_start;
 pub mod fail_fast;

@@ -12,6 +12,7 @@ use super::{RunContext, RunOptions};
 use crate::client::{Client, ClientSpec};
 use crate::plan::{Mode, Plan};
 use crate::recorder::Recorder;
+use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::monitors::data_files::DataFiles;
 use crate::run::monitors::interrupt::Interrupt;
 use crate::run::monitors::key_handler::KeyHandler;
@@ -27,6 +28,7 @@ use crate::ui::progress::Progress;
 use anyhow::{Context, Result};
 use cluster::network::Capture;
 use cluster::{Cluster, NodeState, Site};
+use evidence::agreement::Comparison;
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use nemesis::Journal;
@@ -57,6 +59,8 @@ pub struct Testbed {
     events: Events,
     operations: u64,
     capture: Option<Capture>,
+    /// Compares the output of the nodes outside stepped rounds.
+    agreement: Option<Arc<AgreementMonitor>>,
     /// The clients' view of the primary, if the descriptor defines how to query it.
     primary: Option<PrimaryView>,
     /// The clients that subscribe to changes, from the main phase on.
@@ -203,6 +207,7 @@ impl Testbed {
             operations: 0,
             capture,
             primary: None,
+            agreement: None,
             subscribers: None,
             meeting_point: None,
         })
@@ -223,11 +228,16 @@ impl Testbed {
         Ok(())
     }
 
-    /// Starts the nodes for the main phase, and follows their primary from the first election on.
+    /// Starts the nodes for the main phase, and follows their output and their primary from the first election on.
     async fn start_and_monitor(&mut self, plan: &Plan) -> Result<()> {
         if let Some(pattern) = plan.system.node.primary.as_ref().and_then(|it| it.log.as_ref()) {
             let task = primary_monitor::record_log_lines(&self.cluster, &self.recorder, pattern);
             self.tasks.push(task);
+        }
+        self.agreement = AgreementMonitor::of_run(plan, &self.cluster);
+        if let Some(monitor) = self.agreement.clone() {
+            self.tasks
+                .push(tokio::spawn(monitor.record_first(Arc::clone(&self.recorder))));
         }
         self.cluster.start_all().await?;
         self.monitor_primary(plan);
@@ -356,10 +366,13 @@ impl Testbed {
         .await
     }
 
-    /// Records which nodes wrote output that is not a message or have met a limit, and ends the background tasks.
+    /// Records the findings in the output of the nodes and any limit that they have met, and ends the background tasks.
     fn end_recording(&self) {
         for (node, problem) in self.cluster.network().invalid_output() {
             self.recorder.note(Note::InvalidOutput { node, problem });
+        }
+        if let Some(monitor) = &self.agreement {
+            self.recorder.note_extension(Comparison::NOTE, &monitor.take());
         }
         if let Some(limit) = self.cluster.limit() {
             self.recorder.note_extension(evidence::MACHINE_LIMIT_NOTE, &limit);

@@ -204,7 +204,13 @@ impl Events {
     pub fn emit_check_results(&self, results: &Results) {
         let violations = results.violations.iter().map(|it| (&it.code, &it.sentence));
         let bugs = results.crashes.iter().filter(|crash| crash.is_bug());
-        for (code, sentence) in violations.chain(bugs.map(|it| (&it.code, &it.sentence))) {
+        let lines = results
+            .is_disagreement()
+            .then_some((&results.reason.code, &results.reason.sentence));
+        for (code, sentence) in violations
+            .chain(lines)
+            .chain(bugs.map(|it| (&it.code, &it.sentence)))
+        {
             self.emit(Event::Violation {
                 code: code.clone(),
                 sentence: sentence.clone(),

@@ -41,8 +41,8 @@ pub use trace::{
     Step, Trace,
 };
 pub use trace::{
-    Attempt, Conditions, Exit, Finding, MemberStep, OperatorCall, OtherFinding, ProgressCheck, Reliability,
-    Request, StallNote, Symptom, WholeTrace,
+    Attempt, Conditions, Disagreement, Exit, Finding, MemberStep, OperatorCall, OtherFinding, PrintedLine,
+    ProgressCheck, Reliability, Request, StallNote, Symptom, WholeTrace,
 };
 pub use trial::{Clusters, Trial, TrialResult};
 

@@ -43,6 +43,11 @@ impl Replayed {
         self.differences.first()
     }
 
+    /// Whether the replay has got as far as the last step of the script.
+    pub fn has_reached_end(&self, script: &Script) -> bool {
+        self.origins.last().map_or(0, |last| last + 1) >= script.step_count()
+    }
+
     /// Whether each step has found exactly the message that it describes, and has had its results.
     pub fn is_exact(&self) -> bool {
         self.differences.is_empty() && self.substitution.is_none()

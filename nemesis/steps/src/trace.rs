@@ -1,5 +1,6 @@
 //! The record of a stepped round: its steps, messages and calls. Each refers to the others by index.
 
+mod disagreement;
 mod finding;
 mod operator;
 mod repetition;
@@ -10,6 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use disagreement::{Disagreement, PrintedLine};
 pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub use repetition::{Conditions, Reliability};
@@ -48,11 +50,14 @@ pub struct Trace {
     /// For a replay of a step file: where the execution first differed from the file, or that it did not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<String>,
-    /// Whether the checker has found the calls so far to be a violation.
+    /// Whether the calls so far, or the lines in `disagreement`, are a violation.
     pub is_violation: bool,
     /// The offset of the key whose calls are the violation.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub violated_key: u64,
+    /// The lines that are the violation, if the calls are legal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disagreement: Option<Disagreement>,
     /// The exit of a node in the last step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exit: Option<Exit>,

@@ -174,6 +174,11 @@ impl Run<'_> {
             }
             table::ROUNDS_DECIDED | table::STEPPED_ROUNDS_DECIDED => operations::for_rounds(self, rule),
             table::STEPPED_MESSAGES_HELD => Some(AdviceRow::new("stepping", "", "--steps off")),
+            table::LINES_COMPARED => Some(AdviceRow::new(
+                "agreement-pattern",
+                "",
+                evidence::agreement::REMEDY,
+            )),
             table::STEPPED_WRITES_READ => operations::for_unread_writes(self),
             evidence::FINDINGS_CONFIRMED => Some(AdviceRow::new(
                 "step-file",

@@ -119,6 +119,11 @@ impl Results {
             let sentence = "The replayed steps cause no violation.".to_owned();
             results.reason.detail = vec![std::mem::replace(&mut results.reason.sentence, sentence)];
         }
+        if let Some(mut disagreement) = evidence::agreement::disagreement(history) {
+            // Cutting a line first could leave a part of a secret that no longer matches.
+            redaction.disagreement(&mut disagreement);
+            results.add_disagreement(disagreement);
+        }
         let failed = failed_rules(&rules, strictness);
         results.advice = AdviceRow::all(&results, history, coverage, &failed);
         results.failure = results.failure_of(&failed);

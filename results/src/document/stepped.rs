@@ -54,8 +54,14 @@ impl Results {
         }
     }
 
-    /// Gives the headline the story's name of the key, and the story's times.
+    /// Gives the headline the story's name of the key, and the story's times or lines.
     fn adapt_headline(&mut self) {
+        if self.is_disagreement() {
+            if let Some(shrunk) = self.steps.as_ref().and_then(|trace| trace.disagreement.as_ref()) {
+                self.reason = super::disagreement::reason_of(shrunk, false);
+            }
+            return;
+        }
         if let Some(trace) = self.steps.as_ref().filter(|trace| trace.is_violation) {
             let spans = self.reason.spans.iter_mut().map(|span| &mut span.text);
             let first = self.violations.iter_mut().take(1).flat_map(|row| {
@@ -144,7 +150,8 @@ impl Results {
 
     /// Whether the run has the steps of a round that ends in a violation.
     pub fn has_violating_steps(&self) -> bool {
-        !self.violations.is_empty() && self.steps.as_ref().is_some_and(|trace| trace.is_violation)
+        (self.is_disagreement() || !self.violations.is_empty())
+            && self.steps.as_ref().is_some_and(|trace| trace.is_violation)
     }
 
     /// The first violation, if it is in the stepped round.
@@ -182,6 +189,7 @@ impl Results {
         match story.trace.finding() {
             Some(Finding::Stall) => return "The stall, step by step".to_owned(),
             Some(Finding::Crash) => return "The crash, step by step".to_owned(),
+            _ if story.trace.disagreement.is_some() => return "The disagreement, step by step".to_owned(),
             Some(Finding::Violation) | None => {}
         }
         let noun = AnyModel::from_name(&self.model).map_or("key", AnyModel::noun);

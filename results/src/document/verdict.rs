@@ -159,7 +159,15 @@ pub fn decide(
     // Stepped rounds have faults that the coverage does not count.
     let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
     let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(history, coverage)));
-    let mut sentence = valid_sentence(history, analysis, coverage);
+    let lines = evidence::agreement::Comparison::of(history).unwrap_or_default();
+    let mut sentence = if lines.is_only_check {
+        format!(
+            "{}. Without a read, the responses to {operations} were not checked.",
+            text::capitalized(&lines.summary())
+        )
+    } else {
+        valid_sentence(history, analysis, coverage)
+    };
     if let Some(clause) = unsuccessful_functions(history, coverage) {
         sentence = format!("{}, but {clause}.", sentence.trim_end_matches('.'));
     }
@@ -171,6 +179,7 @@ pub fn decide(
         .map(|it| format!("the search covered little: {it}"))
         .into_iter()
         .chain(evidence::futile_operator_requests(history))
+        .chain(lines.gaps())
     {
         sentence += &format!(" But {caveat}.");
     }
@@ -237,11 +246,11 @@ fn stall_advice(stall: &steps::StallNote) -> String {
     advice
 }
 
-/// Whether a failed rule makes the run invalid: a crash shows a bug, or the user required the rule.
+/// Whether a failed rule makes the run invalid: a crash shows a bug, nodes disagree, or the user required the rule.
 pub fn is_violated(rule: &Rule, crashes: &[Crash]) -> bool {
     match rule.rule.as_str() {
         crashes::RULE => crashes.iter().any(|crash| crash.is_bug),
-        name => name == availability::NAME && !rule.ok,
+        name => [availability::NAME, table::NODES_AGREED].contains(&name) && !rule.ok,
     }
 }
 
@@ -466,7 +475,7 @@ pub(crate) fn as_sentence(rule: &Rule) -> String {
 fn capitalized_value(rule: &Rule) -> String {
     match rule.rule.as_str() {
         // Do not capitalise a node name at the start of the sentence.
-        crashes::RULE | table::UPGRADES_SUCCEEDED if !rule.ok => rule.value.clone(),
+        crashes::RULE | table::UPGRADES_SUCCEEDED | table::NODES_AGREED if !rule.ok => rule.value.clone(),
         _ => text::capitalized(&rule.value),
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{REDACTED, Redaction};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use steps::{Outcome, Trace, payload};
+use steps::{Disagreement, Outcome, Trace, payload};
 
 impl Redaction {
     /// Also redacts the quoted strings whose match a story would decode.
@@ -18,6 +18,18 @@ impl Redaction {
                 .map(|part| if hides_match(part) { REDACTED } else { part }),
         )
         .join("\"");
+    }
+
+    pub(crate) fn disagreement(&self, disagreement: &mut Disagreement) {
+        for line in &mut disagreement.lines {
+            self.text_with_base64(&mut line.text);
+            // A pattern may match a secret only together with the words around it.
+            for part in line.value.iter_mut().chain([&mut disagreement.position]) {
+                if !line.text.contains(part.as_str()) {
+                    REDACTED.clone_into(part);
+                }
+            }
+        }
     }
 
     /// Redacts messages, log lines and results. A binary message with a match loses all its bytes.
@@ -48,6 +60,7 @@ impl Redaction {
         for line in trace.steps.iter_mut().flat_map(|step| &mut step.log) {
             self.text_with_base64(&mut line.text);
         }
+        trace.disagreement.iter_mut().for_each(|it| self.disagreement(it));
         trace.values.values_mut().for_each(|value| self.text(value));
         trace.comparison.iter_mut().for_each(|text| self.text(text));
         for call in &mut trace.calls {

@@ -23,6 +23,10 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
     match (results.verdict, Counterexample::first(results), &results.unknown) {
         // The details continue the headline, so nothing may come between them.
         (Outcome::Error, ..) => blocks.insert(0, detail),
+        _ if results.is_disagreement() => {
+            blocks.insert(0, detail);
+            blocks.extend(steps(results));
+        }
         // The operations of the counterexample are from the round before shrinking, and the story has their results.
         (Outcome::Invalid, Some(counterexample), _)
             if results.stepped_violation().is_some() && results.story().is_some() =>

@@ -80,6 +80,7 @@ impl Story<'_> {
                 || matches!(action, Action::Operate { .. } | Action::Fill { .. })
                 || self.reign(step).is_some()
                 || self.mark(step).is_some()
+                || trace.steps[step].log.iter().any(|line| trace.disagrees(line))
                 || calls.clone().any(|call| call.key == trace.violated_key)
             {
                 Interest::MainEvent

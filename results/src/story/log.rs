@@ -22,7 +22,7 @@ const LEVEL_FIELDS: [&str; 3] = ["level", "@level", "severity"];
 const MESSAGE_FIELDS: [&str; 3] = ["msg", "message", "@message"];
 
 impl<'a> Story<'a> {
-    /// At most `count` log lines of a step, in their order. Exceptions come first. Lines that are rare in the round come
+    /// At most `count` log lines of a step, in their order. A disagreement and exceptions come first. Rare lines come
     /// before lines that every step has, and before the further lines of a long entry.
     pub fn notable_lines(&self, step: usize, count: usize) -> Vec<&'a LogLine> {
         let mut lines = Vec::from_iter(self.trace.steps[step].log.iter().enumerate());
@@ -30,6 +30,7 @@ impl<'a> Story<'a> {
             let continues =
                 line.text.starts_with([' ', '{', '}', '\'', '"']) && structured(&line.text).is_none();
             (
+                !self.trace.disagrees(line),
                 Severity::of(&line.text) < Severity::Exception,
                 continues,
                 self.log_wordings[&wording(&line.text)],

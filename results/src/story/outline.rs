@@ -3,10 +3,12 @@
 use super::Story;
 use super::values::{Span, Style};
 use crate::text::listed;
+use std::collections::HashSet;
 use steps::{Attempt, Call, Outcome, Reign};
 
 /// The most lines of an outline. The last lines are kept.
 const LINES_MAX: usize = 12;
+const LOG_COLUMNS_MAX: usize = 80;
 
 impl Story<'_> {
     /// The reign that begins in a step.
@@ -29,8 +31,8 @@ impl Story<'_> {
         self.event_lines().into_iter().map(text).collect()
     }
 
-    /// One line for each election, restart, step of the operator, and response about the key of the violation. A stall or
-    /// an exit is the last line.
+    /// One line for each election, restart, step of the operator, disagreeing line, and response about the key of the
+    /// violation. A stall or an exit is the last line.
     fn event_lines(&self) -> Vec<Vec<Span>> {
         let trace = self.trace;
         let key = trace.violated_key;
@@ -38,9 +40,11 @@ impl Story<'_> {
         let matters = |call: &&Call| {
             let is_seen =
                 |read: &Call| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&read.outcome);
-            (call.key == key || !trace.is_violation) && (call.is_ok() || trace.calls.iter().any(is_seen))
+            (call.key == key || !trace.is_violation || trace.disagreement.is_some())
+                && (call.is_ok() || trace.calls.iter().any(is_seen))
         };
         let mut events: Vec<(usize, Vec<Span>)> = Vec::new();
+        let mut printed = HashSet::new();
         for step in 0..trace.steps.len() {
             if let Some(reign) = self.reign(step) {
                 let voters = Vec::from_iter(reign.voters.iter().map(|&voter| self.node(voter)));
@@ -80,6 +84,15 @@ impl Story<'_> {
                     step,
                     vec![Span::new(format!("{} restarts", self.node(node)), Style::Fault)],
                 ));
+            }
+            for line in &trace.steps[step].log {
+                if trace.disagrees(line) && printed.insert((line.node, &line.text)) {
+                    let subject = Span::plain(format!("{} prints: ", self.node(line.node)));
+                    events.push((
+                        step,
+                        [vec![subject], self.log_line(&line.text, step, LOG_COLUMNS_MAX)].concat(),
+                    ));
+                }
             }
         }
         if let Some(exit) = &trace.exit {

@@ -103,6 +103,9 @@ struct RawNode {
     ready: Option<Readiness>,
     /// How to ask a node whether it is the primary, for faults that target the primary.
     primary: Option<PrimaryRecipe>,
+    /// Lines of output on which the nodes must agree, such as the entry at each index of the log.
+    #[serde(default)]
+    agreement: Vec<crate::AgreementPattern>,
     /// How to remove and add members, for the `member` fault.
     member: Option<MemberRecipe>,
     /// Additional programs that start and stop with the node.
@@ -175,6 +178,7 @@ impl TryFrom<RawNode> for NodeRecipe {
             directory_sync: raw.directory_sync,
             ready,
             primary: raw.primary,
+            agreement: raw.agreement,
             member: raw.member,
             versions: raw.version,
         };

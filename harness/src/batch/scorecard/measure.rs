@@ -60,6 +60,11 @@ fn fill(
         Outcome::Invalid => {
             let (at_ns, code, sentence) = match first_violation(&results.violations) {
                 Some(first) => (completed_ns(first), &first.code, &first.sentence),
+                None if let Some(it) = &results.disagreement => (
+                    it.lines[1].time_us.saturating_mul(1000),
+                    &results.reason.code,
+                    &results.reason.sentence,
+                ),
                 None => {
                     let crash = results.crashes.first().context("the violation is missing")?;
                     (crash_ns(crash), &results.reason.code, &crash.sentence)

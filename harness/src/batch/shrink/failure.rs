@@ -46,6 +46,7 @@ impl Failure {
             let mut others = violations.chain(crashes.map(|crash| &crash.code));
             return results.verdict == Outcome::Invalid
                 && (is_same_bug(&self.code, &results.reason.code)
+                    || self.code == evidence::agreement::CODE && results.disagreement.is_some()
                     || others.any(|code| is_same_bug(&self.code, code)));
         }
         let mut rules = results.coverage.evidence.iter();

@@ -43,6 +43,8 @@ impl Chosen {
     pub fn is_keyless(&self) -> bool {
         let place = match self.kind.model.variant() {
             Some(Model::Bank | Model::UniqueIds) => return false,
+            // Without a read, no operation depends on its object.
+            _ if self.kind.is_write_only(&self.operations) => return false,
             _ if self.kind.has_isolation() => KeyPlace::Steps,
             _ => KeyPlace::Operation,
         };
@@ -125,17 +127,24 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         // A proposal returns the decision too.
         .filter(|function| !(kind.model == Model::Decree && **function == "read"))
         .filter(|function| !operations.has(function));
-    let missing = missing.map(|function| {
+    let compares_values = system.node.agreement.iter().any(|it| it.has_value());
+    let missing = missing.filter_map(|function| {
         let defined = system.workloads[&section].operations.keys().map(String::as_str);
         let unknown = defined.filter(|f| !described.functions.contains(f) && !described.optional.contains(f));
-        match suggest::typo_of(function, unknown) {
+        let may_be_log = *function == "read" && kind.is_write_only(&operations);
+        Some(match suggest::typo_of(function, unknown) {
             Some(typo) => {
                 format!("[workload.{section}]: unknown function `{typo}`: did you mean `{function}`?")
             }
+None if may_be_log && compares_values => return None,
+            None if may_be_log => format!(
+                "[workload.{section}.read] is missing; describe how to request a read, or compare the entries that the \
+                 nodes print, with a group `value` in [[node.agreement]]"
+            ),
             None => {
                 format!("[workload.{section}.{function}] is missing; describe how to request a {function}")
             }
-        }
+        })
     });
     let without_value = described
         .returning

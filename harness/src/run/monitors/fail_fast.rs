@@ -10,6 +10,7 @@ use crate::ui::events::{Event, Events};
 use crate::ui::progress::Console;
 use anyhow::{Context, Result};
 use checker::{AnyModel, Settings};
+use evidence::agreement;
 use evidence::coverage::Coverage;
 use evidence::crashes;
 use history::{History, Note, Phase, StopReason, timeline};
@@ -123,6 +124,8 @@ fn check(file: &Path, model: AnyModel) -> Result<Option<Finding>> {
     let crashes = evidence::crashes(&history, &timeline::faults(&history));
     let (code, sentence) = if let Some(violation) = analysis.violations.into_iter().next() {
         (Some(violation.code), violation.sentence)
+    } else if let Some(lines) = agreement::disagreement(&history) {
+        (Some(agreement::CODE), format!("{}.", agreement::describe(&lines)))
     } else if let Some(crash) = crashes.iter().find(|crash| crash.is_bug) {
         (Some(crashes::CODE), format!("{}.", crash.sentence()))
     } else if let Some(sentence) = evidence::final_stall(&Coverage::new(&history).progress) {

@@ -17,7 +17,11 @@ pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found, times: ShrinkTim
         .kinds()
         .any(|kind| *kind.family == Family::MISSED_UPDATE);
     let (key, offset) = (found.trace().key, found.trace().violated_key);
-    if !names_causes || !stepper.trace().is_violation || stepper.trace().key != key {
+    if !names_causes
+        || found.trace().disagreement.is_some()
+        || !stepper.trace().is_violation
+        || stepper.trace().key != key
+    {
         return;
     }
     let Some(mut recovery) = Recovery::new(stepper) else {

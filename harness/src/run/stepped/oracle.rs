@@ -4,26 +4,50 @@ use super::round::{Rules, Violation};
 use crate::analysis::CheckSettings;
 use crate::client::ClientSpec;
 use crate::plan::{Mode, Plan};
+use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::stepped::interruption::{Interruption, Stepped};
+use cluster::Cluster;
+use evidence::agreement::Comparison;
 use evidence::crashes;
 use history::exit::{ExitRecord, NodeExit};
 use results::document::crash_signature;
+use std::sync::Arc;
 use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
 pub struct Oracle<'a> {
     plan: &'a Plan,
     spec: &'a ClientSpec,
+    agreement: Option<Arc<AgreementMonitor>>,
     /// The violation of this round, or of the round that it is a variant of. No other violation counts.
     pub violation: Option<Violation>,
 }
 
 impl<'a> Oracle<'a> {
-    pub fn new(plan: &'a Plan, spec: &'a ClientSpec) -> Oracle<'a> {
+    pub fn new(plan: &'a Plan, cluster: &Cluster, spec: &'a ClientSpec) -> Oracle<'a> {
         spec.recorder.hold_exits(true);
         Oracle {
             plan,
             spec,
+            agreement: AgreementMonitor::of_run(plan, cluster),
             violation: None,
+        }
+    }
+
+    /// Forgets the output of the last round, after a reset of the nodes.
+    pub fn forget_lines(&self) {
+        if let Some(monitor) = &self.agreement {
+            monitor.take();
+        }
+    }
+
+    /// Adds the comparison of the round's lines to the history.
+    pub fn record_lines(&self, trace: &Trace) {
+        if let Some(monitor) = &self.agreement {
+            let comparison = Comparison {
+                disagreements: Vec::from_iter(trace.disagreement.clone()),
+                ..monitor.take()
+            };
+            self.spec.recorder.note_extension(Comparison::NOTE, &comparison);
         }
     }
 
@@ -46,6 +70,9 @@ impl<'a> Oracle<'a> {
     /// Adds the finding of the last step to the trace. `errors` has each node's stderr in that step.
     pub fn judge(&mut self, rules: Rules, trace: &mut Trace, errors: &[Vec<String>]) -> Stepped {
         self.check_calls(trace)?;
+        if !rules.ignores_lines && !trace.is_violation {
+            self.check_lines(trace);
+        }
         for exit in self.spec.recorder.take_exits() {
             let (name, status) = (exit.node, exit.status.unwrap_or_default());
             let node = trace
@@ -79,6 +106,19 @@ impl<'a> Oracle<'a> {
         Ok(())
     }
 
+    fn check_lines(&mut self, trace: &mut Trace) {
+        for disagreement in self.agreement.iter().flat_map(|it| it.disagreements()) {
+            let violation = Violation::Lines {
+                pattern: disagreement.pattern.clone(),
+            };
+            if *self.violation.get_or_insert_with(|| violation.clone()) == violation {
+                trace.is_violation = true;
+                trace.disagreement = Some(disagreement);
+                return;
+            }
+        }
+    }
+
     /// Checks the keys that have had a response in the last step, as the final check will.
     fn check_calls(&mut self, trace: &mut Trace) -> anyhow::Result<()> {
         if let Some(decrees) = self
@@ -97,9 +137,9 @@ impl<'a> Oracle<'a> {
             .iter()
             .filter(|call| call.ended == Some(trace.steps.len() - 1) && call.outcome != Outcome::Info);
         let offsets = ended.map(|call| call.key).filter(|offset| {
-            self.violation
-                .as_ref()
-                .is_none_or(|known| known.key_offset == *offset)
+            self.violation.as_ref().is_none_or(
+                |known| matches!(known, Violation::Calls { key_offset, .. } if key_offset == offset),
+            )
         });
         let keys = Vec::from_iter(offsets.map(|offset| trace.key + offset));
         if keys.is_empty() || trace.is_violation {
@@ -116,12 +156,14 @@ impl<'a> Oracle<'a> {
         let key = history.keys[first.key as usize]
             .as_integer()
             .expect("the keys are numbers");
-        let known = self.violation.get_or_insert_with(|| Violation {
+        let known = self.violation.get_or_insert_with(|| Violation::Calls {
             key_offset: key as u64 - trace.key,
             code: first.code.to_owned(),
         });
-        if checker::is_same_bug(&known.code, first.code) {
-            (trace.is_violation, trace.violated_key) = (true, known.key_offset);
+        if let Violation::Calls { key_offset, code } = known
+            && checker::is_same_bug(code, first.code)
+        {
+            (trace.is_violation, trace.violated_key) = (true, *key_offset);
         }
         Ok(())
     }

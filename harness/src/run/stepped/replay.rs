@@ -77,10 +77,15 @@ impl SteppedRounds<'_> {
             match (execution, round.found, next) {
                 (Some(execution), Some(found), _) => {
                     stored::save_files(self.cluster, self.directory, stored::FOUND);
-                    return Ok(Some(Found {
+                    let found = Found {
                         round: WholeTrace(execution.trace),
                         ..found
-                    }));
+                    };
+                    let is_early =
+                        found.trace().disagreement.is_some() && !execution.replayed.has_reached_end(script);
+                    let later =
+                        is_early.then(|| self.find_wrong_response(stepper, script, &found, rounds + 1));
+                    return Ok(Some(later.flatten().unwrap_or(found)));
                 }
                 (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
                 (_, _, Err(obstacle)) => {
@@ -92,6 +97,37 @@ impl SteppedRounds<'_> {
             }
         }
         self.record_passes(script, passes).map(|()| None)
+    }
+
+    /// Plays a file beyond its disagreement, because its further steps may show the damage to a client.
+    fn find_wrong_response(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        script: &Script,
+        first: &Found,
+        round: u64,
+    ) -> Option<Found> {
+        let setup = RoundSetup {
+            purpose: Purpose::Replay,
+            rules: Rules {
+                ignores_lines: true,
+                ..first.rules
+            },
+            key: self.stepping.key(round),
+            seed: first.trace().seed?,
+            deadline: None,
+        };
+        let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, true));
+        let trace = execution?.trace;
+        if !trace.is_violation || round.interruption.is_some() {
+            return None;
+        }
+        self.spec.recorder.append(round.lines);
+        stored::save_files(self.cluster, self.directory, stored::FOUND);
+        Some(Found {
+            round: WholeTrace(trace),
+            ..round.found?
+        })
     }
 
     fn needs_try(

@@ -39,6 +39,8 @@ pub struct Rules {
     pub avoids_resets: bool,
     /// Whether a round goes on after an exit, to look for a wrong answer.
     pub tolerates_exits: bool,
+    /// Whether a round goes on after a disagreement, for the same reason.
+    pub ignores_lines: bool,
     /// Whether an exit after the reset of a connection is no finding, because no requested fault breaks connections.
     pub excuses_resets: bool,
     /// Whether an exit before the node's first message is an [`Interruption::EarlyExit`].
@@ -46,10 +48,10 @@ pub struct Rules {
 }
 
 /// Identifies a bug among the violations of a round.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Violation {
-    pub key_offset: u64,
-    pub code: String,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Violation {
+    Calls { key_offset: u64, code: String },
+    Lines { pattern: String },
 }
 
 /// The end of a round.

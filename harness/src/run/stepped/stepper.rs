@@ -77,7 +77,7 @@ impl<'a> ClusterStepper<'a> {
         Ok(ClusterStepper {
             nodes: Nodes::new(cluster, &spec.framing)?,
             calls: Calls::new(plan, stepping.update, cluster, spec, clients)?,
-            oracle: Oracle::new(plan, spec),
+            oracle: Oracle::new(plan, cluster, spec),
             operator: OperatorCalls::default(),
             can_join: true,
             rounds: 0,
@@ -120,6 +120,9 @@ impl<'a> ClusterStepper<'a> {
                 violation: self.oracle.violation.clone(),
             });
             self.end_round();
+            if self.round.has_begun {
+                self.oracle.record_lines(&self.trace);
+            }
             result
         });
         let mut round = PlayedRound {
@@ -408,6 +411,7 @@ impl Stepper for ClusterStepper<'_> {
             self.trace.exit,
             self.trace.progress_check,
         ) = (false, None, None);
+        self.trace.disagreement = None;
         self.attempt(Self::begin)
     }
 

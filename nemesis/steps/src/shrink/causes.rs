@@ -9,7 +9,7 @@ pub(super) struct Causes<'a> {
     parents: Vec<Option<usize>>,
     /// The first steps of the calls that probably make up the violation.
     witnesses: Vec<usize>,
-    /// The last steps of those calls, or the step in which a node exits.
+    /// The last steps of those calls, the steps that print a disagreement, or the step in which a node exits.
     verdicts: Vec<usize>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> Causes<'a> {
             trace
                 .calls
                 .iter()
-                .filter(|call| trace.is_violation && call.key == key)
+                .filter(|call| trace.is_violation && trace.disagreement.is_none() && call.key == key)
         };
         let last = calls().max_by_key(|call| call.ended);
         let rivals = calls().filter(has_value);
@@ -30,6 +30,8 @@ impl<'a> Causes<'a> {
             .filter(|call| last.is_some_and(|last| last.outcome != call.outcome))
             .min_by_key(|call| call.ended);
         let exit = trace.exit.as_ref().and(trace.steps.len().checked_sub(1));
+        let disagreeing = (0..trace.steps.len())
+            .filter(|&step| trace.steps[step].log.iter().any(|line| trace.disagrees(line)));
         Causes {
             trace,
             parents: trace.steps.iter().map(|step| parent(step.action)).collect(),
@@ -39,6 +41,7 @@ impl<'a> Causes<'a> {
                 .chain(&rival)
                 .filter_map(|call| call.ended)
                 .chain(exit)
+                .chain(disagreeing)
                 .collect(),
         }
     }

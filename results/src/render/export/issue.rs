@@ -140,6 +140,7 @@ fn title(results: &Results, faults: &Faults<'_>) -> String {
     let problem = match (results.stepped_finding(), diagnosis) {
         (Some(Finding::Stall), _) => "a connected quorum makes no progress",
         (_, Some(diagnosis)) => &diagnosis.title,
+        _ if results.is_disagreement() => "the nodes disagree",
         _ if results.crashes.is_empty() => "unavailable",
         _ => "crash",
     };

@@ -105,6 +105,7 @@ impl ClusterStepper<'_> {
         self.calls.forget_nodes()?;
         self.nodes.reset(self.setup.seed, self.setup.rules.conditions)?;
         self.recorder().take_exits();
+        self.oracle.forget_lines();
         self.nodes.start_all(self.setup.rules.starts_cold)?;
         self.oracle.begin_round()
     }

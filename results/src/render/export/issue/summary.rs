@@ -18,18 +18,24 @@ pub(super) fn sections(
     let violation = results.violations.first();
     let expected = match violation.and_then(ViolationRow::rule) {
         Some(rule) => capitalized(rule),
+        None if results.is_disagreement() => "The nodes agree on one value for each position.".to_owned(),
         None if violation.is_some() => "The operations have a legal order.".to_owned(),
         None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
     };
     let happened = match (violation, liveness_failures(results)) {
         (Some(violation), _) => violation.sentence.clone(),
-        (None, failures) if failures.is_empty() => results.reason.sentence.clone(),
+        (None, failures) if failures.is_empty() || results.is_disagreement() => {
+            results.reason.sentence.clone()
+        }
         (None, failures) => format!("{}.", capitalized(&failures.join("; "))),
     };
     let mut sections = vec![
         format!("**Expected:** {}", prose(&line(&expected))),
         format!("**Happened:** {}", prose(&line(&happened))),
     ];
+    if results.is_disagreement() {
+        sections.push(code_block("text", &results.reason.detail.join("\n")));
+    }
     let readers = results.elements.as_ref().and_then(|it| it.readers_sentence());
     sections.extend(readers.map(|sentence| prose(&line(&sentence))));
     let scenario = results.run.as_ref().and_then(|run| run.scenario.as_ref());

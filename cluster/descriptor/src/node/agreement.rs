@@ -1,0 +1,93 @@
+//! The `[[node.agreement]]` tables of a descriptor: patterns for the lines of output on which the nodes must agree.
+
+use crate::error::invalid;
+use crate::validated::validated;
+use crate::{Invalid, compile_pattern};
+use regex::bytes::Regex;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+const EXAMPLE: &str = r"'applied (?<at>\d+): (?<value>.*)'";
+
+/// A pattern for lines that assign a value to a position.
+#[derive(Debug, Clone)]
+pub struct AgreementPattern(Regex);
+
+/// Lines of output on which the nodes must agree. Two values for one position are a violation.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Agreement")]
+struct RawAgreement {
+    /// A regular expression for lines of stdout and stderr. Its group `at` is the position, such as a log index or a
+    /// term. Its group `value` is the value; without that group, the value is the node that prints the line.
+    log: String,
+}
+
+validated!(AgreementPattern from RawAgreement, "a table");
+
+impl TryFrom<RawAgreement> for AgreementPattern {
+    type Error = Invalid;
+
+    fn try_from(raw: RawAgreement) -> Result<Self, Invalid> {
+        let pattern = AgreementPattern(compile_pattern(&raw.log).map_err(|error| invalid!("log: {error}"))?);
+        let mut names = pattern.0.capture_names().flatten();
+        // With a misspelt or unnamed value, all nodes that print a position would disagree.
+        if let Some(name) = names.find(|name| !["at", "value"].contains(name)) {
+            return Err(invalid!(
+                "log: unknown group `{name}`; use `at` and `value`, as in {EXAMPLE}"
+            ));
+        }
+        if !pattern.has_group("at") {
+            return Err(invalid!(
+                "log needs a group `at` for the position, as in {EXAMPLE}"
+            ));
+        }
+        if !pattern.has_value() && pattern.0.captures_len() > 2 {
+            return Err(invalid!(
+                "log has a group without a name; write (?<value>...) if it is the value, or else (?:...)"
+            ));
+        }
+        Ok(pattern)
+    }
+}
+
+impl AgreementPattern {
+    /// The regular expression.
+    pub fn source(&self) -> &str {
+        self.0.as_str()
+    }
+
+    /// False if the value is the node that prints the line.
+    pub fn has_value(&self) -> bool {
+        self.has_group("value")
+    }
+
+    fn has_group(&self, name: &str) -> bool {
+        self.0.capture_names().any(|it| it == Some(name))
+    }
+
+    /// The position and the value in a line, without surrounding spaces. `None` also if the match runs into a
+    /// second match with the same words, because the first line has then lost its end.
+    pub fn find<'a>(&self, line: &'a str) -> Option<(&'a str, Option<&'a str>)> {
+        let groups = self.0.captures(line.as_bytes())?;
+        let whole = groups.get(0)?;
+        let first_group = groups.iter().skip(1).flatten().map(|it| it.start()).min()?;
+        let words = &line.as_bytes()[whole.start()..first_group];
+        if words.iter().any(u8::is_ascii_alphabetic)
+            && let Some(next) = self.0.find(&line.as_bytes()[first_group..])
+            && first_group + next.start() <= whole.end()
+            && next.as_bytes().starts_with(words)
+        {
+            return None;
+        }
+        let text = |name| Some(line.get(groups.name(name)?.range())?.trim());
+        Some((
+            text("at")?,
+            if self.has_value() {
+                Some(text("value")?)
+            } else {
+                None
+            },
+        ))
+    }
+}

@@ -1,0 +1,183 @@
+//! The lines of `[[node.agreement]]`: in steps, under timed faults, in `doctor`, and without a read.
+
+use crate::place::{Place, ROOT, err};
+use crate::stepped::logs::{changed, example, fixed_program, saved_steps, tutorial};
+use test_support::{NAMESPACES, PYTHON, require};
+
+const APPLIED: &str = r"applied (?<at>\d+): (?<value>.*)";
+const LEADER: &str = r"leader in term (?<at>\d+)";
+const PRINT: &str = "print(f'applied {self.commit_index}: {command}')";
+/// No client can see this difference.
+const PRINT_WRONG: &str = "print(f'applied {self.commit_index}: <b>{command}', sys.argv[1])";
+const STEPS: &str = "--steps only --jobs 1 --time-limit 5m --round-limit 8 --seed 1";
+const TIMED: &str = "--steps off --rate 30 --concurrency 3 --evidence off";
+
+fn descriptor(patterns: &[&str], has_read: bool) -> String {
+    let mut text = example("raft.toml");
+    if !has_read {
+        text.truncate(text.find("[workload.register.read]").unwrap());
+        text = changed(text, &[("{key}", "log")]);
+    }
+    for pattern in patterns {
+        text += &format!("\n[[node.agreement]]\nlog = '{pattern}'\n");
+    }
+    text
+}
+
+/// The command that tests the tutorial's Raft, which executes `statement` for each entry that it applies.
+fn printing(place: &Place, program: String, statement: &str, descriptor: &str) -> String {
+    require(&[NAMESPACES, PYTHON]);
+    let apply = "def apply(self, command: str) -> str:";
+    let program = changed(program, &[(apply, &format!("{apply}\n        {statement}"))]);
+    tutorial(place, &program, descriptor)
+}
+
+fn assert_disagreement(place: &Place, command: &str) -> String {
+    let text = place.expect_words(1, command);
+    let results = place.results();
+    assert_eq!(results["reason"]["code"], "nodes.disagreement", "{text}");
+    assert!(text.contains("not in a response to a client"), "{text}");
+    assert!(place.schema("results").is_valid(&results));
+    text
+}
+
+#[test]
+fn a_pattern_with_wrong_groups_is_rejected() {
+    let place = Place::new();
+    for (pattern, has_read, problem) in [
+        (r"applied \d+", true, "needs a group `at`"),
+        (r"(?<at>\d+) (?<val>.*)", true, "unknown group `val`"),
+        (r"(?<at>\d+) (.*)", true, "a group without a name"),
+        (r"(?<at>\d+", true, "invalid regular expression"),
+        (LEADER, false, "with a group `value` in [[node.agreement]]"),
+    ] {
+        let text = descriptor(&[pattern], has_read).replace("python3", "true");
+        let error = err(&place.run(&["test", &place.write("raft.toml", &text)]));
+        assert!(error.contains(problem), "{error}");
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_disagreement_in_steps_is_shrunk_stored_and_replayed() {
+    let place = Place::new();
+    let descriptor = descriptor(&[APPLIED, LEADER], true);
+    let test = printing(&place, fixed_program(), PRINT_WRONG, &descriptor);
+    let text = assert_disagreement(&place, &format!("{test} {STEPS} --shrink-budget 3s"));
+    assert_eq!(text.matches("prints: applied").count(), 2, "{text}");
+    let report = place.read("report.html");
+    assert!(report.contains("not in a response to a client") && !report.contains("1: <b>"));
+    assert!(
+        place
+            .expect(0, "export issue latest")
+            .contains("the nodes disagree")
+    );
+    let copy = place.write("copy.jsonl", &place.read("history.jsonl"));
+    let text = place.expect_words(1, &format!("check {copy}"));
+    assert_eq!(text.matches(": applied 1: <b>").count(), 2, "{text}");
+    let replay = format!("{test} {}", saved_steps(&place));
+    assert_disagreement(&place, &replay);
+    printing(&place, fixed_program(), PRINT, &descriptor);
+    place.expect(0, &replay);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_step_file_still_shows_its_wrong_response_after_a_disagreement() {
+    let place = Place::new();
+    let test = printing(
+        &place,
+        example("raft.py"),
+        "print('applied 0:', sys.argv[1])\n        print('applied 0: x')",
+        &descriptor(&[APPLIED], true),
+    );
+    let text = place.expect_words(
+        1,
+        &format!("{test} --no-shrink --schedule {ROOT}/docs/examples/longest-log.json"),
+    );
+    assert!(place.results()["violations"][0].is_object(), "{text}");
+    assert!(
+        text.contains("printed two different values for position 0"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_position_that_two_nodes_claim_stops_a_timed_run() {
+    let place = Place::new();
+    let test = printing(
+        &place,
+        fixed_program(),
+        "print('leader in term 0')",
+        &descriptor(&[LEADER], true),
+    );
+    let text = assert_disagreement(
+        &place,
+        &format!("{test} {TIMED} --nemesis none --time-limit 2m --fail-fast"),
+    );
+    assert!(text.contains("which only one node may print"), "{text}");
+    assert_eq!(place.results()["stopped"], "violation");
+    assert_disagreement(&place, "check latest");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn cut_lines_and_new_rounds_accuse_no_node_and_an_unused_pattern_is_named() {
+    let place = Place::new();
+    // Each kill leaves half a line on stderr, and the long line is truncated at another place on each node.
+    let statement = format!(
+        "{PRINT}; sys.stderr.write(('b\\n' if self.commit_index > 1 else '') + 'applied 0: a'); \
+         print(' ' * int(sys.argv[1]), 'applied 9999:', 'x' * 17000) if self.commit_index == 1 else 0"
+    );
+    let test = printing(
+        &place,
+        fixed_program(),
+        &statement,
+        &descriptor(&[APPLIED, LEADER, "unused (?<at>.)"], true),
+    );
+    let text = place.expect_words(
+        0,
+        &format!("{test} {STEPS} --nemesis partition,kill --evidence relaxed"),
+    );
+    assert!(
+        text.contains("'unused (?<at>.)' of [[node.agreement]] compared nothing"),
+        "{text}"
+    );
+    assert!(!text.contains(APPLIED) && !text.contains(LEADER), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_log_without_a_read_is_judged_by_its_lines() {
+    let place = Place::new();
+    let test = |statement| printing(&place, fixed_program(), statement, &descriptor(&[APPLIED], false));
+    let timed = format!("{TIMED} --nemesis none --time-limit 3");
+    for options in [STEPS, &timed] {
+        let text = place.expect_words(0, &format!("{} {options}", test(PRINT)));
+        assert!(text.contains("The nodes agreed in"), "{text}");
+        assert_disagreement(&place, &format!("{} {options} --no-shrink", test(PRINT_WRONG)));
+    }
+    let text = place.expect_words(2, &format!("{} {timed}", test("pass")));
+    assert!(text.contains("it matched no line"), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn doctor_reports_each_pattern() {
+    let place = Place::new();
+    let test = printing(
+        &place,
+        fixed_program(),
+        PRINT_WRONG,
+        &descriptor(&[APPLIED, LEADER, "unused (?<at>.)"], false),
+    );
+    let text = place.expect_words(1, &test.replacen("test", "doctor", 1));
+    for part in [
+        "printed different values for position 1",
+        &format!("✓ '{LEADER}' compared"),
+        "it matched no line",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
