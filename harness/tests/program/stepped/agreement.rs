@@ -172,7 +172,7 @@ fn doctor_reports_each_pattern() {
         PRINT_WRONG,
         &descriptor(&[APPLIED, LEADER, "unused (?<at>.)"], false),
     );
-    let text = place.expect_words(1, &test.replacen("test", "doctor", 1));
+    let text = place.expect_words(255, &test.replacen("test", "doctor", 1));
     for part in [
         "printed different values for position 1",
         &format!("✓ '{LEADER}' compared"),
