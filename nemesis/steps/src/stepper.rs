@@ -92,6 +92,8 @@ pub struct Options {
     pub removable: Vec<usize>,
     /// Whether a client may send an update again.
     pub may_retry: bool,
+    /// Whether the nodes print lines on which they must agree. A write then shows damage as well as a read does.
+    pub compares_replicas: bool,
     /// The names of plans and other parts of the search that the benchmark leaves out, to measure what they add.
     pub left_out: Vec<String>,
 }
@@ -188,6 +190,11 @@ impl Options {
         self.store
             .as_ref()
             .map_or(call.argument.is_some(), |store| !store.is_read(call))
+    }
+
+    /// Whether a store has no read, so that only the lines that its nodes print after a write can show damage.
+    pub(crate) fn audits_with_writes(&self) -> bool {
+        self.compares_replicas && self.readers.is_empty()
     }
 
     /// Whether the search uses one of its parts.
