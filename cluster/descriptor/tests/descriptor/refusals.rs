@@ -74,7 +74,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "5:1: node.comand: unknown field `comand`: did you mean `command`? expected one of `image`, \
          `entrypoint`, `command`, `args`, `initial_args`, `after`, `localhost`, `setup`, `hook`, `env`, \
          `volumes`, `working_dir`, `terminal`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, \
-         `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `member`, `also`, \
+         `ports`, `directory_sync`, `database`, `tls`, `login`, `ready`, `primary`, `agreement`, `member`, `also`, \
          `file`, `version`",
     );
     assert_rejected(

@@ -148,7 +148,7 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
         quorums: quorums(plan, if has_learners { &readers } else { &[] }),
         learners: if has_learners { readers.clone() } else { Vec::new() },
         readers,
-        compares_replicas: false,
+        compares_replicas: plan.system.node.agreement.iter().any(|it| it.has_value()),
         proposers: indexes(&|node| node.serves(update)),
         crashable: indexes(&|node| may_hit(plan, "kill", node)),
         removable: indexes(&|node| has_members && may_hit(plan, "member", node)),
