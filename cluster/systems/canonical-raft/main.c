@@ -99,6 +99,13 @@ static void route(struct http_request *request) {
     else http_error(request, 404, "no such path");
 }
 
+static void print_leadership(void) {
+    static raft_term printed_term;
+    if (raft_state(&raft) != RAFT_LEADER || raft.current_term == printed_term) return;
+    printed_term = raft.current_term;
+    fprintf(stderr, "leader in term %llu\n", printed_term);
+}
+
 /* After a fatal error, the library ignores all input. The process then exits, so that it can be restarted. */
 static void before_poll(uv_prepare_t *handle) {
     int state = raft_state(&raft);
@@ -106,6 +113,7 @@ static void before_poll(uv_prepare_t *handle) {
         fprintf(stderr, "error: the library has shut down\n");
         exit(1);
     }
+    print_leadership();
     members_promote(&raft);
 }
 

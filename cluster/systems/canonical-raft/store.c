@@ -48,6 +48,12 @@ static struct result execute(const struct command *command) {
     return (struct result){0};
 }
 
+static uint32_t digest(void) {
+    uint32_t hash = 0;
+    for (size_t i = 0; i < cell_count; i++) hash = ((hash + cells[i].key) * 16777619ull + cells[i].value) * 16777619ull;
+    return hash;
+}
+
 /* The library may apply several entries before it runs their callbacks, so each call has room for its result. */
 static int apply(struct raft_fsm *fsm, const struct raft_buffer *entry, void **unused) {
     struct command command;
@@ -55,6 +61,7 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *entry, void **u
     memcpy(&command, entry->base, sizeof command);
     struct result result = execute(&command);
     raft_index index = raft_last_applied(fsm->data) + 1;
+    fprintf(stderr, "state %llu key=%" PRId64 " %08" PRIx32 "\n", index, command.key, digest());
     for (struct call *call = calls; call; call = call->next)
         if (call->apply.index == index) call->result = result;
     *unused = NULL;

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"log"
 	"runtime/debug"
 	"sync"
@@ -63,6 +64,9 @@ func exitOnPanic() {
 func (n *node) handle(ready raft.Ready) {
 	n.storage.saveReady(ready)
 	n.restore(ready.Snapshot)
+	if ready.SoftState != nil && n.isLeader() {
+		fmt.Println("leader in term", n.raft.Status().Term)
+	}
 	for _, message := range ready.Messages {
 		n.transport.send(message)
 	}
@@ -82,12 +86,19 @@ func (n *node) apply(entry pb.Entry) {
 		check(json.Unmarshal(entry.Data, &c))
 		n.complete(c.ID, n.data.execute(c))
 	}
+	n.printState(entry.Term)
+}
+
+// printState prints the line that the descriptor compares between the nodes.
+func (n *node) printState(term uint64) {
+	fmt.Printf("state %d term=%d %08x %v\n", n.applied, term, n.data.digest(), n.memberIDs())
 }
 
 func (n *node) restore(snapshot pb.Snapshot) {
 	if !raft.IsEmptySnap(snapshot) {
 		n.applied, n.members, n.data = snapshot.Metadata.Index, snapshot.Metadata.ConfState, store{}
 		check(json.Unmarshal(snapshot.Data, &n.data))
+		n.printState(snapshot.Metadata.Term)
 	}
 }
 

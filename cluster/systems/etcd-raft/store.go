@@ -2,6 +2,8 @@
 
 package main
 
+import "hash/crc32"
+
 // A command is a read or a write. Values are JSON texts.
 type command struct {
 	ID    string `json:"id"`
@@ -14,6 +16,14 @@ func (c command) isRead() bool {
 }
 
 type store map[string]string
+
+// digest does not depend on the order of the keys.
+func (s store) digest() (sum uint32) {
+	for key, value := range s {
+		sum += crc32.ChecksumIEEE([]byte(key + "=" + value))
+	}
+	return sum
+}
 
 // execute returns the value that the key has after the command.
 func (s store) execute(c command) string {

@@ -214,6 +214,7 @@ impl Replica {
                 }
                 other => bail!("the decided log has an unexpected entry: {other:?}"),
             }
+            println!("state {} {:08x}", self.applied, self.store.digest());
         }
         Ok(())
     }

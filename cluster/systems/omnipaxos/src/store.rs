@@ -1,6 +1,7 @@
 //! The state machine: the commands in the log and their effect on the keys. It does no I/O.
 
 use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use omnipaxos::storage::{self, Entry};
@@ -38,6 +39,13 @@ pub struct Store(HashMap<String, Value>);
 impl Store {
     pub fn get(&self, key: &str) -> Value {
         self.0.get(key).cloned().unwrap_or_default()
+    }
+
+    /// Depends neither on the order of the keys, nor on the keys that were only read.
+    pub fn digest(&self) -> u32 {
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        let written = self.0.iter().filter(|(_, value)| !value.is_null());
+        written.fold(0, |digest, pair| digest ^ hasher.hash_one(pair) as u32)
     }
 
     /// Returns the value of the key afterwards, or `None` if a compare-and-set found another value.

@@ -3,6 +3,7 @@
 //! After a restart the library installs the snapshot and applies the committed entries after it.
 
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fmt, io};
@@ -62,6 +63,22 @@ impl fmt::Display for Command {
 struct State {
     meta: SnapshotMetaOf<Types>,
     values: Values,
+}
+
+impl State {
+    /// Prints the line that `[[node.agreement]]` compares between the nodes.
+    fn print(&self) {
+        if let Some(id) = self.meta.last_log_id {
+            let mut digest = DefaultHasher::new();
+            self.values.hash(&mut digest);
+            let voters = self.meta.last_membership.membership().get_joint_config();
+            println!(
+                "state {} {id} {:08x} {voters:?}",
+                id.index,
+                digest.finish() as u32
+            );
+        }
+    }
 }
 
 /// A handle that the library and the API share.
@@ -132,6 +149,7 @@ impl RaftStateMachine<Types> for StateMachine {
                     true
                 }
             };
+            state.print();
             if let Some(responder) = responder {
                 responder.send(held);
             }
@@ -153,6 +171,7 @@ impl RaftStateMachine<Types> for StateMachine {
             values,
         };
         self.save(&state).await?;
+        state.print();
         *self.live.lock().await = state;
         Ok(())
     }
