@@ -69,9 +69,11 @@ pub(crate) enum Rigour {
     /// Half of the first span. That guides shrinking, whose result is then confirmed.
     Quick,
     Confirmed,
+    /// Confirmed, but without the read, whose messages would get in the way of the further steps of a script.
+    UpdateOnly,
 }
 
-/// Checks that `nodes` complete an update. The first node gets the first call, and its overdue timers fire first.
+/// Checks that `nodes` complete an update, and in a store then a read. The first node gets the first call, and its overdue timers fire first.
 /// In a store, `update` can set the first call.
 pub(crate) fn check(
     stepper: &mut dyn Stepper,
@@ -117,6 +119,7 @@ pub(crate) fn check(
     };
     let mut played = run.play(rigour, known);
     if let Err(Ok(Service::Prompt(server))) = played
+        && rigour != Rigour::UpdateOnly
         && let Some(function) = run.offers.await_read(run.stepper.trace(), server)
     {
         (run.check.awaited_read, run.check.elapsed_ms) = (Some(function), 0);

@@ -158,7 +158,9 @@ impl Replay<'_> {
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
             Instruction::Serve { limit_ms, .. } => {
                 let known = KnownSymptoms::default();
-                if progress::check(self.stepper, &nodes, limit_ms, None, self.rigour, &known)?
+                let is_last = self.position + 1 == self.script.steps.len();
+                let rigour = if is_last { self.rigour } else { Rigour::UpdateOnly };
+                if progress::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
                     == Service::Undecided
                 {
                     self.note(Kind::Undecided);

@@ -79,6 +79,60 @@ fn soak_a_removed_leader_that_stays_in_office_is_a_stall() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Go"]
+fn a_smaller_majority_has_to_serve_once_all_members_know_of_the_removal() {
+    let place = Place::new();
+    let test = operated(&place) + " --node-count 4 --no-shrink";
+    let all = ["n1", "n2", "n3", "n4"];
+    let file = |informed: &[&str]| {
+        let steps = [
+            json!({"do": "wait", "node": "n1"}),
+            json!({"do": "serve", "nodes": all}),
+            json!({"do": "operate", "node": "n1", "request": "remove", "member": "n4"}),
+            json!({"do": "fill", "nodes": informed, "key": 2, "count": 3}),
+            json!({"do": "serve", "nodes": ["n1", "n2"], "limit_ms": 1000}),
+        ];
+        step_file(&place, &steps)
+    };
+    let text = place.expect_words(2, &format!("{test} {}", file(&all[..2])));
+    assert!(
+        text.contains("the liveness check ended without a result"),
+        "{text}"
+    );
+
+    let test = format!("{test} {}", file(&all[..3]));
+    place.expect(0, &test);
+    let text = place.expect_words(2, &format!("{test} --set bug=quorum-never-shrinks"));
+    for part in [
+        "no member lists n4 any more",
+        "STALL No write succeeded on n1 and n2",
+        "only n3 was silent, after the removal of n4",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
+fn a_leader_that_completes_writes_but_no_read_is_a_stall() {
+    let place = Place::new();
+    let steps = [
+        json!({"do": "wait", "node": "n1"}),
+        json!({"do": "serve", "nodes": ["n1", "n2"]}),
+        json!({"do": "fill", "nodes": ["n1", "n2"], "key": 2, "count": 9}),
+        json!({"do": "drop", "from": "n1", "to": "n3"}),
+        // Only n3 has these writes, so n2 cannot win.
+        json!({"do": "fill", "nodes": ["n1", "n3"], "key": 5, "count": 2}),
+        json!({"do": "serve", "nodes": ["n3", "n2"], "limit_ms": 3000}),
+    ];
+    let test = format!("{} --no-shrink {}", operated(&place), step_file(&place, &steps));
+    place.expect(0, &test);
+    let text = place.expect_words(2, &format!("{test} --set bug=reads-hang-after-install"));
+    assert!(text.contains("STALL No read succeeded on n2 and n3"), "{text}");
+    assert!(place.schema("results").is_valid(&place.results()));
+}
+
+#[test]
 #[ignore = "needs namespaces, Go, luck"]
 fn soak_a_snapshot_after_a_hundred_entries_is_reached_in_one_step() {
     require(&[NAMESPACES, GO]);

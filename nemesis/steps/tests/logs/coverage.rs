@@ -5,7 +5,7 @@ use steps::{Coverage, Depth, Options, Search, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::options;
-use crate::styles::{STYLES, Setup};
+use crate::styles::{OPERATED, STYLES, Setup};
 
 fn search(setup: Setup, options: Options, rounds: usize) -> Search {
     let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
@@ -81,9 +81,35 @@ fn no_rule_is_exercised_without_a_read() {
 }
 
 #[test]
+fn writes_exercise_the_rules_of_a_store_without_reads_if_its_replicas_are_compared() {
+    let options = Options {
+        readers: Vec::new(),
+        compares_replicas: true,
+        ..options(STYLES[0])
+    };
+    let search = search(STYLES[0], options, 40);
+    assert_eq!(search.report().weakness(), None);
+    assert!(search.report().plans_skipped.contains_key("deposed-leader"));
+}
+
+#[test]
+fn the_scripts_reach_the_rules_for_an_operator() {
+    let reached = search(OPERATED, options(OPERATED), 60).report().plans_reached;
+    for rule in [
+        "transfer",
+        "late-transfer",
+        "abandoned-transfer",
+        "replaced-member",
+        "requested-snapshot",
+    ] {
+        assert!(reached.contains(&rule.to_owned()), "{rule}: {reached:?}");
+    }
+}
+
+#[test]
 fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_rule_has_enough_rounds() {
     let setup = STYLES[0].with("skipped-entries-count");
-    let others = "sequence walk competing-calls snapshot needless-snapshot fresh-snapshot outcast";
+    let others = "sequence walk crossing script competing-calls needless-snapshot fresh-snapshot";
     for seed in 1..=3 {
         let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
         let mut search = Search::new(
@@ -102,22 +128,16 @@ fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_r
 
 #[test]
 fn a_script_reaches_other_rules_than_its_own_but_orderly_elections_are_no_tie() {
-    let left_out = [
-        "sequence",
-        "walk",
-        "outcast",
-        "interrupted-campaign",
-        "competing-calls",
-    ]
-    .map(str::to_owned)
-    .to_vec();
+    let left_out = ["sequence", "walk", "crossing", "competing-calls"]
+        .map(str::to_owned)
+        .to_vec();
     let options = Options {
         left_out,
         // The elections of a liveness check are not orderly.
         quorums: None,
         ..options(STYLES[1])
     };
-    let reached = search(STYLES[1], options, 12).report().plans_reached;
+    let reached = search(STYLES[1], options, 4).report().plans_reached;
     assert!(
         reached.contains(&"overwritten".to_owned()) && !reached.contains(&"tie".to_owned()),
         "{reached:?}"

@@ -1,5 +1,9 @@
 //! How often the search finds each planted bug. `benchmark/measure.py` prints the whole table.
 
+use steps::{Search, Stepper};
+
+use crate::cluster::Cluster;
+use crate::raft::Raft;
 use crate::run::run;
 use crate::styles::{DEADLINES, OPERATED, SERVES_LATE, SINGLE_PRE_VOTE, STYLES, Setup};
 
@@ -31,7 +35,7 @@ const RARE_SEEDS: u64 = 20;
 
 /// The least rate of a deep bug.
 const DEEP_FINDS: usize = 2;
-const DEEP_SEEDS: u64 = 30;
+const DEEP_SEEDS: u64 = 8;
 
 /// Styles in which the search misses a bug.
 const MISSES: [(&str, &str); 3] = [
@@ -88,7 +92,7 @@ fn soak_most_bugs_are_found_although_elections_are_hard_to_steer() {
 
 #[test]
 #[ignore = "needs a long run"]
-fn soak_walks_find_each_deep_bug_with_some_seeds() {
+fn soak_each_deep_bug_is_found_with_some_seeds() {
     for setup in OPERATED.with_bugs() {
         let mut finds = (1..=DEEP_SEEDS).filter(|&seed| run(setup, seed, false).cost.is_some());
         assert!(finds.nth(DEEP_FINDS - 1).is_some(), "{}", setup.bug);
@@ -101,5 +105,22 @@ fn an_operator_causes_no_finding_in_a_correct_raft() {
     for (nodes, seed) in [(3, 1), (3, 2), (3, 3), (4, 4), (5, 5)] {
         let run = run(Setup { nodes, ..OPERATED }, seed, false);
         assert_eq!(run.trace.finding(), None, "seed {seed}");
+    }
+}
+
+#[test]
+fn crossings_cause_no_finding_in_a_correct_raft_and_seldom_run_out_of_steps() {
+    for nodes in 2..=5 {
+        let setup = Setup { nodes, ..OPERATED };
+        let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
+        cluster.options.left_out = vec!["sequence".to_owned(), "walk".to_owned()];
+        let mut search = Search::new(cluster.options.clone(), 1);
+        let is_long = |_: &usize| {
+            search.run_round(&mut cluster).unwrap();
+            assert_eq!(cluster.trace().finding(), None, "{nodes} nodes");
+            cluster.trace().steps.len() >= 900
+        };
+        let long_rounds = (0..100).filter(is_long).count();
+        assert!(nodes != 3 || long_rounds < 10, "{long_rounds}");
     }
 }
