@@ -122,6 +122,11 @@ fn soak_the_findings_in_canonical_raft_replay() {
                 2,
                 "a connected quorum makes no progress",
             ),
+            (
+                "heartbeat-commit-pre-vote-0.15.json --set pre_vote=true",
+                1,
+                "acknowledged writes are lost",
+            ),
             ("old-term-0.13.json --set pre_vote=true", 0, ""),
         ],
     );
