@@ -78,6 +78,7 @@ const GROUPS: &[Group] = &[
             stopped::TESTS,
             stopped::contract::TESTS,
             stopped::lifecycle::TESTS,
+            stopped::relay::TESTS,
             stopped::shortcuts::TESTS,
         ],
         requirements: &[NAMESPACES],
