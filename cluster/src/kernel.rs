@@ -8,10 +8,12 @@
 mod allocation;
 pub mod arch;
 pub mod notification;
+mod shared_words;
 pub mod trace;
 mod tracing;
 
 pub use allocation::forbid_allocation;
+pub use shared_words::SharedWords;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};

@@ -249,6 +249,8 @@ fn run<'a>(
     // The clone has inherited the flag from the harness.
     trace::take_refusal();
     SigSet::all().thread_block()?;
+    // For a page that a node has truncated.
+    SigSet::from(Signal::SIGBUS).thread_unblock()?;
     kernel::reset_signal(Signal::SIGCHLD)?;
     prctl::set_name(c"harness-clock")?;
     setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
@@ -276,7 +278,7 @@ fn run<'a>(
             } else if let (USE_ROUTER, Some(addresses)) = (byte, &mut handler.addresses) {
                 addresses.harness = file.map(UnixStream::from);
             } else if let (Some(page), Some(redirection)) = (file, redirection) {
-                let page = PageReader(page.into());
+                let page = PageReader::new(page.into())?;
                 if let Some(clock) = &mut handler.clock {
                     clock.page = page;
                     if let Some(emulation) = &mut clock.emulation {

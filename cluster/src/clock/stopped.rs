@@ -144,7 +144,7 @@ impl NodeTime {
     ) -> io::Result<Option<Tracing>> {
         let all = &mut *self.all();
         if spec.companion.is_none() {
-            all.give_own_millisecond(self.node)?;
+            all.give_own_millisecond(self.node);
             let node = &mut all.nodes[self.node];
             node.starts += 1;
             let start = Start {
@@ -192,7 +192,7 @@ impl NodeTime {
         let Some(due_ns) = status.usage.deadlines.short_ns else {
             return Ok(false);
         };
-        clock.advance(due_ns - status.now_ns)?;
+        clock.advance(due_ns - status.now_ns);
         clock.expire(Expiry::ShortWaits).map(|()| true)
     }
 
@@ -260,7 +260,7 @@ impl Clocks {
         self.start_wall_ns = wall_time_s * NS + offset_ms * MS % NS;
         let time = StoppedTime::at(self.start_wall_ns, (HOUR_MS + offset_ms) * MS);
         for (index, node) in (0..).zip(&mut self.nodes) {
-            node.clock.restart_at(time.shifted(index * PHASE_NS))?;
+            node.clock.restart_at(time.shifted(index * PHASE_NS));
             node.starts = 0;
         }
         self.seed = seed;
@@ -280,7 +280,7 @@ impl Clocks {
         let mut has_woken = false;
         for node in nodes {
             if self.next_timer(node) == Some(Duration::ZERO) {
-                self.give_own_millisecond(node)?;
+                self.give_own_millisecond(node);
                 self.nodes[node].clock.expire(Expiry::All)?;
                 has_woken = true;
             }
@@ -315,10 +315,10 @@ impl Clocks {
     }
 
     /// Advances only one clock, to a millisecond that no other node has been given.
-    fn give_own_millisecond(&mut self, node: usize) -> io::Result<()> {
+    fn give_own_millisecond(&mut self, node: usize) {
         self.moment_ns = self.next_millisecond_ns(self.moment_ns);
         let clock = &mut self.nodes[node].clock;
-        clock.advance(self.moment_ns - clock.status().now_ns)
+        clock.advance(self.moment_ns - clock.status().now_ns);
     }
 
     /// Returns whether a timer has expired.
@@ -328,7 +328,7 @@ impl Clocks {
         let mut has_expired = false;
         for Node { clock, .. } in &mut self.nodes {
             let status = clock.status();
-            clock.advance(now_ns - status.now_ns)?;
+            clock.advance(now_ns - status.now_ns);
             if let Some(mark) = mark {
                 clock.set_mark(self.file_times.marks.len() - 1, mark)?;
             }

@@ -102,7 +102,8 @@ fn sample(tracing: &Tracing) -> Result<Sample, Error> {
 
 impl Driver for VdsoClock {
     fn change(&self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) -> io::Result<()> {
-        lock(&self.page).change(wall, monotonic_per_mille)
+        lock(&self.page).change(wall, monotonic_per_mille);
+        Ok(())
     }
 
     fn setting(&self) -> Setting {

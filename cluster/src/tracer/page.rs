@@ -1,7 +1,7 @@
 //! The page of shared memory that holds the clocks of a node.
 //!
-//! The node's programs map the page, and the clock code reads it. The harness and the tracer use it as a file,
-//! because a node could truncate it.
+//! The node's programs map the page, and the clock code reads it. The harness and the tracer map it too, but use the
+//! file for the fields that they seldom need.
 //!
 //! | offset | content |
 //! |---|---|
@@ -19,14 +19,13 @@
 //! `since_ns`, by which the harness has advanced it, and the time that its reads have taken.
 //!
 //! The writer reads the true time while the sequence number is odd, and a reader starts again if the number
-//! changes. So no reader applies an old rate to a later time, and the monotonic clock never goes back. A system call is no
-//! memory barrier on arm64, so both sides have fences around the sequence number. The other fields need none: they are
+//! changes. So no reader applies an old rate to a later time, and the monotonic clock never goes back. The other fields are
 //! single words, or are read after a request or a test for idle threads, whose locks in the kernel order them.
 
 use super::sources::TimeSource;
 use crate::clock_setting::ClockScope;
 use crate::clock_setting::{NS, Setting};
-use crate::kernel::arch;
+use crate::kernel::SharedWords;
 use nix::time::{ClockId, clock_gettime};
 use std::fs::{File, Permissions};
 use std::io;
@@ -60,8 +59,10 @@ pub const BOOT: usize = 7;
 const TAI: usize = 11;
 const SOURCE_CLOCKS: [usize; 5] = [WALL, TAI, MONOTONIC, RAW, BOOT];
 
-const HEADER_WORDS: usize = 3;
-const WORDS: usize = HEADER_WORDS + 4 * CLOCKS;
+const SEQUENCE: u64 = 0;
+const JUMP_BACK: u64 = 8;
+const ENTRIES: u64 = 24;
+const ENTRY_BYTES: u64 = 32;
 const READ_FLAGS: u64 = 512;
 const SPENT: u64 = 528;
 const SPENT_LIMIT: u64 = 536;
@@ -101,12 +102,11 @@ pub fn true_ns(clock: usize) -> i128 {
 pub struct PageWriter {
     file: File,
     scope: ClockScope,
-    sequence: u64,
+    words: SharedWords,
+    sequence: i128,
     jump_back: JumpBack,
     /// Indexed by source.
     settings: [Setting; CLOCKS],
-    /// The start of the page.
-    words: [[u8; 8]; WORDS],
 }
 
 /// The time that stopped clocks show.
@@ -209,17 +209,18 @@ impl PageWriter {
 
     /// Like [`PageWriter::create`], in an empty file.
     pub fn new(file: File, scope: ClockScope) -> io::Result<PageWriter> {
-        file.set_len(PAGE_BYTES)?;
+        // Unlike a write to the mapping, this reports a full file system.
+        file.write_all_at(&[0; PAGE_BYTES as usize], 0)?;
         file.set_permissions(Permissions::from_mode(0o666))?;
         let mut page = PageWriter {
+            words: SharedWords::map(&file)?,
             file,
             scope,
             sequence: 0,
             jump_back: JumpBack::default(),
             settings: [Setting::TRUE; CLOCKS],
-            words: [[0; 8]; WORDS],
         };
-        page.change(&|setting, _| setting, 1000)?;
+        page.change(&|setting, _| setting, 1000);
         Ok(page)
     }
 
@@ -232,7 +233,7 @@ impl PageWriter {
     }
 
     /// Makes all clocks show this time.
-    pub fn stop_at(&mut self, time: &StoppedTime) -> io::Result<()> {
+    pub fn stop_at(&mut self, time: &StoppedTime) {
         self.write(|page| {
             for (source, offset_ns) in SOURCE_CLOCKS.into_iter().zip(time.start_ns) {
                 page.settings[source] = Setting {
@@ -241,35 +242,21 @@ impl PageWriter {
                     per_mille: 0,
                 };
             }
-        })
+        });
     }
 
     /// Makes all clocks run at the true rate, beginning at the start of `time`.
-    pub fn run_from(&mut self, time: &StoppedTime) -> io::Result<()> {
+    pub fn run_from(&mut self, time: &StoppedTime) {
         self.write(|page| {
             for (source, start_ns) in SOURCE_CLOCKS.into_iter().zip(time.start_ns) {
                 page.settings[source] = Setting::offset(start_ns - true_ns(source));
             }
-        })
-    }
-
-    /// Like [`PageWriter::stop_at`] for clocks that are stopped at the same start, but faster.
-    pub fn advance_to(&mut self, advanced_ns: i128) -> io::Result<()> {
-        let word = (advanced_ns as i64).to_ne_bytes();
-        for clock in 0..CLOCKS {
-            self.words[HEADER_WORDS + 4 * clock + 1] = word;
-        }
-        self.begin_change()?;
-        self.end_change()
+        });
     }
 
     /// See `Driver::change`.
-    pub fn change(
-        &mut self,
-        wall: &dyn Fn(Setting, i128) -> Setting,
-        monotonic_per_mille: u64,
-    ) -> io::Result<()> {
-        self.write(|page| page.apply_fault(wall, monotonic_per_mille))
+    pub fn change(&mut self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) {
+        self.write(|page| page.apply_fault(wall, monotonic_per_mille));
     }
 
     fn apply_fault(&mut self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) {
@@ -291,8 +278,10 @@ impl PageWriter {
         }
     }
 
-    fn write(&mut self, change: impl FnOnce(&mut PageWriter)) -> io::Result<()> {
-        self.begin_change()?;
+    fn write(&mut self, change: impl FnOnce(&mut PageWriter)) {
+        self.sequence += 2;
+        self.words.write(SEQUENCE, &[self.sequence - 1]);
+        fence(Ordering::SeqCst);
         change(self);
         let mut entries = [[-1, 0, 0, 0]; CLOCKS];
         for clock in clocks_in(self.scope) {
@@ -301,26 +290,10 @@ impl PageWriter {
             let drift = i128::from(setting.per_mille) - 1000;
             entries[clock] = [source as i128, setting.since_ns, setting.offset_ns, drift];
         }
-        let mut words = [0; WORDS];
-        words[1..HEADER_WORDS].copy_from_slice(&[self.jump_back.at_ns, self.jump_back.size_ns]);
-        words[HEADER_WORDS..].copy_from_slice(entries.as_flattened());
-        self.words = words.map(|word| (word as i64).to_ne_bytes());
-        self.end_change()
-    }
-
-    fn begin_change(&mut self) -> io::Result<()> {
-        self.sequence += 2;
-        self.file.write_all_at(&(self.sequence - 1).to_ne_bytes(), 0)?;
-        fence(Ordering::SeqCst);
-        Ok(())
-    }
-
-    fn end_change(&self) -> io::Result<()> {
-        let written = self.file.write_all_at(self.words[1..].as_flattened(), 8);
-        fence(Ordering::Release);
-        // Also after an error, because the node waits while the number is odd.
-        self.file.write_all_at(&self.sequence.to_ne_bytes(), 0)?;
-        written
+        self.words
+            .write(JUMP_BACK, &[self.jump_back.at_ns, self.jump_back.size_ns]);
+        self.words.write(ENTRIES, entries.as_flattened());
+        self.words.write(SEQUENCE, &[self.sequence]);
     }
 
     pub fn usage(&self) -> Usage {
@@ -333,7 +306,7 @@ impl PageWriter {
             timer,
             poller,
             unserved,
-        ] = read_words(&self.file, SPENT);
+        ] = self.words.read(SPENT);
         let deadline = |ns: i128| (ns > 0).then_some(ns);
         Usage {
             spent_ns: spent + spent_in_tracer,
@@ -351,16 +324,16 @@ impl PageWriter {
 
     /// Whether a program has found a port in use.
     pub fn has_met_occupied_port(&self) -> bool {
-        read_words(&self.file, HAS_OCCUPIED_PORT) == [1]
+        self.words.read(HAS_OCCUPIED_PORT) == [1]
     }
 
     /// Sets the limit of [`Usage::spent_in_vdso_ns`], beyond which a read takes only a nanosecond.
-    pub fn limit_reads(&self, limit_ns: i128) -> io::Result<()> {
-        write_words(&self.file, SPENT_LIMIT, [limit_ns])
+    pub fn limit_reads(&self, limit_ns: i128) {
+        self.words.write(SPENT_LIMIT, &[limit_ns]);
     }
 
     pub fn set_start(&self, start: &Start) -> io::Result<()> {
-        write_words(&self.file, IS_FIRST_START, [start.is_first.into()])?;
+        self.words.write(IS_FIRST_START, &[start.is_first.into()]);
         self.file.write_all_at(&start.seed, SEED)
     }
 
@@ -370,7 +343,8 @@ impl PageWriter {
             self.file.set_len(PAGE_BYTES)?;
         }
         let offset = PAGE_BYTES + MARK_BYTES * index as u64;
-        write_words(&self.file, offset, [mark.true_ns, mark.shown_ns])
+        let words = [mark.true_ns, mark.shown_ns].map(|ns| (ns as i64).to_ne_bytes());
+        self.file.write_all_at(words.as_flattened(), offset)
     }
 
     /// Whether a program has read a wall clock, or a monotonic clock with a wrong rate, since the last call.
@@ -386,20 +360,11 @@ impl PageWriter {
     }
 }
 
-/// All words are zero if a node has damaged the page.
-fn read_words<const COUNT: usize>(page: &File, offset: u64) -> [i128; COUNT] {
-    let mut words = [[0; 8]; COUNT];
-    let _ = page.read_exact_at(words.as_flattened_mut(), offset);
-    words.map(|word| i64::from_ne_bytes(word).into())
-}
-
-fn write_words<const COUNT: usize>(page: &File, offset: u64, words: [i128; COUNT]) -> io::Result<()> {
-    let bytes = words.map(|word| (word.min(i64::MAX.into()) as i64).to_ne_bytes());
-    page.write_all_at(bytes.as_flattened(), offset)
-}
-
 /// The tracer's side of the page. It does not allocate.
-pub struct PageReader(pub File);
+pub struct PageReader {
+    file: File,
+    words: SharedWords,
+}
 
 /// The state of one clock at one moment.
 #[derive(Debug, Clone, Copy)]
@@ -427,35 +392,38 @@ impl Snapshot {
 }
 
 impl PageReader {
+    pub fn new(file: File) -> io::Result<PageReader> {
+        Ok(PageReader {
+            words: SharedWords::map(&file)?,
+            file,
+        })
+    }
+
     /// `None` if faults do not change this clock, or a node has damaged the page.
     pub fn snapshot(&self, clock: usize) -> Option<Snapshot> {
         let source = (*SOURCES.get(clock)?)?;
-        let (mut page, mut sequence) = ([[0; 8]; DEADLINES as usize / 8], [0; 8]);
         for _ in 0..TRIES_MAX {
-            self.0.read_exact_at(page.as_flattened_mut(), 0).ok()?;
-            if !arch::HAS_ORDERED_LOADS {
-                fence(Ordering::Acquire);
-                self.0.read_exact_at(page[1..].as_flattened_mut(), 8).ok()?;
-            }
+            let [sequence, at_ns, size_ns] = self.words.read(SEQUENCE);
+            let [read_clock, since_ns, offset_ns, drift] =
+                self.words.read(ENTRIES + ENTRY_BYTES * clock as u64);
+            let [spent_ns, _, spent_in_tracer_ns] = self.words.read(SPENT);
             let true_ns = true_ns(source);
-            fence(Ordering::Acquire);
-            self.0.read_exact_at(&mut sequence, 0).ok()?;
-            if page[0] != sequence || u64::from_ne_bytes(sequence) % 2 == 1 {
+            fence(Ordering::SeqCst);
+            if self.words.read(SEQUENCE) != [sequence] || sequence % 2 != 0 {
                 std::thread::yield_now();
                 continue;
             }
-            let word = |index: usize| i128::from(i64::from_ne_bytes(page[index]));
-            let entry = HEADER_WORDS + 4 * clock;
             let setting = Setting {
-                since_ns: word(entry + 1) + word(SPENT as usize / 8) + word(SPENT_IN_TRACER as usize / 8),
-                offset_ns: word(entry + 2),
-                per_mille: u16::try_from(word(entry + 3) + 1000).ok()?.into(),
+                since_ns: since_ns + spent_ns + spent_in_tracer_ns,
+                offset_ns,
+                per_mille: u16::try_from(drift + 1000).ok()?.into(),
             };
             let jump_back = JumpBack {
-                at_ns: word(1),
-                size_ns: if source == WALL { word(2) } else { 0 },
+                at_ns,
+                size_ns: if source == WALL { size_ns } else { 0 },
             };
-            return (word(entry) >= 0).then_some(Snapshot {
+            // A truncated page has only zeros.
+            return (sequence != 0 && read_clock >= 0).then_some(Snapshot {
                 true_ns,
                 setting,
                 jump_back,
@@ -467,7 +435,7 @@ impl PageReader {
     /// Records that a program has read the clock.
     pub fn mark_read(&self, clock: usize) {
         // An error only understates the effect of a fault.
-        let _ = self.0.write_all_at(&[1], READ_FLAGS + clock as u64);
+        let _ = self.file.write_all_at(&[1], READ_FLAGS + clock as u64);
     }
 
     /// Lets a read of a stopped clock take its time.
@@ -477,9 +445,8 @@ impl PageReader {
 
     /// Lets time pass on a stopped clock.
     pub fn spend(&self, time_ns: i128) {
-        let [spent_ns] = read_words(&self.0, SPENT_IN_TRACER);
-        // Fails only if the node has damaged the page.
-        let _ = write_words(&self.0, SPENT_IN_TRACER, [spent_ns + time_ns]);
+        let [spent_ns] = self.words.read(SPENT_IN_TRACER);
+        self.words.write(SPENT_IN_TRACER, &[spent_ns + time_ns]);
     }
 
     /// Reads a stopped clock for a program.
@@ -501,34 +468,39 @@ impl PageReader {
             deadlines.timer_ns,
             deadlines.poller_ns,
         ];
-        // Fails only if the node has damaged the page.
-        let _ = write_words(&self.0, DEADLINES, words.map(|ns| ns.map_or(0, |ns| ns.max(1))));
+        self.words
+            .write(DEADLINES, &words.map(|ns| ns.map_or(0, |ns| ns.max(1))));
     }
 
     pub fn report_unserved(&self, source: TimeSource) {
-        // Fails only if the node has damaged the page.
-        let _ = write_words(&self.0, UNSERVED, [source.code()]);
+        self.words.write(UNSERVED, &[source.code()]);
     }
 
     pub fn report_occupied_port(&self) {
-        // Fails only if the node has damaged the page.
-        let _ = write_words(&self.0, HAS_OCCUPIED_PORT, [1]);
+        self.words.write(HAS_OCCUPIED_PORT, &[1]);
     }
 
     pub fn start(&self) -> Option<Start> {
         let mut seed = Seed::default();
-        self.0.read_exact_at(&mut seed, SEED).ok()?;
-        let is_first = read_words(&self.0, IS_FIRST_START) == [1];
+        self.file.read_exact_at(&mut seed, SEED).ok()?;
+        let is_first = self.words.read(IS_FIRST_START) == [1];
         Some(Start { seed, is_first })
     }
 
     /// The time to show for a file that has changed at a true time. `None` if that was before the first mark.
     pub fn file_time_ns(&self, true_ns: i128) -> Option<i128> {
-        let mark = |index| read_words::<2>(&self.0, PAGE_BYTES + MARK_BYTES * index);
+        let mark = |index| {
+            let mut words = [[0; 8]; 2];
+            // The words stay zero if a node has damaged the page.
+            let _ = self
+                .file
+                .read_exact_at(words.as_flattened_mut(), PAGE_BYTES + MARK_BYTES * index);
+            words.map(|word| i128::from(i64::from_ne_bytes(word)))
+        };
         if true_ns < mark(0)[0] {
             return None;
         }
-        let count = self.0.metadata().ok()?.len().checked_sub(PAGE_BYTES)? / MARK_BYTES;
+        let count = self.file.metadata().ok()?.len().checked_sub(PAGE_BYTES)? / MARK_BYTES;
         let (mut first, mut last) = (0, count.checked_sub(1)?);
         while first < last {
             let middle = last - (last - first) / 2;

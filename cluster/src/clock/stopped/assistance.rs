@@ -74,19 +74,20 @@ impl Assistance {
                     spent_ns: usage.spent_ns,
                     ..Assistance::default()
                 };
-                return clock.renew_budget(usage).map(|()| true);
+                clock.renew_budget(usage);
+                return Ok(true);
             }
             Sleep::Likely if !self.has_early_short_wait(status) => due_ns = None,
             Sleep::Certain | Sleep::Likely => self.short_waits += 1,
             Sleep::Unlikely => {
                 (self.busy_since, self.busy_intervals) = (None, self.busy_intervals + 1);
                 if self.busy_intervals > SPINNING_INTERVALS && usage.spent_ns != self.spent_ns {
-                    clock.advance(SPIN_NS)?;
+                    clock.advance(SPIN_NS);
                 }
             }
         }
         if let Some(due_ns) = due_ns {
-            clock.advance(due_ns - status.now_ns)?;
+            clock.advance(due_ns - status.now_ns);
             clock.expire(Expiry::ShortWaits)?;
         }
         Ok(false)

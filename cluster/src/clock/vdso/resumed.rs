@@ -37,7 +37,7 @@ impl ResumedClock {
             return Ok(tracer.tracing.clone());
         }
         let mut page = create_page(shared_memory)?;
-        page.run_from(&self.origin.shifted(page::true_ns(MONOTONIC)))?;
+        page.run_from(&self.origin.shifted(page::true_ns(MONOTONIC)));
         let descriptor = shared_memory.is_none().then(|| page.file().as_raw_fd());
         let redirection = Redirection::new()
             .map_err(io::Error::other)?

@@ -93,8 +93,8 @@ impl StoppedClock {
         translation: Translation,
     ) -> io::Result<StoppedClock> {
         let mut page = create_page(None)?;
-        page.stop_at(&time)?;
-        page.limit_reads(READ_BUDGET_NS)?;
+        page.stop_at(&time);
+        page.limit_reads(READ_BUDGET_NS);
         let descriptor = (!in_sandbox).then(|| page.file().as_raw_fd());
         let redirection = redirection.with_page(&page_path(descriptor));
         let socket = tracer::abstract_socket()?;
@@ -124,29 +124,29 @@ impl StoppedClock {
             let page = create_page(shared_memory)?;
             self.time.advanced_ns = self.status().now_ns;
             self.page = page;
-            self.page.stop_at(&self.time)?;
+            self.page.stop_at(&self.time);
             let mut marks = marks.iter().enumerate();
             marks.try_for_each(|(index, mark)| self.page.set_mark(index, *mark))?;
         }
-        self.renew_budget(&self.page.usage())?;
+        self.renew_budget(&self.page.usage());
         self.page.set_start(start)?;
         self.tracer.use_page(self.page.file())
     }
 
     /// Lets the elapsed time of a node that is down begin at another time.
-    pub fn restart_at(&mut self, time: StoppedTime) -> io::Result<()> {
+    pub fn restart_at(&mut self, time: StoppedTime) {
         self.time = time;
         self.time.advanced_ns = -self.page.usage().spent_ns;
-        self.page.stop_at(&self.time)
+        self.page.stop_at(&self.time);
     }
 
     /// Does nothing unless the time is positive.
-    pub fn advance(&mut self, by_ns: i128) -> io::Result<()> {
+    pub fn advance(&mut self, by_ns: i128) {
         if by_ns <= 0 {
-            return Ok(());
+            return;
         }
         self.time.advanced_ns += by_ns;
-        self.page.advance_to(self.time.advanced_ns)
+        self.page.stop_at(&self.time);
     }
 
     pub fn status(&self) -> Status {
@@ -161,11 +161,11 @@ impl StoppedClock {
         self.page.has_met_occupied_port()
     }
 
-    pub fn renew_budget(&self, usage: &Usage) -> io::Result<()> {
+    pub fn renew_budget(&self, usage: &Usage) {
         if usage.budget_ns > READ_BUDGET_NS * 9 / 10 {
-            return Ok(());
+            return;
         }
-        self.page.limit_reads(usage.spent_in_vdso_ns + READ_BUDGET_NS)
+        self.page.limit_reads(usage.spent_in_vdso_ns + READ_BUDGET_NS);
     }
 
     pub fn set_mark(&self, index: usize, mark: Mark) -> io::Result<()> {

@@ -8,9 +8,6 @@ use nix::libc;
 pub const SYSCALL_COLUMN: usize = 0;
 pub const AUDIT_ARCH: u32 = 0xc000_003e;
 
-/// Whether other processors see the loads of a thread in the order of its instructions.
-pub const HAS_ORDERED_LOADS: bool = true;
-
 /// The bytes below the stack pointer that a program may use.
 pub(super) const RED_ZONE: u64 = 128;
 
