@@ -20,6 +20,7 @@ use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
 use super::queue::Link;
 use super::worker::{Command, Commands, Worker};
+use crate::process::announce_wait;
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
@@ -96,7 +97,9 @@ impl Switch {
     fn run(&mut self, commands: &Commands) -> nix::Result<()> {
         let mut ready = vec![EpollEvent::empty(); self.ports.devices().len() + 2];
         loop {
-            let count = match self.epoll.wait(&mut ready, EpollTimeout::NONE) {
+            // The events are level-triggered, so the wait consumes none of them.
+            let count = match announce_wait(&self.epoll.0, || self.epoll.wait(&mut ready, EpollTimeout::NONE))
+            {
                 Err(Errno::EINTR) => continue,
                 other => other?,
             };

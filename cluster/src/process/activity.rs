@@ -11,10 +11,13 @@
 //! time of a process shows with one call that none of its threads has run, and the last process ID shows that no
 //! thread is new. One `poll` shows that the threads of the harness that wait for input have not been woken.
 //!
-//! Read next: `thread` for the state of one thread, `wait` for the waits of the harness.
+//! Read next: `thread` for the state of one thread, `wait` and `announcement` for the waits of the harness.
 
+mod announcement;
 mod thread;
 mod wait;
+
+pub use announcement::{announce_wait, await_input};
 
 use super::{ProcessTree, marked};
 use crate::kernel::{self, trace};

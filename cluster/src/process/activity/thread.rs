@@ -1,9 +1,11 @@
 //! Whether one thread sleeps, according to `/proc`.
 
+use super::announcement::{self, Announcement};
 use super::wait::Wait;
+use crate::kernel;
 use crate::procfs::Stat;
 use nix::sys::resource::{Resource, getrlimit};
-use nix::sys::time::TimeValLike;
+use nix::sys::time::TimeSpec;
 use nix::time::ClockId;
 use std::fs::File;
 use std::io;
@@ -37,7 +39,7 @@ pub struct Thread {
     syscall: Option<ProcFile>,
     counter: RunCounter,
     /// The recorded value of the counter.
-    runs: Vec<u8>,
+    runs: Option<Runs>,
     /// Set if the thread is known to have left its processor since it last ran.
     wait: Option<Wait>,
 }
@@ -46,16 +48,27 @@ pub struct Thread {
 #[derive(Debug)]
 enum RunCounter {
     File(ProcFile),
-    /// The processor time of a thread of the harness.
-    Clock(ClockId),
+    /// The ID of a thread of the harness.
+    Own(u32),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Runs {
+    Text(Vec<u8>),
+    ProcessorTime(TimeSpec),
+    Announced(Announcement),
 }
 
 impl RunCounter {
     /// `None` if the thread is gone.
-    fn read<T>(&self, parse: impl FnOnce(&[u8]) -> T) -> Option<T> {
+    fn read(&self) -> Option<Runs> {
         match self {
-            RunCounter::File(file) => file.read(parse),
-            RunCounter::Clock(clock) => Some(parse(&clock.now().ok()?.num_nanoseconds().to_ne_bytes())),
+            RunCounter::File(file) => file.read(|text| Runs::Text(text.to_vec())),
+            RunCounter::Own(id) => announcement::of(*id).map(Runs::Announced).or_else(|| {
+                // As in `pthread_getcpuclockid`.
+                let clock = ClockId::from_raw((!id.cast_signed() << 3) | 6);
+                clock.now().ok().map(Runs::ProcessorTime)
+            }),
         }
     }
 }
@@ -64,8 +77,7 @@ impl Thread {
     /// `own_id` is the ID of the thread, if it belongs to the harness.
     pub fn open(directory: PathBuf, own_id: Option<u32>) -> io::Result<Thread> {
         let counter = match own_id {
-            // As in `pthread_getcpuclockid`.
-            Some(id) => RunCounter::Clock(ClockId::from_raw((!id.cast_signed() << 3) | 6)),
+            Some(id) => RunCounter::Own(id),
             None if *HAS_SCHEDSTAT => RunCounter::File(ProcFile::open(directory.join("schedstat"))?),
             // This file is slower, but every kernel has it.
             None => RunCounter::File(ProcFile::open(directory.join("status"))?),
@@ -75,29 +87,32 @@ impl Thread {
             stat: ProcFile::open(directory.join("stat"))?,
             syscall: None,
             directory,
-            runs: Vec::new(),
+            runs: None,
             wait: None,
         })
     }
 
     /// Returns whether the thread has run since the last call, or `None` if it is gone.
     pub fn record_runs(&mut self) -> Option<bool> {
-        self.counter.read(|runs| {
-            let has_run = runs != self.runs;
-            if has_run {
-                (self.runs, self.wait) = (runs.to_vec(), None);
-            }
-            has_run
-        })
+        let runs = self.counter.read()?;
+        if self.runs.as_ref() == Some(&runs) {
+            return Some(false);
+        }
+        self.wait = match runs {
+            Runs::Announced(announcement) => announcement.input.map(Wait::Input),
+            _ => None,
+        };
+        self.runs = Some(runs);
+        Some(true)
     }
 
     /// Whether the thread has run or vanished since [`Thread::record_runs`].
     pub fn has_run(&self) -> bool {
-        self.counter.read(|runs| runs != self.runs).unwrap_or(true)
+        self.runs.is_none() || self.counter.read() != self.runs
     }
 
     pub fn forget_runs(&mut self) {
-        self.runs.clear();
+        self.runs = None;
     }
 
     pub fn is_runnable(&self) -> bool {
@@ -106,6 +121,9 @@ impl Thread {
 
     /// `None` unless the thread sleeps now.
     pub fn sleep(&mut self) -> Option<Sleep> {
+        if let Some(Runs::Announced(announcement)) = self.runs {
+            return kernel::lack_input(announcement.input.into_iter()).then_some(Sleep::Waiting);
+        }
         match self.state()? {
             'S' | 'T' | 't' => {
                 self.wait = self.wait.or_else(|| self.read_wait());
@@ -141,13 +159,14 @@ impl Thread {
 
     /// A thread has a sleeping state before it leaves its processor: it may be preempted on its way into a wait
     /// that will end at once, or before it has notified its tracer. Only `syscall` shows the difference.
+    /// That file cannot replace `stat`, because it shows a thread as blocked while another processor is waking it.
     fn read_wait(&mut self) -> Option<Wait> {
         if self.syscall.is_none() {
             self.syscall = ProcFile::open(self.directory.join("syscall")).ok();
         }
         let parse = |call: &[u8]| match (call, &self.counter) {
             (b"running\n", _) => None,
-            (_, RunCounter::Clock(_)) => Wait::parse(call).or(Some(Wait::Other)),
+            (_, RunCounter::Own(_)) => Wait::parse(call).or(Some(Wait::Other)),
             (_, RunCounter::File(_)) => Some(Wait::Other),
         };
         // Reading the file needs the permission to trace the thread.
