@@ -73,4 +73,5 @@ pub use process::reaper;
 pub use regex::bytes::Regex as LinePattern;
 pub use sandbox::{SandboxError, Side};
 pub use site::{Placement, Site};
+pub use threads::SPARE_THREAD_LIFETIME;
 pub use view::{View, ViewError, ViewLayout};

@@ -25,7 +25,9 @@ mod supervisor;
 mod tagged;
 mod tree;
 
-pub(crate) use activity::{Activity, Extent, Roots, announce_wait, await_input, ignore_in_idle_test};
+pub(crate) use activity::{
+    Activity, Extent, Roots, announce_wait, await_input, ignore_in_idle_test, while_busy,
+};
 pub use exit::{End, Exit, describe_status, ending};
 pub use load::ThreadTimes;
 pub(crate) use pause::ProcessCount;

@@ -2,6 +2,10 @@
 
 use std::io;
 use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+/// How long a runtime for stepped rounds should keep an unused blocking thread. Each idle test examines every thread.
+pub const SPARE_THREAD_LIFETIME: Duration = Duration::from_millis(5);
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("nobody panics while holding this lock")

@@ -31,10 +31,11 @@ impl Cluster {
     pub fn is_harness_idle(&self) -> bool {
         let nodes = &self.shared.nodes;
         let inits = nodes.iter().filter_map(|node| node.machine.init());
+        let harness = Pid::this();
         let roots = Roots {
             node: None,
-            processes: &[Pid::this()],
-            adopters: &inits.chain([Pid::this()]).collect::<Vec<_>>(),
+            processes: &[harness],
+            adopters: &inits.chain([harness]).collect::<Vec<_>>(),
         };
         let times: Vec<NodeTime> = nodes.iter().filter_map(stopped_time).collect();
         let (extent, if_asleep) = choose_test(times.iter().any(NodeTime::has_early_short_wait));

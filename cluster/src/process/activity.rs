@@ -47,6 +47,16 @@ pub fn count_start() {
     STARTS.fetch_add(1, Ordering::Relaxed);
 }
 
+static BUSY_THREADS: AtomicU64 = AtomicU64::new(0);
+
+/// Lets no test succeed while the calling thread waits for a process that the test does not examine.
+pub fn while_busy<T>(wait: impl FnOnce() -> T) -> T {
+    BUSY_THREADS.fetch_add(1, Ordering::SeqCst);
+    let result = wait();
+    BUSY_THREADS.fetch_sub(1, Ordering::SeqCst);
+    result
+}
+
 /// The children that run other clusters.
 static IGNORED: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
@@ -61,7 +71,8 @@ pub struct Roots<'a> {
     /// All processes of a node. The node is busy from the exit of its main process until it is down.
     pub node: Option<&'a ProcessTree>,
     pub processes: &'a [Pid],
-    /// The processes that adopt the orphans of the others.
+    /// The processes that adopt the orphans of the others. The init of a node is not examined itself: it runs only
+    /// for a request, and the thread that awaits the response [counts as busy](while_busy).
     pub adopters: &'a [Pid],
 }
 
@@ -103,6 +114,7 @@ struct Process {
 
 #[derive(Debug)]
 struct Adopter {
+    number: u32,
     /// Some kernels lack the lists of children.
     list: Option<ProcFile>,
     children: Vec<u32>,
@@ -149,6 +161,7 @@ impl Activity {
                 Ok(true) => {}
                 // A thread has been created during the first pass.
                 Ok(false) if !may_have_new && read_last_pid() != last_pid => self.forget_runs(),
+                Ok(false) if BUSY_THREADS.load(Ordering::SeqCst) > 0 => return false,
                 Ok(false) if !self.has_slept(caller, is_disk_frozen) => return false,
                 Ok(false) => {
                     (self.last_pid, self.has_all_slept) = (last_pid, true);
@@ -231,7 +244,8 @@ impl Activity {
             self.listed_at = starts;
             found.extend(self.list(roots)?);
         }
-        found.retain(|number| !lock(&IGNORED).contains(number));
+        let is_init = |number| number != harness && self.adopters.iter().any(|it| it.number == number);
+        found.retain(|&number| !is_init(number) && !lock(&IGNORED).contains(&number));
         for number in found {
             if let Entry::Vacant(entry) = self.processes.entry(number) {
                 has_changed |= entry
@@ -258,7 +272,11 @@ impl Activity {
             let number = number_in_proc(*adopter);
             let list = ProcFile::open(format!("/proc/{number}/task/{number}/children").into()).ok();
             let children = list.as_ref().map(ProcFile::numbers).unwrap_or_default();
-            Adopter { list, children }
+            Adopter {
+                number,
+                list,
+                children,
+            }
         });
         self.adopters = adopters.collect();
         self.main = self.main.or(roots.node.map(|node| number_in_proc(node.leader)));

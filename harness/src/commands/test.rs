@@ -202,6 +202,7 @@ fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Opt
     }
     let workers = Workers::clone_process(plan, site, options.jobs, events.epoch());
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_keep_alive(cluster::SPARE_THREAD_LIFETIME)
         .enable_all()
         .build()
         .context("cannot start the runtime");

@@ -55,6 +55,7 @@ fn run(
         &run.join(CLUSTERS_DIR).join((position + 1).to_string()),
     )?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_keep_alive(cluster::SPARE_THREAD_LIFETIME)
         .worker_threads(1)
         .enable_all()
         .build()?;
