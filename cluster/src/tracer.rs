@@ -53,7 +53,6 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sched::CloneFlags;
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
-use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::socket::{ControlMessage, MsgFlags, getsockopt, sendmsg, sockopt};
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, chdir, geteuid, setpgid};
@@ -67,6 +66,10 @@ use timeouts::Expiry;
 
 /// The number of stops that the tracer handles before it looks for new programs again.
 const STOPS_MAX: usize = 64;
+
+/// Reports input on the tracer's sockets, so that one call waits for stops and for input. Linux returns the lowest
+/// pending signal first, so a stream of SIGCHLD cannot delay it.
+const INPUT_SIGNAL: Signal = Signal::SIGUSR1;
 
 /// The requests to use the file that is sent with them. The other requests are the values of [`Expiry`]. The tracer
 /// responds with a zero byte, or with the number of an error.
@@ -255,18 +258,21 @@ fn run<'a>(
     prctl::set_name(c"harness-clock")?;
     setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
     chdir("/")?;
-    let signals = SignalFd::with_flags(&Signal::SIGCHLD.into(), SfdFlags::SFD_NONBLOCK)?;
     let listener = UnixListener::bind_addr(socket)?;
+    let sockets = [lifeline.as_fd(), listener.as_fd()];
+    for socket in sockets {
+        trace::signal_input(socket, INPUT_SIGNAL)?;
+    }
     lifeline.write_all(&[0])?;
-    let (mut timeout, mut published) = (PollTimeout::NONE, None);
+    let signals = Signal::SIGCHLD | INPUT_SIGNAL;
+    // One signal can stand for several events.
+    let mut may_have_more = true;
     loop {
-        let sources = [lifeline.as_fd(), listener.as_fd(), signals.as_fd()];
-        let mut sources = sources.map(|source| PollFd::new(source, PollFlags::POLLIN));
-        match poll(&mut sources, timeout) {
-            Ok(_) | Err(Errno::EINTR) => {}
-            Err(error) => return Err(error.into()),
+        let mut sources = sockets.map(|socket| PollFd::new(socket, PollFlags::POLLIN));
+        if may_have_more || signals.wait()? == INPUT_SIGNAL {
+            poll(&mut sources, PollTimeout::ZERO)?;
         }
-        let [has_request, has_new_program, has_signal] = sources.map(|source| source.any() == Some(true));
+        let [has_request, has_new_program] = sources.map(|source| source.any() == Some(true));
         let mut request = None;
         if has_request {
             let Some((byte, file)) = trace::receive_byte(lifeline)? else {
@@ -298,25 +304,17 @@ fn run<'a>(
             // Fails if the program was killed meanwhile.
             let _ = seize_next(&listener, socket);
         }
-        if has_signal {
-            signals.read_signal()?;
-        }
-        timeout = PollTimeout::NONE;
+        may_have_more = has_new_program;
         for (count, (tracee, status)) in (1..=STOPS_MAX).zip(std::iter::from_fn(Tracee::next_event)) {
             // Fails if the thread was killed meanwhile.
             let _ = handler.handle(tracee, status);
-            if count == STOPS_MAX {
-                timeout = PollTimeout::ZERO;
-            }
+            may_have_more |= count == STOPS_MAX;
         }
         handler.emulate(|emulation, page| {
             if let Some(expiry) = request {
                 emulation.expire(expiry, page);
             }
-            let deadlines = emulation.deadlines();
-            if published.replace(deadlines) != Some(deadlines) || has_request {
-                page.publish(deadlines);
-            }
+            page.publish(emulation.deadlines());
         });
         handler.report_refusal();
         if has_request {

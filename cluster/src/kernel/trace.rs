@@ -325,6 +325,20 @@ pub fn request_channel() -> io::Result<(UnixStream, UnixStream)> {
     Ok((first.into(), second.into()))
 }
 
+/// Makes the kernel send a signal to this process whenever a blocking socket gets data or a connection, or loses its peer.
+pub fn signal_input(socket: BorrowedFd<'_>, signal: Signal) -> Result<(), Errno> {
+    const F_SETSIG: i32 = 10;
+    for (command, value) in [
+        (libc::F_SETOWN, Pid::this().as_raw()),
+        (F_SETSIG, signal as i32),
+        (libc::F_SETFL, libc::O_ASYNC),
+    ] {
+        // SAFETY: these commands take only an integer.
+        Errno::result(unsafe { libc::fcntl(socket.as_raw_fd(), command, value) })?;
+    }
+    Ok(())
+}
+
 /// Receives one byte, and the file descriptor that was sent with it, if any. `None` at the end of the stream.
 pub fn receive_byte(socket: &UnixStream) -> Result<Option<(u8, Option<OwnedFd>)>, Errno> {
     #[repr(C)]
