@@ -107,7 +107,7 @@ impl HeldNetwork<'_> {
     pub fn begin_exchange(&self) {
         // New packets of the nodes wake the thread by themselves.
         if lock(&self.holder).has_released_packets() {
-            drop(self.worker.send(Command::Flush));
+            drop(self.worker.send(Command::SendReleased));
         }
     }
 

@@ -138,14 +138,19 @@ impl Switch {
             // Nothing to do: the kernel refuses connections in the endpoint's namespace.
             Command::Open(_) | Command::Close(_) => {}
             Command::Flush => self.flush(),
+            Command::SendReleased => self.send_released(),
+        }
+    }
+
+    fn send_released(&mut self) {
+        if let Some(holder) = &self.holder {
+            lock(holder).send(&mut self.ports);
         }
     }
 
     /// Delivers all packets that are queued in the interfaces or delayed.
     fn flush(&mut self) {
-        if let Some(holder) = &self.holder {
-            lock(holder).send(&mut self.ports);
-        }
+        self.send_released();
         for from in 0..self.ports.devices().len() {
             for _ in 0..QUEUE_PACKETS {
                 let Ok(Some(bytes)) = self.ports.receive(from, &mut self.packet) else {

@@ -33,6 +33,8 @@ pub enum Command {
     Close(EndpointId),
     /// Deliver all packets in flight immediately, whenever they are due.
     Flush,
+    /// Deliver the packets that the holder has released.
+    SendReleased,
 }
 
 /// A command that was sent.

@@ -81,7 +81,7 @@ impl Router {
             // A node can be reached as soon as it has a mailbox.
             Command::Open(_) => {}
             Command::SetHolder(holder) => self.holder = holder,
-            Command::Flush => {
+            Command::Flush | Command::SendReleased => {
                 if let Some(holder) = &self.holder {
                     lock(holder).send(&mut self.sink);
                 }

@@ -118,6 +118,7 @@ impl Proxies {
             }
             Command::Open(endpoint) => self.set_listening(endpoint, true),
             Command::Close(endpoint) => self.set_listening(endpoint, false),
+            Command::SendReleased => self.exchange_held(),
             Command::Flush if self.held.is_some() => self.catch_up(),
             Command::Flush => {
                 self.catch_up();
