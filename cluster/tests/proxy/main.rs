@@ -27,6 +27,8 @@ mod pauses;
 #[path = "../world/processes.rs"]
 #[expect(dead_code, reason = "disks need the sandbox")]
 mod processes;
+#[path = "../world/relay.rs"]
+mod relay;
 #[path = "../world/suite.rs"]
 mod suite;
 use wire as network;
@@ -46,6 +48,7 @@ const TESTS: Group = Group {
         processes::TESTS,
         pauses::TESTS,
         logs::TESTS,
+        relay::TESTS,
     ],
     requirements: &[],
     run: |test| {

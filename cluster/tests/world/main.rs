@@ -32,6 +32,7 @@ mod outside;
 mod pauses;
 mod postgres;
 mod processes;
+mod relay;
 mod sandbox_helper;
 mod separation;
 mod stopped;
@@ -78,7 +79,7 @@ const GROUPS: &[Group] = &[
             stopped::TESTS,
             stopped::contract::TESTS,
             stopped::lifecycle::TESTS,
-            stopped::relay::TESTS,
+            relay::TESTS,
             stopped::shortcuts::TESTS,
         ],
         requirements: &[NAMESPACES],

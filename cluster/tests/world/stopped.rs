@@ -5,7 +5,6 @@
 
 pub mod contract;
 pub mod lifecycle;
-pub mod relay;
 pub mod shortcuts;
 pub mod waits;
 

@@ -1,10 +1,10 @@
 //! A stress test of the idle test. In `relay.c`, threads and processes wake each other through pipes, futexes, signals and
 //! sockets, also across nodes. The cluster must not seem idle until the harness has read the line that ends the relay.
 
-use super::{compile, count, settle, start, system};
 use crate::processes::{cluster, run};
 use crate::suite::{eventually, tests};
 use cluster::{Cluster, LinePattern};
+use descriptor::System;
 use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
 use nix::sys::stat::Mode;
 use nix::unistd::{Pid, gettid, mkfifo};
@@ -12,6 +12,7 @@ use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 tests![
@@ -22,6 +23,28 @@ tests![
 
 const HOPS_MAX: u32 = 12;
 const RELAY_TIMEOUT: Duration = Duration::from_secs(60);
+
+fn system(dir: &Path) -> System {
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/world/relay/relay.c");
+    let program = dir.join("relay");
+    assert!(
+        Command::new("cc")
+            .args(["-pthread", source, "-o"])
+            .arg(&program)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let text = format!(
+        "name = 'relay'
+description = 'relay'
+[node]
+command = [{program:?}, '{{index}}', {dir:?}]
+ports = [7000]
+ready = {{ log = 'listening', timeout_ms = 60000 }}"
+    );
+    System::parse(&text, "relay.toml").unwrap()
+}
 
 /// Returns the pipe to the first process. A thread of the test passes the token on from the last pipe.
 fn create_pipes(dir: &Path) -> File {
@@ -45,14 +68,13 @@ fn create_pipes(dir: &Path) -> File {
 fn first_mistake(relays: u32, is_idle: impl Fn(&Cluster) -> bool) -> Option<u32> {
     let mut mistake = None;
     run(async |dir| {
-        let program = compile(dir, "cc -pthread relay.c -o $0");
         let mut pipe = create_pipes(dir);
         let shared = File::create(dir.join("shared")).unwrap();
         shared.set_len(4096).unwrap();
-        let cluster = cluster(dir, 2, system(&[&program, "{index}", dir.to_str().unwrap()]));
-        let clocks = cluster.stop_clocks().unwrap();
-        start(&cluster, &clocks, 0).await;
-        start(&cluster, &clocks, 1).await;
+        let cluster = cluster(dir, 2, system(dir));
+        let _clocks = cluster.stop_clocks().unwrap();
+        cluster.start_all().await.unwrap();
+        eventually("everything is idle", || cluster.is_harness_idle());
         let mut logs = ["n1", "n2"].map(|node| cluster.follow_log(node, LinePattern::new("done").unwrap()));
         let mut has_ended = || logs.iter_mut().any(|log| log.try_recv().is_ok());
         mistake = (0..relays).find(|relay| {
@@ -71,14 +93,14 @@ fn first_mistake(relays: u32, is_idle: impl Fn(&Cluster) -> bool) -> Option<u32>
         if mistake.is_some() {
             eventually("the relay ends", has_ended);
         }
-        settle(&cluster);
         cluster.stop_all().await;
     });
     mistake
 }
 
 fn a_relay_is_never_idle() {
-    assert_eq!(first_mistake(count(500), Cluster::is_harness_idle), None);
+    let relays = std::env::var("HARNESS_IDLE_REQUESTS").map_or(500, |count| count.parse().unwrap());
+    assert_eq!(first_mistake(relays, Cluster::is_harness_idle), None);
 }
 
 /// Here a thread that has been woken often waits for the processor during a whole test.
@@ -89,20 +111,22 @@ fn a_relay_on_one_processor_is_never_idle() {
     a_relay_is_never_idle();
 }
 
+/// The hasty test: reads the state of each thread of a process and its descendants once.
+fn seems_asleep(process: &str) -> bool {
+    let mut threads = fs::read_dir(format!("/proc/{process}/task"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    threads.all(|thread| {
+        let [stat, children] =
+            ["stat", "children"].map(|name| fs::read_to_string(thread.path().join(name)).unwrap_or_default());
+        let is_busy = stat.contains(") R ") || stat.contains(") D ");
+        (!is_busy || thread.path().ends_with(gettid().to_string()))
+            && children.split_whitespace().all(seems_asleep)
+    })
+}
+
 fn soak_a_single_pass_over_the_threads_takes_a_relay_for_idle() {
-    let entries = |dir: &Path| {
-        fs::read_dir(dir)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|it| it.path())
-    };
-    let is_idle = |_: &Cluster| {
-        entries(Path::new("/proc"))
-            .flat_map(|process| entries(&process.join("task")))
-            .filter(|thread| !thread.ends_with(gettid().to_string()))
-            .filter_map(|thread| fs::read_to_string(thread.join("stat")).ok())
-            .all(|stat| !stat.contains(") R ") && !stat.contains(") D "))
-    };
-    assert!(first_mistake(20_000, is_idle).is_some());
+    let relay = first_mistake(20_000, |_| seems_asleep("self")).expect("the hasty test makes a mistake");
+    println!("the hasty test has failed in relay {relay}");
 }
