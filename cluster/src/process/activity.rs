@@ -149,7 +149,8 @@ impl Activity {
             return !self.find_recent_runnable_thread();
         }
         self.has_all_slept = false;
-        let read_last_pid = || LAST_PID.as_ref()?.read(<[u8]>::to_vec);
+        // The kernel allocates and clears a buffer of the requested size.
+        let read_last_pid = || LAST_PID.as_ref()?.read_start::<16, _>(<[u8]>::to_vec);
         for _ in 0..PASSES_MAX {
             let last_pid = read_last_pid();
             let may_have_new = last_pid.is_none() || last_pid != self.last_pid;

@@ -8,21 +8,28 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::unistd::gettid;
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::sync::atomic::{AtomicI32, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, Weak};
 
-/// The latest announcement of a thread.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Announcement {
     /// Tells the waits of a thread apart.
     number: u64,
-    /// `None` once the wait has ended.
-    pub input: Option<RawFd>,
+    pub input: RawFd,
 }
 
-static THREADS: Mutex<BTreeMap<u32, Weak<Mutex<Announcement>>>> = Mutex::new(BTreeMap::new());
+/// The announcements of one thread.
+#[derive(Debug, Default)]
+pub struct Announcer {
+    /// Grows at the start and at the end of each wait, so it is odd during a wait.
+    number: AtomicU64,
+    input: AtomicI32,
+}
+
+static THREADS: Mutex<BTreeMap<u32, Weak<Announcer>>> = Mutex::new(BTreeMap::new());
 
 thread_local! {
-    static OWN: Arc<Mutex<Announcement>> = {
+    static OWN: Arc<Announcer> = {
         let own = Arc::default();
         let mut threads = lock(&THREADS);
         threads.retain(|_, thread| thread.strong_count() > 0);
@@ -31,23 +38,28 @@ thread_local! {
     };
 }
 
-/// `None` unless the thread is in an announced wait.
-pub fn of(thread: u32) -> Option<Announcement> {
-    let shared = lock(&THREADS).get(&thread)?.upgrade()?;
-    let announcement = *lock(&shared);
-    announcement.input.is_some().then_some(announcement)
+impl Announcer {
+    /// `None` before the thread's first announcement.
+    pub fn of(thread: u32) -> Option<Arc<Announcer>> {
+        lock(&THREADS).get(&thread)?.upgrade()
+    }
+
+    pub fn current(&self) -> Option<Announcement> {
+        let number = self.number.load(SeqCst);
+        (number % 2 == 1).then(|| Announcement {
+            number,
+            input: self.input.load(SeqCst),
+        })
+    }
 }
 
 /// `wait` must block until the descriptor is readable, and must leave it readable.
 pub fn announce_wait<T>(input: impl AsFd, wait: impl FnOnce() -> T) -> T {
     OWN.with(|own| {
-        let number = lock(own).number + 1;
-        *lock(own) = Announcement {
-            number,
-            input: Some(input.as_fd().as_raw_fd()),
-        };
+        own.input.store(input.as_fd().as_raw_fd(), SeqCst);
+        own.number.fetch_add(1, SeqCst);
         let result = wait();
-        lock(own).input = None;
+        own.number.fetch_add(1, SeqCst);
         result
     })
 }

@@ -1,6 +1,6 @@
 //! Whether one thread sleeps, according to `/proc`.
 
-use super::announcement::{self, Announcement};
+use super::announcement::{Announcement, Announcer};
 use super::wait::Wait;
 use crate::kernel;
 use crate::procfs::Stat;
@@ -12,7 +12,7 @@ use std::io;
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 /// Enough for `status`, and for a list of several hundred children.
 const FILE_BYTES_MAX: usize = 4096;
@@ -48,8 +48,11 @@ pub struct Thread {
 #[derive(Debug)]
 enum RunCounter {
     File(ProcFile),
-    /// The ID of a thread of the harness.
-    Own(u32),
+    /// A thread of the harness.
+    Own {
+        id: u32,
+        announcer: Option<Arc<Announcer>>,
+    },
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -64,11 +67,14 @@ impl RunCounter {
     fn read(&self) -> Option<Runs> {
         match self {
             RunCounter::File(file) => file.read(|text| Runs::Text(text.to_vec())),
-            RunCounter::Own(id) => announcement::of(*id).map(Runs::Announced).or_else(|| {
+            RunCounter::Own { id, announcer } => {
+                if let Some(announcement) = announcer.as_ref().and_then(|it| it.current()) {
+                    return Some(Runs::Announced(announcement));
+                }
                 // As in `pthread_getcpuclockid`.
                 let clock = ClockId::from_raw((!id.cast_signed() << 3) | 6);
                 clock.now().ok().map(Runs::ProcessorTime)
-            }),
+            }
         }
     }
 }
@@ -77,7 +83,10 @@ impl Thread {
     /// `own_id` is the ID of the thread, if it belongs to the harness.
     pub fn open(directory: PathBuf, own_id: Option<u32>) -> io::Result<Thread> {
         let counter = match own_id {
-            Some(id) => RunCounter::Own(id),
+            Some(id) => RunCounter::Own {
+                id,
+                announcer: Announcer::of(id),
+            },
             None if *HAS_SCHEDSTAT => RunCounter::File(ProcFile::open(directory.join("schedstat"))?),
             // This file is slower, but every kernel has it.
             None => RunCounter::File(ProcFile::open(directory.join("status"))?),
@@ -94,12 +103,19 @@ impl Thread {
 
     /// Returns whether the thread has run since the last call, or `None` if it is gone.
     pub fn record_runs(&mut self) -> Option<bool> {
+        if let RunCounter::Own {
+            id,
+            announcer: announcer @ None,
+        } = &mut self.counter
+        {
+            *announcer = Announcer::of(*id);
+        }
         let runs = self.counter.read()?;
         if self.runs.as_ref() == Some(&runs) {
             return Some(false);
         }
         self.wait = match runs {
-            Runs::Announced(announcement) => announcement.input.map(Wait::Input),
+            Runs::Announced(announcement) => Some(Wait::Input(announcement.input)),
             _ => None,
         };
         self.runs = Some(runs);
@@ -122,7 +138,7 @@ impl Thread {
     /// `None` unless the thread sleeps now.
     pub fn sleep(&mut self) -> Option<Sleep> {
         if let Some(Runs::Announced(announcement)) = self.runs {
-            return kernel::lack_input(announcement.input.into_iter()).then_some(Sleep::Waiting);
+            return kernel::lack_input([announcement.input].into_iter()).then_some(Sleep::Waiting);
         }
         match self.state()? {
             'S' | 'T' | 't' => {
@@ -154,7 +170,8 @@ impl Thread {
     }
 
     fn state(&self) -> Option<char> {
-        self.stat.read(Stat::state_of)?
+        // The state follows the ID and a name of at most 64 bytes.
+        self.stat.read_start::<96, _>(Stat::state_of)?
     }
 
     /// A thread has a sleeping state before it leaves its processor: it may be preempted on its way into a wait
@@ -166,7 +183,7 @@ impl Thread {
         }
         let parse = |call: &[u8]| match (call, &self.counter) {
             (b"running\n", _) => None,
-            (_, RunCounter::Own(_)) => Wait::parse(call).or(Some(Wait::Other)),
+            (_, RunCounter::Own { .. }) => Wait::parse(call).or(Some(Wait::Other)),
             (_, RunCounter::File(_)) => Some(Wait::Other),
         };
         // Reading the file needs the permission to trace the thread.
@@ -196,7 +213,12 @@ impl ProcFile {
 
     /// `None` if the thread is gone.
     pub fn read<T>(&self, parse: impl FnOnce(&[u8]) -> T) -> Option<T> {
-        let mut buffer = [0; FILE_BYTES_MAX];
+        self.read_start::<FILE_BYTES_MAX, T>(parse)
+    }
+
+    /// Like [`ProcFile::read`], for the first bytes.
+    pub fn read_start<const BYTES: usize, T>(&self, parse: impl FnOnce(&[u8]) -> T) -> Option<T> {
+        let mut buffer = [0; BYTES];
         let length = match self {
             ProcFile::Open(file) => file.read_at(&mut buffer, 0),
             ProcFile::Closed(path) => File::open(path).and_then(|file| file.read_at(&mut buffer, 0)),
