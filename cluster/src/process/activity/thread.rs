@@ -4,6 +4,7 @@ use super::announcement::{Announcement, Announcer};
 use super::wait::Wait;
 use crate::kernel;
 use crate::procfs::Stat;
+use nix::sched::sched_getcpu;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::time::TimeSpec;
 use nix::time::ClockId;
@@ -140,7 +141,17 @@ impl Thread {
         if let Some(Runs::Announced(announcement)) = self.runs {
             return kernel::lack_input([announcement.input].into_iter()).then_some(Sleep::Waiting);
         }
-        match self.state()? {
+        let (state, processor) = self
+            .stat
+            .read(|line| (Stat::state_of(line), processor_of(line)))?;
+        // The time of another process includes a thread's current turn only after that turn. So a thread on another
+        // processor may have done its work and be entering its next wait, while that time is still unchanged.
+        let is_elsewhere = processor.is_none_or(|processor| sched_getcpu() != Ok(processor));
+        if is_elsewhere && matches!(self.counter, RunCounter::File(_)) && (!*HAS_SCHEDSTAT || self.has_run())
+        {
+            self.wait = None;
+        }
+        match state? {
             'S' | 'T' | 't' => {
                 self.wait = self.wait.or_else(|| self.read_wait());
                 self.wait.map(|_| Sleep::Waiting)
@@ -190,6 +201,13 @@ impl Thread {
         let wait = self.syscall.as_ref().and_then(|file| file.read(parse));
         wait.unwrap_or(Some(Wait::Other))
     }
+}
+
+/// The processor on which a thread has last run, from its `stat`.
+fn processor_of(stat: &[u8]) -> Option<usize> {
+    const FIELDS_AFTER_NAME: usize = 37;
+    let mut fields = stat[memchr::memrchr(b')', stat)?..].split(|byte| *byte == b' ');
+    str::from_utf8(fields.nth(FIELDS_AFTER_NAME)?).ok()?.parse().ok()
 }
 
 /// A small file that is read many times. It stays open while the harness has plenty of descriptors left.
