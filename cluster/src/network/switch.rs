@@ -20,6 +20,7 @@ use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
 use super::queue::Link;
 use super::worker::{Command, Commands, Worker};
+use crate::process::announce_wait;
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
@@ -96,7 +97,9 @@ impl Switch {
     fn run(&mut self, commands: &Commands) -> nix::Result<()> {
         let mut ready = vec![EpollEvent::empty(); self.ports.devices().len() + 2];
         loop {
-            let count = match self.epoll.wait(&mut ready, EpollTimeout::NONE) {
+            // The events are level-triggered, so the wait consumes none of them.
+            let count = match announce_wait(&self.epoll.0, || self.epoll.wait(&mut ready, EpollTimeout::NONE))
+            {
                 Err(Errno::EINTR) => continue,
                 other => other?,
             };
@@ -135,14 +138,19 @@ impl Switch {
             // Nothing to do: the kernel refuses connections in the endpoint's namespace.
             Command::Open(_) | Command::Close(_) => {}
             Command::Flush => self.flush(),
+            Command::SendReleased => self.send_released(),
+        }
+    }
+
+    fn send_released(&mut self) {
+        if let Some(holder) = &self.holder {
+            lock(holder).send(&mut self.ports);
         }
     }
 
     /// Delivers all packets that are queued in the interfaces or delayed.
     fn flush(&mut self) {
-        if let Some(holder) = &self.holder {
-            lock(holder).send(&mut self.ports);
-        }
+        self.send_released();
         for from in 0..self.ports.devices().len() {
             for _ in 0..QUEUE_PACKETS {
                 let Ok(Some(bytes)) = self.ports.receive(from, &mut self.packet) else {
