@@ -124,7 +124,7 @@ fn copy(
     let mut room_bytes = FILE_BYTES_MAX;
     let mut result = Ok(());
     loop {
-        crate::process::await_input(&stream);
+        crate::threads::announcement::await_input(&stream);
         let bytes = match stream.read(&mut chunk) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             // A pseudo-terminal reports the end of its stream in this way.

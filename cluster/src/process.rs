@@ -25,9 +25,7 @@ mod supervisor;
 mod tagged;
 mod tree;
 
-pub(crate) use activity::{
-    Activity, Extent, Roots, announce_wait, await_input, ignore_in_idle_test, while_busy,
-};
+pub(crate) use activity::{Activity, Extent, Roots, ignore_in_idle_test};
 pub use exit::{End, Exit, describe_status, ending};
 pub use load::ThreadTimes;
 pub(crate) use pause::ProcessCount;

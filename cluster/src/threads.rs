@@ -1,5 +1,7 @@
 //! Helpers for locks and blocking work.
 
+pub(crate) mod announcement;
+
 use std::io;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;

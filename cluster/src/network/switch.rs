@@ -20,7 +20,7 @@ use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
 use super::queue::Link;
 use super::worker::{Command, Commands, Worker};
-use crate::process::announce_wait;
+use crate::threads::announcement::announce_wait;
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};

@@ -11,17 +11,15 @@
 //! time of a process shows with one call that none of its threads has run, and the last process ID shows that no
 //! thread is new. One `poll` shows that the threads of the harness that wait for input have not been woken.
 //!
-//! Read next: `thread` for the state of one thread, `wait` and `announcement` for the waits of the harness.
+//! Read next: `thread` for the state of one thread, `wait` and `threads::announcement` for the waits of the harness.
 
-mod announcement;
 mod thread;
 mod wait;
-
-pub use announcement::{announce_wait, await_input};
 
 use super::{ProcessTree, marked};
 use crate::kernel::{self, trace};
 use crate::procfs::Stat;
+use crate::threads::announcement;
 use crate::threads::lock;
 use nix::sys::time::TimeSpec;
 use nix::time::{ClockId, clock_getcpuclockid};
@@ -47,16 +45,6 @@ pub fn count_start() {
     STARTS.fetch_add(1, Ordering::Relaxed);
 }
 
-static BUSY_THREADS: AtomicU64 = AtomicU64::new(0);
-
-/// Lets no test succeed while the calling thread waits for a process that the test does not examine.
-pub fn while_busy<T>(wait: impl FnOnce() -> T) -> T {
-    BUSY_THREADS.fetch_add(1, Ordering::SeqCst);
-    let result = wait();
-    BUSY_THREADS.fetch_sub(1, Ordering::SeqCst);
-    result
-}
-
 /// The children that run other clusters.
 static IGNORED: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
@@ -72,7 +60,7 @@ pub struct Roots<'a> {
     pub node: Option<&'a ProcessTree>,
     pub processes: &'a [Pid],
     /// The processes that adopt the orphans of the others. The init of a node is not examined itself: it runs only
-    /// for a request, and the thread that awaits the response [counts as busy](while_busy).
+    /// for a request, and the thread that awaits the response [counts as busy](announcement::while_busy).
     pub adopters: &'a [Pid],
 }
 
@@ -162,7 +150,7 @@ impl Activity {
                 Ok(true) => {}
                 // A thread has been created during the first pass.
                 Ok(false) if !may_have_new && read_last_pid() != last_pid => self.forget_runs(),
-                Ok(false) if BUSY_THREADS.load(Ordering::SeqCst) > 0 => return false,
+                Ok(false) if announcement::is_any_busy() => return false,
                 Ok(false) if !self.has_slept(caller, is_disk_frozen) => return false,
                 Ok(false) => {
                     (self.last_pid, self.has_all_slept) = (last_pid, true);

@@ -312,7 +312,7 @@ fn start_init(title: &str, last_pid: u32) -> io::Result<(Pid, UnixStream)> {
 
 fn set_last_pid(mut init: &UnixStream, pid: u32) -> io::Result<()> {
     init.write_all(pid.to_string().as_bytes())?;
-    crate::process::while_busy(|| init.read_exact(&mut [0]))
+    crate::threads::announcement::while_busy(|| init.read_exact(&mut [0]))
 }
 
 /// Main function of a node's PID 1. It is cloned from a multi-threaded process, so it only makes system

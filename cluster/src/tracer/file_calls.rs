@@ -262,7 +262,7 @@ impl Report {
     /// `None` once the tracer has exited.
     fn receive(mut tracer: &UnixStream) -> Option<Report> {
         let mut words = [[0; 8]; 8];
-        crate::process::await_input(tracer);
+        crate::threads::announcement::await_input(tracer);
         tracer.read_exact(words.as_flattened_mut()).ok()?;
         let [thread, number, arguments @ ..] = words.map(u64::from_ne_bytes);
         let thread = Tracee::new(Pid::from_raw(thread as i32));

@@ -1,9 +1,9 @@
 //! Whether one thread sleeps, according to `/proc`.
 
-use super::announcement::{Announcement, Announcer};
 use super::wait::Wait;
 use crate::kernel;
 use crate::procfs::Stat;
+use crate::threads::announcement::{Announcement, Announcer};
 use nix::sched::sched_getcpu;
 use nix::sys::resource::{Resource, getrlimit};
 use nix::sys::time::TimeSpec;

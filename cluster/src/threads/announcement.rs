@@ -70,3 +70,17 @@ pub fn await_input(input: impl AsFd) {
     // After an error the read blocks, and the idle test examines the thread like any other.
     let _ = announce_wait(&input, || poll(&mut request, PollTimeout::NONE));
 }
+
+static BUSY_THREADS: AtomicU64 = AtomicU64::new(0);
+
+/// Lets no idle test succeed while the calling thread waits for a process that the test does not examine.
+pub fn while_busy<T>(wait: impl FnOnce() -> T) -> T {
+    BUSY_THREADS.fetch_add(1, SeqCst);
+    let result = wait();
+    BUSY_THREADS.fetch_sub(1, SeqCst);
+    result
+}
+
+pub fn is_any_busy() -> bool {
+    BUSY_THREADS.load(SeqCst) > 0
+}
