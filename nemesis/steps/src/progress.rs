@@ -65,12 +65,22 @@ pub(crate) enum Service {
 
 /// How much a check does before it calls the nodes stalled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rigour {
-    /// Half of the first span. That guides shrinking, whose result is then confirmed.
-    Quick,
-    Confirmed,
-    /// Confirmed, but without the read, whose messages would get in the way of the further steps of a script.
-    UpdateOnly,
+pub(crate) struct Rigour {
+    /// Only half of the first span. That guides shrinking, whose result is then confirmed.
+    pub(crate) is_quick: bool,
+    /// Whether a store has to complete a read after the update.
+    pub(crate) needs_read: bool,
+}
+
+impl Rigour {
+    pub(crate) const QUICK: Rigour = Rigour {
+        is_quick: true,
+        needs_read: true,
+    };
+    pub(crate) const CONFIRMED: Rigour = Rigour {
+        is_quick: false,
+        needs_read: true,
+    };
 }
 
 /// Checks that `nodes` complete an update, and in a store then a read. The first node gets the first call, and its overdue timers fire first.
@@ -119,7 +129,7 @@ pub(crate) fn check(
     };
     let mut played = run.play(rigour, known);
     if let Err(Ok(Service::Prompt(server))) = played
-        && rigour != Rigour::UpdateOnly
+        && rigour.needs_read
         && let Some(function) = run.offers.await_read(run.stepper.trace(), server)
     {
         (run.check.awaited_read, run.check.elapsed_ms) = (Some(function), 0);
@@ -168,7 +178,7 @@ impl FairRun<'_> {
     fn play(&mut self, rigour: Rigour, known: &KnownSymptoms) -> Continue {
         let (span_ms, first_step) = (self.check.span_ms, self.check.first_step);
         let wait_ms = span_ms.div_ceil(WAITS_PER_SPAN);
-        if rigour == Rigour::Quick {
+        if rigour.is_quick {
             return self.run_for(span_ms / 2, wait_ms);
         }
         let outage_ms: u64 = self.trace().steps.iter().map(|step| step.elapsed_ms).sum();

@@ -68,7 +68,7 @@ impl Replayed {
 /// Begins a round and follows the script, until the script ends or the trace has a finding. Skips the steps that
 /// are impossible.
 pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
-    follow(script, &[], Rigour::Confirmed, stepper)
+    follow(script, &[], Rigour::CONFIRMED, stepper)
 }
 
 /// Replays a recorded script in which some steps of the `changed` nodes have been removed. A stall is not confirmed.
@@ -77,7 +77,7 @@ pub(crate) fn replay_changed(
     changed: &[usize],
     stepper: &mut impl Stepper,
 ) -> Result<Replayed, Stopped> {
-    follow(script, changed, Rigour::Quick, stepper)
+    follow(script, changed, Rigour::QUICK, stepper)
 }
 
 fn follow(
@@ -158,8 +158,11 @@ impl Replay<'_> {
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
             Instruction::Serve { limit_ms, .. } => {
                 let known = KnownSymptoms::default();
-                let is_last = self.position + 1 == self.script.steps.len();
-                let rigour = if is_last { self.rigour } else { Rigour::UpdateOnly };
+                // The messages of a read would get in the way of further steps.
+                let rigour = Rigour {
+                    needs_read: self.position + 1 == self.script.steps.len(),
+                    ..self.rigour
+                };
                 if progress::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
                     == Service::Undecided
                 {

@@ -9,6 +9,7 @@ use crate::styles::{OPERATED, STYLES, Setup};
 
 fn search(setup: Setup, options: Options, rounds: usize) -> Search {
     let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
+    cluster.options.readers.clone_from(&options.readers);
     let mut search = Search::new(options, 1);
     (0..rounds).for_each(|_| search.run_round(&mut cluster).unwrap());
     search

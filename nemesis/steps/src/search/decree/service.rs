@@ -66,7 +66,7 @@ impl DecreeSearch {
                 &members,
                 quorums.span_ms(TIMEOUT_MS),
                 None,
-                Rigour::Confirmed,
+                Rigour::CONFIRMED,
                 &majorities.known_symptoms,
             )?;
             majorities.record(service, stepper.trace().steps.len() - start);

@@ -32,7 +32,11 @@ impl Trial for FewerMoves {
         let WholeTrace(original) = &self.original;
         stepper.begin_round()?;
         let mut player = Player::new(stepper, self.pace.clone());
-        (player.steps_max, player.rigour) = (original.lead_up() + 1, Rigour::Quick);
+        (player.steps_max, player.rigour) = (original.lead_up() + 1, Rigour::QUICK);
+        player.rigour.needs_read = original
+            .progress_check
+            .as_ref()
+            .is_some_and(|it| it.awaited_read.is_some());
         if let Err(End::Stopped) = self
             .moves
             .iter()

@@ -21,7 +21,11 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
         Theme::Survey {
             checks_progress: false,
         } => return survey(round),
-        Theme::Service { writes } => return round.check_majorities(writes),
+        Theme::Service { writes } => {
+            // The crudest bugs show in this round, and further reads would only lengthen their stories.
+            round.player.rigour.needs_read = false;
+            return round.check_majorities(writes);
+        }
         Theme::Watch => return watch::learn_background(round),
         Theme::SignTrial(sign) => return try_sign(round, sign),
     };

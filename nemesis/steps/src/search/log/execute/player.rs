@@ -56,7 +56,7 @@ impl<'a> Player<'a> {
             waited_ms: 0,
             pace,
             steps_max: trace.steps.len() + STEPS_MAX,
-            rigour: Rigour::Confirmed,
+            rigour: Rigour::CONFIRMED,
             known_symptoms: KnownSymptoms::default(),
             moves: Vec::new(),
             latest_leader: None,

@@ -9,7 +9,7 @@ use crate::trace::MemberStep;
 
 /// The members split into two halves. The leader of each half asks to remove nodes of the other half.
 pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
-    let Some((a, ..)) = round.begin_with_all_nodes()? else {
+    let Some((a, ..)) = round.begin_with_all_nodes()?.filter(|_| round.profile.nodes > 2) else {
         return Ok(());
     };
     let mut members = a.nodes.clone();
@@ -58,7 +58,7 @@ pub(super) fn rival_removals(round: &mut Round<'_>) -> Played {
 /// A minority is removed without hearing of that. The pivot learns it from a snapshot, or restarts, and asks that minority
 /// for votes.
 pub(super) fn removed_voters(round: &mut Round<'_>) -> Played {
-    let Some((a, b, pivot)) = round.begin_with_all_nodes()? else {
+    let Some((a, b, pivot)) = round.begin_with_all_nodes()?.filter(|_| round.profile.nodes > 2) else {
         return Ok(());
     };
     round.needs_checks = true;
