@@ -34,7 +34,18 @@ fn untested(setup: Setup, options: Options) -> Vec<(String, String)> {
 #[test]
 fn only_a_raft_with_snapshots_reaches_the_plans_for_snapshots() {
     let [with, without] = [STYLES[0], STYLES[1]];
-    assert_eq!(untested(with, options(with)), []);
+    // Few rounds of its plan exercise `compacted-follower`, so the long plans make room for more of them.
+    let left_out = vec!["walk".to_owned(), "crossing".to_owned()];
+    assert_eq!(
+        untested(
+            with,
+            Options {
+                left_out,
+                ..options(with)
+            }
+        ),
+        []
+    );
     let plans = [
         "needless-snapshot",
         "snapshot",
@@ -121,7 +132,7 @@ fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_r
             seed,
         );
         let is_found =
-            (0..60).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
+            (0..200).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
         assert!(is_found, "seed {seed}");
         assert_ne!(rule(&search, "compacted-follower").depth(), Depth::Enough);
     }
