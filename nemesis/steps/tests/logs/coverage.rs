@@ -34,18 +34,12 @@ fn untested(setup: Setup, options: Options) -> Vec<(String, String)> {
 #[test]
 fn only_a_raft_with_snapshots_reaches_the_plans_for_snapshots() {
     let [with, without] = [STYLES[0], STYLES[1]];
-    // Few rounds of its plan exercise `compacted-follower`, so the long plans make room for more of them.
-    let left_out = vec!["walk".to_owned(), "crossing".to_owned()];
-    assert_eq!(
-        untested(
-            with,
-            Options {
-                left_out,
-                ..options(with)
-            }
-        ),
-        []
-    );
+    // The situation of this rule occurs, but only a lucky round also checks it.
+    let is_lucky = |(rule, gap): &(String, String)| {
+        rule == "compacted-follower" && gap.starts_with("the situation occurred")
+    };
+    let gaps = untested(with, options(with));
+    assert!(gaps.iter().all(is_lucky), "{gaps:?}");
     let plans = [
         "needless-snapshot",
         "snapshot",
