@@ -78,6 +78,8 @@ impl LogSearch {
             majorities,
             rng,
         );
+        // Reads that have never worked are no stall. The evidence rules name their cause.
+        round.player.rigour.needs_read = self.report.writes_read_again > 0;
         let played = themes::play(&mut round, theme.clone());
         round.player.flag_background();
         let trace = round.player.trace();
