@@ -34,7 +34,7 @@ pub struct GoRaft {
 }
 
 impl GoRaft {
-    /// Makes every later [`Node`] run this bug. The options are those of `operated.toml`.
+    /// Makes every later [`Node`] run this bug. The options match `operated.toml`.
     pub fn load(&self) -> (Setup, Options) {
         // SAFETY: the signature is the one in `library.go`. Go's runtime cannot be unloaded, so the library is leaked.
         HANDLE_EVENT.get_or_init(|| unsafe {
