@@ -58,8 +58,8 @@ pub(crate) enum Service {
     AfterJump,
     /// The trace has a stall, or another finding.
     Finding,
-    /// The check proves nothing: it took too many steps, the clients depend on the silent nodes, or a node that spins
-    /// may have got too little processor time. Also a suspected stall that has only known symptoms.
+    /// The check proves nothing: it took too many steps, the clients depend on the silent nodes, removed nodes have shut down,
+    /// or a node that spins may have got too little processor time. Also a suspected stall that has only known symptoms.
     Undecided,
 }
 
@@ -137,6 +137,7 @@ pub(crate) fn check(
     }
     let ended = match played {
         Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided),
+        Ok(()) if members::lacks_removed_nodes(run.stepper, &run.check) => Ok(Service::Undecided),
         Ok(()) => {
             run.check.is_stall = true;
             Ok(Service::Finding)

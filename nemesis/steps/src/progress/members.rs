@@ -1,7 +1,7 @@
 //! Which nodes have to serve after changes of the membership.
 
 use crate::stepper::{Quorums, Stepper, Stopped};
-use crate::trace::{MemberStep, Trace};
+use crate::trace::{MemberStep, ProgressCheck, Trace};
 
 impl Quorums {
     /// Each role with the number of nodes that it needs now. Only a plain majority shrinks with the membership.
@@ -27,7 +27,7 @@ pub(super) fn confirm_removals(stepper: &mut dyn Stepper, nodes: &[usize]) -> Re
         if trace.is_removed(node)
             && !trace.has_left(node)
             && !trace.has_finding()
-            && !has_enough_members(stepper, nodes)
+            && !certain_members_suffice(stepper, nodes)
         {
             stepper.operate(node, &MemberStep::Confirm.request(node))?;
         }
@@ -35,9 +35,53 @@ pub(super) fn confirm_removals(stepper: &mut dyn Stepper, nodes: &[usize]) -> Re
     Ok(())
 }
 
-/// Whether these nodes can serve under every membership that may be in force. Removed nodes take part only in a check of
-/// all nodes, in which the certain members suffice without them.
+/// Whether these nodes can serve under every membership that may be in force.
 pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
+    certain_members_suffice(stepper, nodes) || is_whole_cluster(stepper, nodes)
+}
+
+/// Whether a check has failed for lack of removed nodes, which may shut down as soon as they hear of their removal. A node
+/// that still sends at the end of the check has not shut down.
+pub(super) fn lacks_removed_nodes(stepper: &dyn Stepper, check: &ProgressCheck) -> bool {
+    let trace = stepper.trace();
+    let second_half = check.first_step.midpoint(trace.steps.len());
+    let sends = |node: usize| {
+        let mut recent = trace.messages.iter().filter(|it| it.sent >= second_half);
+        recent.any(|it| it.from == node && it.to != node)
+    };
+    let (in_doubt, members): (Vec<usize>, Vec<usize>) = check
+        .nodes
+        .iter()
+        .partition(|&&node| trace.may_be_no_member(node));
+    let silent = in_doubt
+        .iter()
+        .filter(|&&node| !trace.has_left(node) && !sends(node));
+    !certain_members_suffice(stepper, &check.nodes) && silent.count() >= members.len()
+}
+
+/// All nodes together are a majority of any membership, unless an addition has replaced one of them.
+fn is_whole_cluster(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
+    let trace = stepper.trace();
+    let is_plain_majority = |quorums: &Quorums| {
+        quorums.required.is_empty()
+            && matches!(&quorums.roles[..], [(role, needed)] if role.len() == nodes.len() && *needed == role.len() / 2 + 1)
+    };
+    has_all_original_nodes(trace, nodes)
+        && nodes
+            .iter()
+            .any(|&node| !trace.may_be_no_member(node) && stepper.options().proposers.contains(&node))
+        && stepper.options().quorums.as_ref().is_some_and(is_plain_majority)
+}
+
+fn has_all_original_nodes(trace: &Trace, nodes: &[usize]) -> bool {
+    nodes.len() == trace.nodes.len()
+        && !nodes
+            .iter()
+            .any(|&node| trace.has_attempted(MemberStep::Add, node))
+}
+
+/// Whether these nodes need no help from a node that may have been removed. Such a node takes part only in a check of all nodes.
+fn certain_members_suffice(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
     let trace = stepper.trace();
     // A step file may expect service from any nodes.
     if !trace.has_removals() {
@@ -57,7 +101,6 @@ pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool
                 .all(|(role, needed)| members(role) >= needed)
     };
     let is_majority = 2 * members(&all) > all.iter().filter(|&&node| !trace.has_left(node)).count();
-    let has_only_old_nodes = !all.iter().any(|&node| trace.has_attempted(MemberStep::Add, node));
     stepper.options().quorums.as_ref().map_or(is_majority, suffice)
-        && (members(&all) == nodes.len() || nodes.len() == all.len() && is_majority && has_only_old_nodes)
+        && (members(&all) == nodes.len() || is_majority && has_all_original_nodes(trace, nodes))
 }

@@ -588,6 +588,9 @@ impl Replica for Raft {
     }
 
     fn receive(&mut self, from: usize, Packet(mut term, mut body): Packet, m: &mut Machine) {
+        if m.has("shuts-down-early") && !self.state.has_joined && !self.may_lead(m) {
+            return;
+        }
         let is_proposed = matches!(
             body,
             Body::Ask { is_trial: true, .. }

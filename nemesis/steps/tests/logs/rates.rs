@@ -1,6 +1,6 @@
 //! How often the search finds each planted bug. `benchmark/measure.py` prints the whole table.
 
-use steps::{Search, Stepper};
+use steps::{Finding, Search, Stepper};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
@@ -123,4 +123,21 @@ fn crossings_cause_no_finding_in_a_correct_raft_and_seldom_run_out_of_steps() {
         let long_rounds = (0..100).filter(is_long).count();
         assert!(nodes != 3 || long_rounds < 10, "{long_rounds}");
     }
+}
+
+#[test]
+fn a_cluster_that_needs_a_leaving_node_is_stalled_only_if_that_node_still_responds() {
+    let result = |bug| {
+        let mut cluster = Cluster::<Raft>::new(OPERATED.with(bug), 1, i64::MAX);
+        cluster.options.left_out = ["sequence", "walk", "crossing"].map(str::to_owned).to_vec();
+        let mut search = Search::new(cluster.options.clone(), 1);
+        let finding = (0..50).find_map(|_| {
+            search.run_round(&mut cluster).unwrap();
+            cluster.trace().finding()
+        });
+        (finding, search.report().progress.unwrap().undecided > 0)
+    };
+    assert_eq!(result(""), (None, false));
+    assert_eq!(result("retires-early"), (Some(Finding::Stall), false));
+    assert_eq!(result("shuts-down-early"), (None, true));
 }

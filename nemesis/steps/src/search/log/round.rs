@@ -61,6 +61,8 @@ pub(crate) struct Faults {
     pub(crate) resets: bool,
     /// Whether majorities shrink as soon as a removal is requested, as they do for the nodes that have its entry.
     pub(crate) hasty_majorities: bool,
+    /// Whether a cluster of two may lose another member. Few races are possible after that.
+    pub(crate) sole_member: bool,
     /// Whether some responses are lost, and clients retry at later leaders.
     pub(crate) retries: bool,
     /// Whether the next fill of a random size passes most thresholds for snapshots.

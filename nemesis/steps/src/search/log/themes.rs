@@ -50,6 +50,7 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
         resets: round.options.may_reset && round.chance(round.profile.reset_share()),
         hasty_majorities: !round.options.removable.is_empty()
             && round.chance(if round.profile.nodes > 3 { 0.4 } else { 0.15 }),
+        sole_member: !round.options.removable.is_empty() && round.chance(0.15),
         retries: round.options.may_retry && round.chance(0.5),
         large_fill: false,
     };

@@ -40,7 +40,8 @@ impl Raft {
 
     /// Until its removal is committed, a node may have the only log that can win an election.
     pub(super) fn may_lead(&self, m: &Machine) -> bool {
-        m.is_member(m.id) || self.pending_members().is_some()
+        let retires_early = m.has("retires-early") || m.has("shuts-down-early");
+        m.is_member(m.id) || self.pending_members().is_some() && (self.role == Role::Leader || !retires_early)
     }
 
     pub(super) fn serve_operator(&mut self, call: usize, request: &str, member: usize, m: &mut Machine) {

@@ -49,7 +49,10 @@ pub(super) fn play_script(round: &mut Round<'_>) -> Played {
     let scripts = Sequence::scripts(round.options, round.profile.nodes);
     let mut script = scripts[round.turn % scripts.len()].clone();
     if round.turn < scripts.len() {
-        round.faults = Faults::default();
+        round.faults = Faults {
+            sole_member: true,
+            ..Faults::default()
+        };
     } else if round.chance(0.6) {
         script = script.variant(
             scripts.choose(round.rng).expect("some scripts need nothing"),

@@ -7,7 +7,7 @@ use crate::trace::{MemberStep, OperatorCall, Outcome};
 
 /// The most heartbeats for a change.
 const HEARTBEATS_MAX: usize = 4;
-/// The chance that a removal is requested from a follower, or in a cluster of two.
+/// The chance that a removal is requested from a follower. Even a refused request puts its member in doubt.
 const UNPROMISING_REMOVAL: f64 = 0.12;
 
 impl Round<'_> {
@@ -36,11 +36,12 @@ impl Round<'_> {
         if resigns && (0..self.profile.nodes).all(|node| node == member || trace.may_be_no_member(node)) {
             return Ok(false);
         }
-        // Few races are possible with one member, and even a refused request puts its member in doubt.
         let members = (0..self.profile.nodes)
             .filter(|&node| !trace.is_removed(node))
             .count();
-        if (members <= 2 || !self.is_leading(leader)) && !self.chance(UNPROMISING_REMOVAL) {
+        if members <= 2 && !self.faults.sole_member
+            || !self.is_leading(leader) && !self.chance(UNPROMISING_REMOVAL)
+        {
             return Ok(false);
         }
         let call = self.change(leader, MemberStep::Remove, member)?;
