@@ -3,11 +3,12 @@
 use std::process::Command;
 
 /// Each set with its least number of finds in 100 rounds. Other seeds change a total by about two.
-const TOTALS: [(&str, usize); 4] = [
+const TOTALS: [(&str, usize); 5] = [
     ("held-out", 113),
     ("styles", 386),
     ("stalls", 45),
     ("crashes", 47),
+    ("deep --agreement", 21),
 ];
 /// No style may fall far behind the others.
 const STYLE_PERCENT_MIN: usize = 85;
@@ -28,7 +29,7 @@ fn run(command: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python, Go"]
 fn soak_the_simulated_search_finds_its_share_of_each_set_and_style() {
     for (set, least) in TOTALS {
         let table = run(&format!("measure.py {set} --simulated --seed 1 --rounds 100"));

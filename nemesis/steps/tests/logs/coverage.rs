@@ -115,7 +115,7 @@ fn the_scripts_reach_the_rules_for_an_operator() {
 #[test]
 fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_rule_has_enough_rounds() {
     let setup = STYLES[0].with("skipped-entries-count");
-    let others = "sequence walk crossing script competing-calls needless-snapshot fresh-snapshot";
+    let others = "sequence walk crossing script competing-calls needless-snapshot";
     for seed in 1..=3 {
         let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
         let mut search = Search::new(

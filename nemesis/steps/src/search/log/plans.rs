@@ -31,7 +31,7 @@ pub(super) struct Plan {
     pub(super) play: fn(&mut Round<'_>) -> Played,
 }
 
-pub(super) static PLANS: [Plan; 10] = [
+pub(super) static PLANS: [Plan; 9] = [
     plan(SEQUENCE, 15, sequence::play),
     plan(SCRIPT, 6, sequence::play_script),
     plan(CROSSING, 70, walk::cross),
@@ -40,7 +40,6 @@ pub(super) static PLANS: [Plan; 10] = [
     plan("rival-removals", 6, membership::rival_removals),
     plan("removed-voters", 2, membership::removed_voters),
     plan("needless-snapshot", 2, snapshots::needless_snapshot),
-    plan("fresh-snapshot", 1, snapshots::fresh_snapshot),
     plan("compacted-follower", 1, snapshots::compacted_follower),
 ];
 

@@ -108,27 +108,3 @@ pub(super) fn needless_snapshot(round: &mut Round<'_>) -> Played {
     }
     round.audit_successor(b.nodes, 2)
 }
-
-/// The pivot has just replaced its whole log by a snapshot. It may restart, and then is the only one that `b` can ask.
-pub(super) fn fresh_snapshot(round: &mut Round<'_>) -> Played {
-    let Some((a, b, pivot)) = round.begin_with_all_nodes()? else {
-        return Ok(());
-    };
-    let is_asked = round.options.requests.iter().any(|it| !it.names_member) && round.chance(0.6);
-    for _ in 0..if is_asked { 1 } else { 2 * PAIRS_MAX } {
-        round.commit(&a)?;
-        round.make(Move::Heartbeat(a.leader))?;
-        round.talk(a.leader, &a.voters, Until::Silence)?;
-        if round.has_sent_snapshot(a.leader, b.leader) {
-            round.profile.has_early_snapshots = true;
-            break;
-        }
-    }
-    if is_asked {
-        round.maintain(pivot)?;
-    }
-    if round.chance(0.7) {
-        round.crash(pivot)?;
-    }
-    round.audit_successor(b.nodes, 2)
-}
