@@ -1,5 +1,7 @@
 //! `harness docs`: the manual, embedded in the program.
 
+mod terminal;
+
 use super::{print_text, refuse};
 use descriptor::suggest;
 use std::process::ExitCode;
@@ -70,11 +72,10 @@ fn name(path: &str) -> &str {
 }
 
 /// Finds a page by its name, its path or an alias: `etcd`, `docs/systems/etcd.md`, `etcd-losses`.
-fn find(typed: &str) -> Option<&'static str> {
+fn find(typed: &str) -> Option<(&'static str, &'static str)> {
     let alias = ALIASES.iter().find(|(alias, _)| *alias == name(typed));
     let wanted = alias.map_or(name(typed), |(_, page)| *page);
-    let page = PAGES.iter().find(|(path, _)| name(path) == wanted);
-    page.map(|(_, text)| *text)
+    PAGES.iter().find(|(path, _)| name(path) == wanted).copied()
 }
 
 /// Prints a page as Markdown, or the list of pages.
@@ -83,7 +84,7 @@ pub fn docs(page: Option<&str>) -> ExitCode {
         return print_text(&index());
     };
     match find(page) {
-        Some(text) => print_text(text),
+        Some((path, text)) => print_text(&terminal::render(path, text)),
         None => {
             let known = PAGES.iter().map(|(path, _)| name(path));
             refuse(suggest::unknown("page", name(page), known))
@@ -109,7 +110,7 @@ mod tests {
     #[test]
     fn every_built_in_system_has_a_page_that_names_it() {
         for system in BUILT_IN.iter().map(|system| system.name) {
-            let page = find(system).unwrap_or_else(|| panic!("{system} has no page"));
+            let (_, page) = find(system).unwrap_or_else(|| panic!("{system} has no page"));
             assert!(page.contains(system), "{system}");
         }
         assert_eq!(find("etc"), None);
