@@ -41,4 +41,4 @@ pub use render::junit::{junit_xml, junit_xml_of};
 pub use render::markdown::{markdown, markdown_of};
 pub use render::terminal::{BlockOptions, final_block, final_block_of_command};
 pub use render::{export, junit, markdown};
-pub use store::{RunDir, RunFilter, RunRow, Store, StoreError};
+pub use store::{RunDir, RunFilter, RunRow, Store, StoreError, VerdictFilter};

@@ -31,7 +31,7 @@ mod version;
 
 pub use crate::document::{STEPS_FILE, TRACE_FILE};
 pub use disks::{CLUSTERS_DIR, FINDING_DIR};
-pub use index::{RunFilter, RunRow};
+pub use index::{RunFilter, RunRow, VerdictFilter};
 pub use lock::RunLock;
 pub use retention::{DeletionPlan, Retention};
 pub use scratch::Scratch;

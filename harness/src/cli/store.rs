@@ -3,7 +3,7 @@
 use super::values::{parse_age, parse_kind, parse_verdict};
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use results::{Outcome, RunFilter};
+use results::{RunFilter, VerdictFilter};
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -52,9 +52,9 @@ pub struct ListOptions {
     #[arg(long, value_name = "NAME", help_heading = "Filters for runs")]
     pub system: Option<String>,
 
-    /// Only runs with this verdict: valid, invalid, unknown, error
+    /// Only runs with this verdict: valid, invalid, stall, crash, unknown (which includes stall and crash), error
     #[arg(long, value_name = "VERDICT", value_parser = parse_verdict, help_heading = "Filters for runs")]
-    pub verdict: Option<Outcome>,
+    pub verdict: Option<VerdictFilter>,
 
     /// Only runs with this seed
     #[arg(long, value_name = "N", help_heading = "Filters for runs")]

@@ -134,9 +134,9 @@ pub fn parse_workload(text: &str) -> Result<String> {
     Ok(suggest::find("workload", text, &known, |name| name)?.to_owned())
 }
 
-pub fn parse_verdict(text: &str) -> Result<results::Outcome> {
-    let known = ["valid", "invalid", "unknown", "error"];
-    results::Outcome::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, known).into())
+pub fn parse_verdict(text: &str) -> Result<results::VerdictFilter> {
+    let known = results::VerdictFilter::NAMES;
+    results::VerdictFilter::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, known).into())
 }
 
 /// Checks the name of a kind of fault, or `none`.

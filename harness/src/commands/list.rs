@@ -92,7 +92,7 @@ fn run_cells(row: RunRow) -> Vec<String> {
         [] => "none".to_owned(),
         kinds => kinds.join(","),
     };
-    let verdict = row.verdict.map_or("-", |it| it.label(row.failure));
+    let verdict = row.label();
     vec![
         visible(&row.id, 60),
         system,

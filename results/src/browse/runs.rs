@@ -3,7 +3,7 @@
 use super::Badge;
 use super::campaign::Campaign;
 use crate::document::Outcome;
-use crate::store::{RunFilter, RunRow};
+use crate::store::{RunFilter, RunRow, VerdictFilter};
 use crate::text::{count, counted, encoded, visible};
 use askama::Template;
 use std::collections::BTreeSet;
@@ -95,7 +95,6 @@ pub fn page(
     let last = matching.len().saturating_sub(1) / RUNS_PER_PAGE;
     let number = number.min(last);
     let address = |page: usize| format!("/?{}page={page}", query(filter));
-    let verdicts = [Outcome::Invalid, Outcome::Valid, Outcome::Unknown, Outcome::Error];
     let systems = BTreeSet::from_iter(
         all.iter()
             .flat_map(|entry| [&*entry.row.system, &*entry.row.name]),
@@ -116,8 +115,8 @@ pub fn page(
             (
                 "verdict",
                 "Verdict",
-                verdicts.map(Outcome::name).to_vec(),
-                filter.verdict.map_or("", Outcome::name),
+                VerdictFilter::NAMES.to_vec(),
+                filter.verdict.map_or("", VerdictFilter::name),
             ),
             ("system", "System", Vec::from_iter(systems), system),
             ("nemesis", "Fault", Vec::from_iter(kinds), kind),
@@ -142,7 +141,7 @@ fn query(filter: &RunFilter) -> String {
     let seed = filter.seed.map(|seed| seed.to_string());
     let parts = [
         ("system", filter.system.as_deref()),
-        ("verdict", filter.verdict.map(Outcome::name)),
+        ("verdict", filter.verdict.map(VerdictFilter::name)),
         ("nemesis", filter.nemesis.as_deref()),
         ("seed", seed.as_deref()),
     ];

@@ -40,13 +40,6 @@ impl Outcome {
         }
     }
 
-    /// Parses a name in upper or lower case.
-    pub fn from_name(name: &str) -> Option<Outcome> {
-        WORST_FIRST
-            .into_iter()
-            .find(|outcome| outcome.word().eq_ignore_ascii_case(name))
-    }
-
     /// The process exit code. The code is 1 if and only if there is a violation.
     pub fn exit_code(self) -> u8 {
         match self {

@@ -5,8 +5,8 @@
 //! and missing rows are rebuilt from the run's files.
 
 use super::{RunDir, Store, StoreError, id_of, json_line};
-use crate::document::{Outcome, Results, RunInfo};
-use crate::text::visible;
+use crate::document::{Failure, Outcome, Results, RunInfo};
+use crate::text::{listed, visible};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -36,7 +36,7 @@ pub struct RunRow {
     pub verdict: Option<Outcome>,
     /// Present if the verdict is unknown because of a stall or a crash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failure: Option<crate::document::Failure>,
+    pub failure: Option<Failure>,
     /// Reason for the verdict, or the run's state if it has no verdict.
     pub sentence: String,
     /// Number of operations.
@@ -56,11 +56,47 @@ pub struct RunFilter {
     /// Name of the system, or of the group.
     pub system: Option<String>,
     /// Verdict.
-    pub verdict: Option<Outcome>,
+    pub verdict: Option<VerdictFilter>,
     /// Seed.
     pub seed: Option<u64>,
     /// Requested fault kind; `none` for runs without faults.
     pub nemesis: Option<String>,
+}
+
+/// Selects runs by the verdict that a list shows. `unknown` includes stalls and crashes, as in `results.json`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct VerdictFilter(&'static str);
+
+impl VerdictFilter {
+    /// The accepted names.
+    pub const NAMES: [&'static str; 6] = ["valid", "invalid", "stall", "crash", "unknown", "error"];
+
+    /// The names for an error message: `valid, invalid, … or error`.
+    pub fn expected() -> String {
+        listed(&Self::NAMES, "or")
+    }
+
+    /// Parses a name in upper or lower case.
+    pub fn from_name(name: &str) -> Option<VerdictFilter> {
+        let known = Self::NAMES.into_iter().find(|it| it.eq_ignore_ascii_case(name));
+        known.map(VerdictFilter)
+    }
+
+    /// Name in lower case.
+    pub fn name(self) -> &'static str {
+        self.0
+    }
+
+    pub(super) fn matches(self, verdict: Outcome, failure: Option<Failure>) -> bool {
+        verdict.name() == self.0 || verdict.label(failure).eq_ignore_ascii_case(self.0)
+    }
+}
+
+impl RunRow {
+    /// The verdict as people read it, or `-` if the run has none.
+    pub fn label(&self) -> &'static str {
+        self.verdict.map_or("-", |it| it.label(self.failure))
+    }
 }
 
 impl RunFilter {
@@ -73,7 +109,9 @@ impl RunFilter {
                 "none" => row.nemesis.is_empty(),
                 kind => row.nemesis.iter().any(|requested| requested == kind),
             })
-            && self.verdict.is_none_or(|verdict| row.verdict == Some(verdict))
+            && self
+                .verdict
+                .is_none_or(|wanted| row.verdict.is_some_and(|it| wanted.matches(it, row.failure)))
             && self.seed.is_none_or(|seed| row.seed == Some(seed))
     }
 }

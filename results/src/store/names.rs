@@ -1,7 +1,6 @@
 //! Resolves run names on the command line: `latest`, `-2`, a seed, an identifier, or a path.
 
-use super::{RunDir, Store, StoreError, id_of};
-use crate::document::Outcome;
+use super::{RunDir, Store, StoreError, VerdictFilter, id_of};
 use crate::text::{counted, visible};
 use std::path::{Component, Path, PathBuf};
 
@@ -13,13 +12,18 @@ impl Store {
     ///
     /// A name is `latest`, `current`, `-1` for the newest run, `-2` for its predecessor, a seed, an
     /// identifier or a unique prefix of one, `latest:invalid` (or another verdict), or a directory. A whole
-    /// identifier or seed takes precedence over a prefix, and a run over its replays.
+    /// identifier or seed takes precedence over a prefix, a run over its replays, and all other names over a
+    /// directory without a slash.
     ///
     /// # Errors
     /// Returns [`StoreError::Name`], with a list of candidates, if the name matches no run or several runs.
     /// Returns [`StoreError::Version`] if a newer version of the harness wrote the run.
     pub fn find(&self, spec: &str) -> Result<RunDir, StoreError> {
-        let run = RunDir::at(&self.locate(spec)?);
+        let path = self.locate(spec).or_else(|error| {
+            let directory = named_directory(self.root(), spec);
+            directory.filter(|path| is_run(path)).ok_or(error)
+        })?;
+        let run = RunDir::at(&path);
         run.check_version()?;
         Ok(run)
     }
@@ -51,10 +55,13 @@ impl Store {
             return Ok(runs[0].clone());
         }
         if let Some(wanted) = spec.strip_prefix("latest:") {
-            let wanted = Outcome::from_name(wanted)
-                .ok_or_else(|| fail("expected valid, invalid, unknown or error after `latest:`"))?;
-            let verdict = |path: &PathBuf| RunDir::at(path).results().map(|results| results.verdict);
-            let run = runs.iter().find(|path| verdict(path) == Some(wanted));
+            let names = VerdictFilter::expected();
+            let wanted = VerdictFilter::from_name(wanted)
+                .ok_or_else(|| fail(&format!("expected {names} after `latest:`")))?;
+            let run = runs.iter().find(|path| {
+                let results = RunDir::at(path).results();
+                results.is_some_and(|it| wanted.matches(it.verdict, it.failure()))
+            });
             return run
                 .cloned()
                 .ok_or_else(|| fail(&format!("none of the {total} has this verdict")));
@@ -100,7 +107,7 @@ fn matching(spec: &str, runs: &[PathBuf]) -> Vec<PathBuf> {
 fn list(runs: &[PathBuf]) -> String {
     let line = |path: &PathBuf| {
         let row = RunDir::at(path).row();
-        let verdict = row.verdict.map_or("-", Outcome::word);
+        let verdict = row.label();
         format!(
             "  {}  {verdict:7}  {}",
             visible(&row.id, 60),

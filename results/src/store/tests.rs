@@ -1,6 +1,6 @@
 use super::*;
-use crate::document::Outcome;
 use crate::document::run_info::Environment;
+use crate::document::{Failure, Outcome};
 
 fn info(id: &str) -> RunInfo {
     RunInfo {
@@ -227,7 +227,7 @@ fn a_list_does_not_depend_on_the_index_and_can_be_filtered() {
     fs::remove_file(directory.path().join("index.jsonl")).unwrap();
     assert_eq!(store.list(), with);
     let filtered = |filter: RunFilter| store.list().into_iter().filter(|row| filter.matches(row)).count();
-    let verdict = Some(Outcome::Invalid);
+    let verdict = VerdictFilter::from_name("invalid");
     assert_eq!(
         filtered(RunFilter {
             verdict,
@@ -500,4 +500,36 @@ fn a_run_of_a_newer_version_is_rejected_and_listed_with_the_reason() {
     let first = serde_json::to_vec(&info(id)).unwrap();
     fs::write(run.file("options.json"), first).unwrap();
     assert_eq!(store.find(id).unwrap().info(), Some(info(id)));
+}
+
+#[test]
+fn stalls_and_crashes_are_selected_and_listed_by_their_labels() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
+    let runs = [
+        ("20261123T064512Z-11", Failure::Stall, "STALL", 1),
+        ("20261123T064612Z-12", Failure::Crash, "CRASH", 1),
+        ("20261123T064712Z-13", Failure::Suspected, "UNKNOWN", 3),
+    ];
+    for (id, failure, ..) in runs {
+        finished(&store, id, Outcome::Unknown);
+        let run = store.find(id).unwrap();
+        let mut results = run.results().unwrap();
+        results.failure = Some(failure);
+        run.write_json("results.json", &results).unwrap();
+        store.add_to_index(&run, &info(id), &results).unwrap();
+    }
+    let error = store.find("nonsense").unwrap_err().to_string();
+    for (id, _, label, count) in runs {
+        let filter = RunFilter {
+            verdict: VerdictFilter::from_name(label),
+            ..RunFilter::default()
+        };
+        assert_eq!(
+            store.list().iter().filter(|row| filter.matches(row)).count(),
+            count
+        );
+        assert_eq!(found(&store, &format!("latest:{label}")), id);
+        assert!(error.contains(&format!("{id}  {label}")), "{error}");
+    }
 }

@@ -54,6 +54,28 @@ fn a_run_is_found_by_all_its_names_and_an_ambiguous_one_lists_its_runs() {
 }
 
 #[test]
+fn a_run_is_found_by_the_bare_name_of_its_directory() {
+    let place = Place::new();
+    place.put_three();
+    let directory = place.directory.path();
+    fs::rename(
+        place.store().join("paxos/20261123T064512Z-11"),
+        directory.join("saved"),
+    )
+    .unwrap();
+    let check = |name: &str| {
+        let output = place.command(&["check", name]).current_dir(directory).output();
+        output.unwrap().status.code()
+    };
+    assert_eq!(check("saved"), Some(1));
+    // A name in the store takes precedence.
+    fs::rename(directory.join("saved"), directory.join("12")).unwrap();
+    assert_eq!(check("12"), Some(0));
+    fs::remove_dir_all(place.store().join("paxos")).unwrap();
+    assert_eq!(check("12/"), Some(1));
+}
+
+#[test]
 fn a_list_can_be_filtered_and_printed_as_json() {
     let place = Place::new();
     place.put_three();
@@ -252,7 +274,10 @@ fn a_document_is_printed_by_its_name() {
         "{listed}"
     );
     let printed = out(&place.run(&["docs", "docs/how-to/client-programs.md"]));
-    assert!(printed.starts_with("# "), "{printed}");
+    assert!(
+        printed.starts_with("# ") && !printed.contains(".md)"),
+        "{printed}"
+    );
     let unknown = place.run(&["docs", "client-program"]);
     assert_eq!(unknown.status.code(), Some(254));
     assert!(

@@ -1,6 +1,6 @@
 //! The query string of a URL, and the filter for runs in it.
 
-use results::{Outcome, RunFilter};
+use results::{RunFilter, VerdictFilter};
 use std::collections::HashMap;
 
 /// The fields of a query string, in order.
@@ -37,10 +37,11 @@ impl Query {
             .collect();
         let mut errors = Vec::new();
         let verdict = fields.get("verdict").and_then(|name| {
-            let verdict = Outcome::from_name(name);
+            let verdict = VerdictFilter::from_name(name);
             if verdict.is_none() {
                 errors.push(format!(
-                    "Unknown verdict {name}: expected valid, invalid, unknown or error."
+                    "Unknown verdict {name}: expected {}.",
+                    VerdictFilter::expected()
                 ));
             }
             verdict
