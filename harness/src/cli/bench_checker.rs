@@ -14,7 +14,7 @@ pub enum BenchCommand {
 
 /// Options of `harness bench checker`.
 #[derive(Clone, Debug, Args)]
-#[command(after_help = AFTER_HELP)]
+#[command(after_help = AFTER_HELP, after_long_help = format!("{TABLE_HELP}\n\n{AFTER_HELP}"))]
 pub struct CheckerBenchOptions {
     /// Use small histories; all cases take a few seconds
     #[arg(long)]
@@ -45,9 +45,20 @@ pub struct CheckerBenchOptions {
     pub format: CheckerBenchFormat,
 }
 
+const TABLE_HELP: &str = "\
+The table:
+  read      Time to load the operations, on all processors
+  check     Time from there to the verdict, its proof and the weaker models that hold
+  x decode  Their sum, divided by the time to decode every line on one thread
+  CPU x     The same ratio in processor time
+
+The case register-five-20p-10u-wrong has one register with five values, 20 clients, 10 % unknown
+outcomes, and one stale response late in the history. In cases without `five`, each value is
+written once. `-1000` means a thousand objects, and `streamed` means --stream. Each case runs in a
+separate process, with at most 6 GiB of address space.";
+
 const AFTER_HELP: &str = "\
 Histories are generated from a seed, and their verdicts are known.
-How to read the table: harness docs contributing.
 
 Exit codes: 0 success, 254 invalid arguments, 255 wrong verdict or failed measurement, 130 and 143
 stopped.";

@@ -43,7 +43,7 @@ const SHORT_HELPS: [(&str, &[(&str, &str)]); 4] = [
 const SYNONYMS: [&str; 2] = ["node", "nodes_file"];
 
 /// The arguments that `harness test -h` shows, by id, each with a text that fits on one line.
-const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
+const COMMON_TEST_OPTIONS: [(&str, &str); 19] = [
     ("system", "Built-in system or descriptor file"),
     ("node_count", "Number of nodes [default: the descriptor's, or 5]"),
     ("image", "Container image to run the nodes in, without Docker"),
@@ -59,6 +59,8 @@ const COMMON_TEST_OPTIONS: [(&str, &str); 17] = [
         "steps",
         "Search orders of messages for violations, stalls and crashes",
     ),
+    ("round_limit", "End the search after N stepped rounds"),
+    ("jobs", "Number of clusters that search at once"),
     (
         "schedule",
         "Replay a step file, regression suite, fault schedule or scenario",
@@ -182,7 +184,7 @@ mod tests {
         let command = Cli::command();
         for (name, common) in SHORT_HELPS {
             let short = help(&["harness", name, "-h"]);
-            assert!(short.lines().count() <= 45, "{short}");
+            assert!(short.lines().count() <= 49, "{short}");
             for (_, text) in common {
                 assert!(short.contains(text), "{text} is missing in\n{short}");
             }
@@ -196,5 +198,23 @@ mod tests {
         assert!(!long.contains("--nodes-file <FILE>"), "{long}");
         let (_, maelstrom) = long.split_once("\nMaelstrom nodes:\n").unwrap();
         assert!(maelstrom.contains("--topology <NAME>"), "{maelstrom}");
+    }
+
+    #[test]
+    fn both_helps_group_the_options_of_the_search() {
+        for flag in ["-h", "--help"] {
+            let text = help(&["harness", "test", flag]);
+            let (_, rest) = text.split_once("\nSearch:\n").unwrap();
+            let (group, _) = rest.split_once("\nFaults:\n").unwrap();
+            for option in ["--steps <", "--round-limit <", "--jobs <"] {
+                assert!(group.contains(option), "{option} is missing in\n{group}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_long_helps_of_measurements_explain_their_tables() {
+        assert!(help(&["harness", "scorecard", "--help"]).contains("median, worst"));
+        assert!(help(&["harness", "bench", "checker", "--help"]).contains("x decode"));
     }
 }

@@ -166,11 +166,8 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
     pub op_limit: Option<u64>,
 
-    /// End the search early, after N stepped rounds
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
-    pub round_limit: Option<u64>,
-
-    /// Test a single decree in one long run, instead of resetting the nodes for many short rounds
+    /// Test a single decree in one long run, instead of resetting the nodes for many short timed rounds (see
+    /// `harness docs rounds`). Such a run has no stepped rounds either; to omit only those, use --steps off
     #[arg(long, help_heading = "Load")]
     pub no_rounds: bool,
 
@@ -222,6 +219,21 @@ pub struct RunArgs {
     #[arg(long, value_name = "DUR", default_value = "1s", value_parser = parse_duration, help_heading = "Load")]
     pub client_timeout: Duration,
 
+    /// Begin with stepped rounds, in which the harness delivers the messages between the nodes one at a time,
+    /// and searches for an order that causes a wrong answer, a stall or a crash (see `harness docs stepped-rounds`)
+    #[arg(
+        long,
+        value_name = "WHEN",
+        value_enum,
+        default_value = "auto",
+        help_heading = "Search"
+    )]
+    pub steps: crate::plan::config::StepsChoice,
+
+    /// End the search early, after N stepped rounds
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Search")]
+    pub round_limit: Option<u64>,
+
     /// Faults to inject: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
     /// client-kill, upgrade, all or none. Select forms as in partition:halves+bridge,kill:one, or simple,
     /// long faults as in partition:steady (see `harness list nemeses`). Lock workloads also get client faults
@@ -239,17 +251,6 @@ pub struct RunArgs {
     /// fixed:2s, exponential:500ms, uniform:100ms..2s. Steady faults last at least 5s by default
     #[arg(long, value_name = "DUR", default_value = "500ms", value_parser = parse_interval, help_heading = "Faults")]
     pub nemesis_interval: nemesis::Interval,
-
-    /// Begin with stepped rounds, in which the harness delivers the messages between the nodes one at a time,
-    /// and searches for an order that causes a wrong answer, a stall or a crash (see `harness docs stepped-rounds`)
-    #[arg(
-        long,
-        value_name = "WHEN",
-        value_enum,
-        default_value = "auto",
-        help_heading = "Faults"
-    )]
-    pub steps: crate::plan::config::StepsChoice,
 
     /// Replay a step file (steps.json), a fault schedule (schedule.json), a directory of such files as a regression
     /// suite, or a built-in scenario (see `harness list scenarios`)

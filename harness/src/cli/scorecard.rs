@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// Options of `harness scorecard`.
 #[derive(Clone, Debug, Args)]
-#[command(after_help = AFTER_HELP)]
+#[command(after_help = AFTER_HELP, after_long_help = format!("{TABLE_HELP}\n\n{AFTER_HELP}"))]
 pub struct ScorecardOptions {
     /// Bugs to plant, separated by commas (see `harness list bugs`) [default: all]
     #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = parse_bug, help_heading = "Scope")]
@@ -93,9 +93,28 @@ pub struct ScorecardOptions {
     pub output: Option<PathBuf>,
 }
 
+const TABLE_HELP: &str = "\
+The table:
+  median, worst  Time from the start of the main phase, or of a step file's run, to the last
+                 response in the counterexample
+  operations     Number of operations that had started by then
+  under          Kinds of fault that were active at that response, or up to two seconds earlier
+  no progress    The system stopped serving although a connected majority was up
+  no recovery    Nodes did not come back after all faults were healed
+
+A run without progress or without recovery counts as a find, with the whole main phase as its time.
+Other unknown runs and errors count as neither found nor clean. A run is unknown if --time-limit is
+shorter than the interval of its faults. Violations in the correct system come first, because they
+are defects of the harness or of its Paxos.
+
+All bugs and schedules get the same seeds. A busy machine finds bugs later, and so does --jobs.
+
+store/scorecards/TIME-SEED/ keeps scorecard.json (see `harness schema scorecard`), scorecard.md,
+the fastest run for each bug, and all runs with a problem.";
+
 const AFTER_HELP: &str = "\
 Every seed is also run without a bug (`scenario` then takes the scenarios of all bugs in turn): the
-correct system must be valid in every run. How to read the table: harness docs contributing.
+correct system must be valid in every run.
 
 Exit codes: 0 no violation in the correct system and no failed run, 1 violation in the correct
 system, 2 a run of the correct system is unknown, 254 invalid arguments, 255 a run failed, 130 and
@@ -104,7 +123,7 @@ system, 2 a run of the correct system is unknown, 254 invalid arguments, 255 a r
 /// The values of `--schedules`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum ScheduleName {
-    /// Default faults of `harness test`
+    /// Default timed faults of `harness test`, without its stepped rounds
     Default,
     /// Jepsen's classic: partitions into random halves, every 10 s
     Classic,

@@ -37,7 +37,7 @@ pub struct TestOptions {
     pub yes: bool,
 
     /// Number of clusters that play stepped rounds at once; auto follows the processors and the memory
-    #[arg(short, long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Faults")]
+    #[arg(short, long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Search")]
     pub jobs: Jobs,
 
     /// Number of runs, each with a new seed unless --seed is set. The series stops at the first violation or
