@@ -19,7 +19,7 @@ use crate::client::{Exchange, Failure};
 use cluster::{ReadinessError, StartError};
 use history::{Event, EventType};
 use protocols::CompletionKind;
-use results::document::advice::suggestion::Response;
+use results::document::advice::suggestion::{Meaning, Response};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -270,27 +270,19 @@ fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
     let excluded_by = mismatch.exchange.unmet_conditions.as_deref();
-    let condition = unmatched(mismatch.completion, mismatch.exchange).map(|it| it.condition(excluded_by));
+    let response = unmatched(mismatch.completion, mismatch.exchange);
+    let condition = response.as_ref().map(|it| it.condition(excluded_by));
     if let Some(condition) = condition
         .as_ref()
         .filter(|_| follower::is_refusal(mismatch.exchange))
     {
         return vec![follower::hint(condition)];
     }
-    if let Some(condition) = condition.as_ref().filter(|_| mismatch.is_text)
-        && *mismatch.expected == Expected::Ok(vec![Value::Null])
-    {
-        return vec![format!(
-            "if this response means that the object is empty, add {{ {condition}, outcome = \"ok\", empty = true }} to \
-             `answers`; otherwise correct the request"
-        )];
-    }
     if mismatch.is_text {
-        return vec![
-            "add a rule with `match` for this response to `answers`, such as { match = 'CHOSEN (\\S+)', \
-             outcome = \"ok\" }; the group is the result"
-                .to_owned(),
-        ];
+        return vec![for_unmatched_text(
+            response.map(|it| it.meaning()).zip(condition),
+            mismatch.expected,
+        )];
     }
     if let Some(condition) = condition.filter(|_| excluded_by.is_some()) {
         return vec![format!(
@@ -322,6 +314,29 @@ fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
         ));
     }
     hints
+}
+
+/// Hint for a text or a command's output, given its meaning and the condition of a rule that would match it.
+fn for_unmatched_text(response: Option<(Meaning, String)>, expected: &Expected) -> String {
+    let expects_null = *expected == Expected::Ok(vec![Value::Null]);
+    match response {
+        Some((_, condition)) if *expected == Expected::Fail => format!(
+            "if this response guarantees that the operation has no effect, now or later, add {{ {condition}, \
+             outcome = \"fail\" }} to `answers`"
+        ),
+        // Many programs report an empty object as an error.
+        Some((meaning, condition)) if expects_null && meaning != Meaning::Pending => format!(
+            "if this response means that the object is empty, add {{ {condition}, outcome = \"ok\", empty = true }} to \
+             `answers`; otherwise correct the request"
+        ),
+        Some((Meaning::Error | Meaning::Pending, _)) => {
+            "this response looks like an error of the program: see the node's log, and check the request"
+                .to_owned()
+        }
+        _ => "if this response is a success, add a rule with `match` to `answers`, such as \
+              { match = 'CHOSEN (\\S+)', outcome = \"ok\" }; the group is the result"
+            .to_owned(),
+    }
 }
 
 /// The usual meaning of an HTTP status, with the fix.

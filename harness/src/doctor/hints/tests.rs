@@ -152,3 +152,19 @@ fn servers_that_refuse_root_are_recognised() {
     }
     assert!(!refuses_root("cannot open /root/data"));
 }
+
+#[test]
+fn a_text_gets_the_hint_for_an_ok_rule_only_if_it_may_be_a_success() {
+    for (text, expected, is_ok) in [
+        ("DECIDED 5", Expected::Ok(vec![json!(5)]), true),
+        ("ERR no value", Expected::Ok(vec![Value::Null]), true),
+        ("ERR syntax", Expected::Ok(vec![json!(5)]), false),
+        ("unable to get response", Expected::Ok(vec![json!(5)]), false),
+        ("unable to get response", Expected::Ok(vec![Value::Null]), false),
+        ("DIFFERENT", Expected::Fail, false),
+    ] {
+        let response = Response::Text(text.to_owned());
+        let hint = for_unmatched_text(Some((response.meaning(), response.condition(None))), &expected);
+        assert_eq!(hint.contains(r#"outcome = "ok""#), is_ok, "{text}: {hint}");
+    }
+}

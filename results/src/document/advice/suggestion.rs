@@ -7,10 +7,9 @@ mod meaning;
 #[cfg(test)]
 mod tests;
 
-pub use meaning::is_not_leader;
+pub use meaning::{Meaning, is_not_leader};
 
 use crate::text::visible;
-use meaning::Meaning;
 use serde_json::Value;
 
 const IF_NO_EFFECT: &str = "only if it guarantees that the operation has no effect, now or later";
@@ -133,7 +132,14 @@ impl Response {
     /// The part of a rule that selects responses like this one: `status = 421`. If the status also stands
     /// for other things, a `where` or `match` narrows it.
     pub fn condition(&self, excluded_by: Option<&Differences>) -> String {
+        let words = self.words_against_success().filter(|_| excluded_by.is_none());
         let kind = match self {
+            Response::Http(status, _) if let Some(words) = words => {
+                format!("status = {status}, match = '(?i){words}'")
+            }
+            Response::Grpc(status, _) if let Some(words) = words => {
+                format!("status = {status:?}, match = '(?i){words}'")
+            }
             Response::Http(status @ 500.., body) => match meaning::telling_words(body) {
                 Some(words) => format!("status = {status}, match = '(?i){words}'"),
                 None => format!("status = {status}"),

@@ -35,13 +35,33 @@ const ERROR: [&str; 10] = [
     "refus",
     "reject",
 ];
+/// Words of a program that has given up. They do not say whether the request had an effect. No name of a JSON
+/// field contains them, and a `match` needs no escapes for them.
+const GAVE_UP: [&str; 12] = [
+    "unable to",
+    "cannot ",
+    "could not",
+    "couldn",
+    "failed to",
+    "timed out",
+    "no response",
+    "no quorum",
+    "no majority",
+    "error:",
+    "exception:",
+    "panic:",
+];
 
+/// The likely meaning of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Meaning {
+pub enum Meaning {
+    /// Nothing suggests an error.
     Success,
+    /// The object is empty, or the path is wrong.
     NotFound,
     /// The request may still take effect, for example because the node gave up waiting.
     Pending,
+    /// The node has refused the request.
     Error,
 }
 
@@ -77,7 +97,30 @@ fn of_words(text: &str) -> Meaning {
 }
 
 impl Response {
-    pub(super) fn meaning(&self) -> Meaning {
+    /// Guesses the meaning from the status and the text.
+    pub fn meaning(&self) -> Meaning {
+        match self.words_against_success() {
+            Some(_) => Meaning::Pending,
+            None => self.apparent_meaning(),
+        }
+    }
+
+    /// The words that show an error in a response that otherwise looks like a success.
+    pub(super) fn words_against_success(&self) -> Option<&'static str> {
+        match self {
+            Response::Http(_, text)
+            | Response::Grpc(_, text)
+            | Response::Exit(_, text)
+            | Response::Text(text)
+                if self.apparent_meaning() == Meaning::Success =>
+            {
+                find(text, &GAVE_UP)
+            }
+            _ => None,
+        }
+    }
+
+    fn apparent_meaning(&self) -> Meaning {
         let of_error = |text: &str| match of_words(text) {
             Meaning::Success => Meaning::Error,
             meaning => meaning,

@@ -127,3 +127,44 @@ fn no_grpc_status_alone_is_suggested_as_the_failure_of_an_update() {
         r#"{ status = "ABORTED", match = '(?i)not the leader', outcome = "fail" }"#
     );
 }
+
+#[test]
+fn the_error_of_a_program_is_no_success_whatever_its_status() {
+    for (summary, body, selector) in [
+        (
+            "the response `unable to get response`",
+            "",
+            "match = '^unable to get response$'",
+        ),
+        ("exit status 0", "no quorum", "exit = 0, match = '^no quorum$'"),
+        (
+            "status 200",
+            "Unable to get response",
+            "status = 200, match = '(?i)unable to'",
+        ),
+        (
+            "status OK",
+            r#"{"text": "could not commit"}"#,
+            r#"status = "OK", match = '(?i)could not'"#,
+        ),
+    ] {
+        for expectation in [Expectation::Success(None), Expectation::Empty] {
+            let rule = |function| {
+                let request = Request {
+                    expectation: expectation.clone(),
+                    ..request(function)
+                };
+                response(summary, body).suggest(&request).map(|it| it.rule)
+            };
+            assert_eq!(rule("write"), None, "{summary}");
+            assert_eq!(
+                rule("read").unwrap(),
+                format!("{{ {selector}, outcome = \"fail\" }}")
+            );
+        }
+    }
+    assert_eq!(
+        response("status 200", r#"{"error": null}"#).meaning(),
+        Meaning::Success
+    );
+}
