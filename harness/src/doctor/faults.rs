@@ -83,7 +83,7 @@ async fn check_clocks(testbed: &mut Testbed, session: &mut Session, report: &mut
 }
 
 /// Kills the node with SIGKILL, calls it while it is down, restarts it, and checks that it still
-/// has its data. Returns whether it serves requests again.
+/// returns the old data. Returns whether it serves requests again.
 async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<bool> {
     let home = session.home;
     let node = session.node_name(home).to_owned();
@@ -131,7 +131,12 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let mut attempt = session
         .verify_with_retries(session.home, key_before, timeout)
         .await?;
-    attempt.step.when = "(old data must survive the kill)";
+    // A node that stores nothing can get the data from its peers.
+    attempt.step.when = if testbed.cluster.nodes().len() == 1 {
+        "(old data must survive the kill)"
+    } else {
+        "(old data, from the restarted node or its peers)"
+    };
     match operations::check_outcome(testbed, session, report, &attempt, false).await {
         StepResult::Passed => {
             let when = "after the update sent while it was down";

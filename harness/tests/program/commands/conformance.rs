@@ -129,7 +129,7 @@ fn paxos_passes_all_checks() {
         // Not always "fail": the request may reach a process that is just being killed.
         "✓ decree propose 1 while n1 is down: ",
         "✓ n1 is ready again after ",
-        "✓ decree read (old data must survive the kill): 1",
+        "✓ decree read (old data, from the restarted node or its peers): 1",
         "✓ n1 exits ",
         "✓ decree propose 1 while n1 is paused: info (timed out)",
         "✓ n1 serves again after the pause, in ",
@@ -219,7 +219,7 @@ fn soak_etcd_and_redis_pass_all_checks() {
         "✓ counter read: 2",
         "✓ lock acquire \"second\" while another holds it: fail",
         "– register/serializable is a variant; check it with --workload",
-        "✓ register read (old data must survive the kill): 1",
+        "✓ register read (old data, from the restarted node or its peers): 1",
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
