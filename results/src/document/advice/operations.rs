@@ -50,6 +50,13 @@ pub fn for_missing_functions(run: &Run<'_>) -> Option<AdviceRow> {
         return load::for_too_few_operations(run);
     };
     in_descriptor_or_load(run, &dominant).or_else(|| {
+        if !dominant.has_worked(run) {
+            return Some(AdviceRow::new(
+                "wrong-request",
+                dominant.finding(run),
+                run.options.inspection(),
+            ));
+        }
         // The requests are right, so the faults or the first election took the whole main phase.
         let longer = run
             .options
@@ -96,7 +103,8 @@ pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         .unwrap_or_else(|| AdviceRow::new("late-service", dominant.finding(run), run.options.inspection()));
     // Nodes that elect a leader refuse proposals at first. A timed round waits for the failover time.
     let may_elect = matches!(dominant.cause, Cause::Reported | Cause::Unmatched) && advice.edits.is_empty();
-    if may_elect && rule == table::ROUNDS_DECIDED {
+    let looks_temporary = dominant.has_worked(run) || run.misses().any(|miss| miss.is_from_follower());
+    if may_elect && looks_temporary && rule == table::ROUNDS_DECIDED {
         advice.remedy += "; if the nodes refuse only until they have elected a leader, a higher `failover_ms` in the descriptor";
     }
     Some(advice)

@@ -1,5 +1,6 @@
 //! Tests the advice for small histories under different options.
 
+use super::{Options, Run, operations};
 use crate::document::Results;
 use crate::document::run_info::RunInfo;
 use checker::{AnyModel, Settings};
@@ -20,6 +21,20 @@ fn advice(calls: &[Call], nemesis: &[&str], options: &Value) -> String {
 
 /// Like [`advice`], for a history that records this cause for all errors.
 fn advice_with_cause(calls: &[Call], nemesis: &[&str], options: &Value, cause: Option<Cause>) -> String {
+    with_run(calls, nemesis, options, cause, |run| {
+        run.results
+            .remedy()
+            .unwrap_or_else(|| panic!("{:?}", run.results.reason))
+    })
+}
+
+fn with_run(
+    calls: &[Call],
+    nemesis: &[&str],
+    options: &Value,
+    cause: Option<Cause>,
+    advise: impl Fn(&Run<'_>) -> String,
+) -> String {
     let mut lines = json!({
         "schema": "harness.history/v1", "run": "r", "system": "mydb", "workload": "register",
         "model": "cas-register", "seed": 1, "nodes": ["n1"], "clients": 60, "nemesis": nemesis,
@@ -81,8 +96,16 @@ fn advice_with_cause(calls: &[Call], nemesis: &[&str], options: &Value, cause: O
     let history = history::read_bytes((lines + "\n").as_bytes()).unwrap();
     let model = AnyModel::from_name(&history.header.as_ref().unwrap().model).unwrap();
     let analysis = model.check(&history, &Settings::default()).unwrap();
-    let results = Results::new(Some(&info), &history, &analysis, &Coverage::new(&history));
-    results.remedy().unwrap_or_else(|| panic!("{:?}", results.reason))
+    let coverage = Coverage::new(&history);
+    advise(&Run {
+        results: &Results::new(Some(&info), &history, &analysis, &coverage),
+        history: &history,
+        coverage: &coverage,
+        options: Options {
+            info: &info,
+            history: &history,
+        },
+    })
 }
 
 #[test]
@@ -203,4 +226,31 @@ fn the_response_of_the_leader_is_blamed_and_not_the_redirects_of_its_followers()
         advice.contains("status 409") && !advice.contains("307"),
         "{advice}"
     );
+}
+
+#[test]
+fn rounds_get_advice_about_elections_only_after_a_sign_of_one() {
+    for (errors, is_advised) in [
+        (["bad request", "bad request"], false),
+        (["no leader", "no leader"], true),
+        (["status 503", ""], true),
+    ] {
+        let calls = errors.map(|error| ("write", 1, error));
+        let remedy = with_run(&calls, &[], &json!({}), Some(Cause::Reported), |run| {
+            operations::for_rounds(run, evidence::table::ROUNDS_DECIDED)
+                .unwrap()
+                .remedy
+        });
+        assert_eq!(remedy.contains("failover_ms"), is_advised, "{remedy}");
+        assert!(!remedy.contains("--client-timeout"), "{remedy}");
+    }
+}
+
+#[test]
+fn a_function_without_a_success_is_not_said_to_have_succeeded_later() {
+    let calls = [("write", 1, "timed out"); 2];
+    let finding = with_run(&calls, &[], &json!({"client_timeout_s": null}), None, |run| {
+        operations::for_missing_functions(run).unwrap().finding
+    });
+    assert_eq!(finding, "2 of 3 operations timed out.");
 }
