@@ -157,8 +157,8 @@ impl AnswerRules {
                 ));
             };
             let mut completion = rule.complete(body.json(), &summary, argument);
-            // The status of a success does not describe an error.
-            let is_in_body = matches!(response.status, Status::Http(200..300) | Status::Exit(0));
+            // The status of a success does not describe an error. 0 is gRPC's status OK.
+            let is_in_body = matches!(response.status, Status::Http(0 | 200..300) | Status::Exit(0));
             if is_in_body && completion.error.as_ref() == Some(&summary) && !response.excerpt().is_empty() {
                 completion.error = Some(format!("{summary}: {}", response.excerpt()));
             }
@@ -171,5 +171,18 @@ impl AnswerRules {
             }
             completion
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_in_a_grpc_response_with_the_status_ok_is_quoted() {
+        let rules = serde_json::json!([{"status": "OK", "outcome": "info"}]);
+        let rules = AnswerRules(serde_json::from_value(rules).unwrap());
+        let completion = rules.judge(Response::of_http(0, br#"{"error":"busy"}"#), &Value::Null);
+        assert_eq!(completion.error.unwrap(), r#"status OK: {"error":"busy"}"#);
     }
 }
