@@ -51,7 +51,7 @@ pub struct Values {
     coloured: Vec<(String, usize)>,
     /// The value that the system got in place of a number.
     substitutes: BTreeMap<i64, String>,
-    /// Whether the headline names a value that is not among the coloured values.
+    /// Whether the headline names a value that no call of the trace has as its argument or result.
     pub differ_from_headline: bool,
 }
 
@@ -84,7 +84,13 @@ impl Values {
                 texts.swap(colour, position);
             }
         }
-        let differ_from_headline = trace.is_violation && !headline.iter().all(|value| texts.contains(value));
+        let is_in_trace = |wanted: &String| {
+            calls.iter().any(|call| {
+                call.argument.as_ref().is_some_and(|value| text(value) == *wanted)
+                    || matches!(&call.outcome, Outcome::Ok(value) if text(value) == *wanted)
+            })
+        };
+        let differ_from_headline = trace.is_violation && !headline.iter().all(is_in_trace);
         let with_step = |coloured: String| {
             let mut calls = trace.calls.iter();
             let first = calls.find(|call| {
@@ -330,5 +336,20 @@ mod tests {
         );
         assert_eq!(marked("ballot 13579", 5, 11), "ballot 135…");
         assert_eq!(marked("提案提案提案", 5, 6), "提案…");
+    }
+
+    #[test]
+    fn a_value_without_a_colour_is_not_from_another_execution() {
+        use serde_json::json;
+        let calls = [1, 2, 3].map(
+            |value| json!({"node": 0, "function": "write", "argument": value, "started": 0, "ended": 0, "outcome": {"ok": null}}),
+        );
+        let trace = Trace {
+            calls: serde_json::from_value(json!(calls)).unwrap(),
+            is_violation: true,
+            ..Trace::default()
+        };
+        assert!(!Values::new(&trace, &[&json!(3)]).differ_from_headline);
+        assert!(Values::new(&trace, &[&json!(4)]).differ_from_headline);
     }
 }
