@@ -297,7 +297,7 @@ pub(crate) fn kind(message: &Message) -> u64 {
     hash((size, content.numbers().flatten().find(|&number| number != 0)))
 }
 
-/// The first word of `text` that `other` lacks, and that is not the name of a field.
+/// The first word of `text` that `other` lacks, and that is neither a value nor the name of a field.
 pub(crate) fn distinctive_word<'a>(text: &'a str, other: &str) -> Option<&'a str> {
     const LETTERS_MAX: usize = 24;
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '_';
@@ -307,7 +307,7 @@ pub(crate) fn distinctive_word<'a>(text: &'a str, other: &str) -> Option<&'a str
         start += word.len() + rest.chars().next().map_or(0, char::len_utf8);
         let is_word = word.starts_with(|c: char| c.is_ascii_alphabetic()) && word.len() <= LETTERS_MAX;
         let is_random = word.len() >= 4 && word.chars().all(|c| c.is_ascii_hexdigit());
-        if is_word && !is_random && !other.split(is_separator).any(|known| known == word) {
+        if is_word && !is_random && !is_value(word) && !other.split(is_separator).any(|known| known == word) {
             if !rest.trim_start_matches(['"', '\'']).starts_with([':', '=']) {
                 return Some(word);
             }
@@ -316,6 +316,19 @@ pub(crate) fn distinctive_word<'a>(text: &'a str, other: &str) -> Option<&'a str
     }
     // The type can be the first field, as in `PREPARE:11` or `{"Prepare":{"ballot":11}}`.
     fields.first().copied()
+}
+
+/// Whether a word is a literal, or a decimal number in Base64, which is how JSON carries bytes.
+fn is_value(word: &str) -> bool {
+    const LITERALS: [&str; 7] = ["null", "nil", "none", "some", "undefined", "true", "false"];
+    // Every digit begins with the bits 0011, which leaves few choices for the first two characters of a group.
+    let encodes_digits = |group: &[u8]| {
+        matches!(
+            group,
+            [b'M'..=b'O', b'A' | b'Q' | b'g' | b'w'] | [b'M'..=b'O', b'D' | b'T' | b'j' | b'z', _, ..]
+        )
+    };
+    LITERALS.iter().any(|it| it.eq_ignore_ascii_case(word)) || word.as_bytes().chunks(4).all(encodes_digits)
 }
 
 fn size_ratio(a: usize, b: usize) -> f64 {
@@ -392,6 +405,9 @@ mod tests {
             ),
             ("ACCEPT:11:107", "PREPARE:11", Some("ACCEPT")),
             ("3 11 107", "1 11 0", None),
+            (r#"{"v":"MTE4"}"#, r#"{"v":null}"#, None),
+            (r#"{"v":null}"#, r#"{"v":"MTE4"}"#, None),
+            ("True MTIzNA== MsgAccept", "False MsgPrepare", Some("MsgAccept")),
         ] {
             assert_eq!(distinctive_word(accept, prepare), name);
         }
