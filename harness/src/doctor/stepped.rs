@@ -86,7 +86,7 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
 
 fn describe(trial: &Trial, report: &mut Report) {
     let search = &trial.report;
-    report.pass("the nodes become idle with held messages and stopped clocks");
+    report.pass("the nodes become idle with held messages and virtual time");
     let summary = visible(&search.summary(), 300);
     if trial.has_finding {
         report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");

@@ -44,7 +44,7 @@ pub fn prepare() -> Result<Redirection, Error> {
     .context("cannot start a tracer")?;
     let sample = super::sample(trial.tracing()).context("cannot trace a program")?;
     if !(0..trial.page.usage().spent_ns).contains(&(sample.shown_ns - time.start_wall_ns())) {
-        return Err(failure!("a traced program does not see a stopped clock"));
+        return Err(failure!("a traced program does not see virtual time"));
     }
     Ok(redirection)
 }

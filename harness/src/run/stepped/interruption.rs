@@ -32,7 +32,7 @@ impl fmt::Display for Interruption {
         use Interruption::*;
         f.write_str(match self {
             Stopped => "the time is up",
-            SlowStart => "their start with stopped clocks takes too long; if the start builds the program, use the descriptor's key `build`",
+            SlowStart => "their start on virtual time takes too long; if the start builds the program, use the descriptor's key `build`",
             EarlyExit => "a node exited before it had got a message",
             IncompleteView => "they keep leaving the private view of the files",
             FailedStart(reason) | Stuck(reason) | DoubtfulView(reason) | Failed(reason) => reason,
