@@ -83,6 +83,7 @@ fn list_runs(options: &ListOptions) -> ExitCode {
 }
 
 fn run_cells(row: RunRow) -> Vec<String> {
+    let verdict = row.label();
     let system = if row.name == row.system {
         row.system
     } else {
@@ -92,7 +93,6 @@ fn run_cells(row: RunRow) -> Vec<String> {
         [] => "none".to_owned(),
         kinds => kinds.join(","),
     };
-    let verdict = row.label();
     vec![
         visible(&row.id, 60),
         system,
