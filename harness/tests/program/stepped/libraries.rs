@@ -43,6 +43,16 @@ fn soak_the_service_on_omnipaxos_is_valid_unless_it_reads_locally() {
     assert_valid_unless_reads_are_local("omnipaxos");
 }
 
+#[test]
+#[ignore = "needs namespaces, the OmniPaxos example"]
+fn soak_a_delta_snapshot_in_omnipaxos_makes_the_replicas_disagree() {
+    require(&[NAMESPACES, OMNIPAXOS]);
+    let file = format!("{ROOT}/cluster/systems/omnipaxos/steps/delta-snapshot-state.json");
+    let test = format!("test omnipaxos --set snapshots=true --no-shrink --schedule {file}");
+    let text = Place::new().expect_words(1, &test);
+    assert!(text.contains("printed different values"), "{text}");
+}
+
 fn assert_first_screen(issue: &str, problem: &str) {
     let screen = Vec::from_iter(issue.lines().take(35)).join("\n");
     let (system, rest) = screen.split_once(": ").unwrap();
