@@ -7,7 +7,7 @@ use crate::search::coverage::Need;
 use crate::search::log::execute::{Move, Talk, Until};
 use crate::search::log::round::{Round, others};
 use crate::stepper::Options;
-use crate::trace::MemberStep;
+use crate::trace::{MemberStep, Outcome};
 use Verb::*;
 
 /// The writes of a burst fill several requests, and pass a low threshold for snapshots.
@@ -241,7 +241,7 @@ fn exchange(round: &mut Round<'_>, group: &[usize], age: usize, hops: usize) -> 
         .try_for_each(|&to| round.make(Move::Exchange { from, to, age, hops }))
 }
 
-/// Acknowledged keys come first. Of the other writes, a node may wrongly keep one that it has refused.
+/// Acknowledged keys come first. A node may wrongly keep a write that it has refused late, so one such key is always read.
 fn audit(round: &mut Round<'_>, node: usize, peers: &[usize]) -> Played {
     let (trace, start) = (round.player.trace(), round.player.now());
     let (mut keys, promised) = (
@@ -249,7 +249,15 @@ fn audit(round: &mut Round<'_>, node: usize, peers: &[usize]) -> Played {
         round.ledger.promised_since(trace, 0),
     );
     keys.sort_by_key(|key| !promised.contains(key));
-    for key in keys.into_iter().take(READS_MAX.min(promised.len() + 2)) {
+    let is_refused = |key: &u64| {
+        trace
+            .calls
+            .iter()
+            .all(|it| it.key != *key || it.outcome == Outcome::Fail)
+    };
+    let rest = keys.split_off(READS_MAX.min(promised.len() + 2).min(keys.len()));
+    keys.extend(rest.into_iter().find(is_refused));
+    for key in keys {
         round.read(node, key)?;
         if round.player.is_refused() {
             return Ok(());
