@@ -93,9 +93,10 @@ pub fn docs(page: Option<&str>) -> ExitCode {
 }
 
 fn index() -> String {
+    let width = PAGES.iter().map(|(path, _)| path.len()).max().unwrap_or(0);
     let line = |(path, text): &(&str, &str)| {
         let title = text.lines().next().unwrap_or_default();
-        format!("{path:<28} {}\n", title.trim_start_matches("# "))
+        format!("{path:<width$} {}\n", title.trim_start_matches("# "))
     };
     PAGES.iter().map(line).collect()
 }

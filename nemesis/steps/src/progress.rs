@@ -130,6 +130,7 @@ pub(crate) fn check(
     let mut played = run.play(rigour, known);
     if let Err(Ok(Service::Prompt(server))) = played
         && rigour.needs_read
+        && !run.stepper.options().reads_may_lag
         && let Some(function) = run.offers.await_read(run.stepper.trace(), server)
     {
         (run.check.awaited_read, run.check.elapsed_ms) = (Some(function), 0);

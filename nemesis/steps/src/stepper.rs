@@ -94,6 +94,8 @@ pub struct Options {
     pub may_retry: bool,
     /// Whether the nodes print lines on which they must agree. A write then shows damage as well as a read does.
     pub compares_replicas: bool,
+    /// Whether each read of a store first writes a marker at its node, and waits for it. Such a read says nothing about liveness.
+    pub reads_may_lag: bool,
     /// The names of plans and other parts of the search that the benchmark leaves out, to measure what they add.
     pub left_out: Vec<String>,
 }

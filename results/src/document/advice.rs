@@ -95,6 +95,10 @@ impl AdviceRow {
             let Some(advice) = run.advise(&rule.rule) else {
                 break;
             };
+            // A step file cannot be played without steps.
+            if advice.cause == "stepping" && results.is_step_replay() {
+                continue;
+            }
             let is_root = ROOT_CAUSES.contains(&advice.cause.as_str());
             if all.len() < ADVICE_MAX && !all.iter().any(|earlier| earlier.overlaps(&advice)) {
                 all.push(advice);

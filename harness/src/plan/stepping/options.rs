@@ -156,6 +156,7 @@ pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options
             name: it.name.clone(),
             names_member: it.names_member,
         })),
+        reads_may_lag: plan.workload_recipe().is_some_and(|it| it.reads_may_lag),
         may_retry: plan.workload_recipe().is_some_and(|it| it.retries),
         proposals_start_nodes: plan.operations.start_nodes(),
         nodes_propose_unasked: plan.operations.only_observe(),

@@ -197,6 +197,32 @@ fn soak_reads_that_may_lag_do_not_hide_a_lost_write() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
+fn lagging_reads_that_only_followers_serve_are_no_stall() {
+    let place = Place::new();
+    let request = "command: str) -> None:\n";
+    let response = "'NOT_LEADER' if self.role == 'leader' else self.apply(command)";
+    let local = format!(
+        "{request}        if command.startswith('READ'):\n            return respond(client, {response})\n"
+    );
+    let key = [(
+        "[workload.register]\n",
+        "[workload.register]\nreads_may_lag = true\n",
+    )];
+    let test = raft(&place, fixed_program(), &[(request, &local)], &key);
+    let file = place.write(
+        "serve.json",
+        r#"{"version":1,"steps":[{"do":"serve","nodes":["n1","n2"]}]}"#,
+    );
+    let text = place.expect_words(2, &format!("{test} --no-shrink --schedule {file}"));
+    // A single write leaves nothing to compare.
+    assert!(
+        text.contains("too little was tested") && !text.contains("--steps off"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
 fn soak_a_fail_rule_for_a_write_that_may_still_take_effect_is_named() {
     let place = Place::new();
     let test = raft(
