@@ -51,7 +51,7 @@ pub struct Values {
     coloured: Vec<(String, usize)>,
     /// The value that the system got in place of a number.
     substitutes: BTreeMap<i64, String>,
-    /// Whether the headline names a value that no call of the trace has as its argument or result.
+    /// Whether the headline names a value that no call of the trace has written or returned.
     pub differ_from_headline: bool,
 }
 
@@ -86,11 +86,13 @@ impl Values {
         }
         let is_in_trace = |wanted: &String| {
             calls.iter().any(|call| {
-                call.argument.as_ref().is_some_and(|value| text(value) == *wanted)
+                call.function != "propose"
+                    && call.argument.as_ref().is_some_and(|value| text(value) == *wanted)
                     || matches!(&call.outcome, Outcome::Ok(value) if text(value) == *wanted)
             })
         };
-        let differ_from_headline = trace.is_violation && !headline.iter().all(is_in_trace);
+        let differ_from_headline =
+            trace.is_violation && !headline.iter().all(|it| texts.contains(it) || is_in_trace(it));
         let with_step = |coloured: String| {
             let mut calls = trace.calls.iter();
             let first = calls.find(|call| {
