@@ -137,6 +137,8 @@ fn soak_the_findings_in_canonical_raft_replay() {
                 1,
                 "acknowledged writes are lost",
             ),
+            ("stale-configuration-0.15.json", 1, "acknowledged writes are lost"),
+            ("self-removal.json", 2, "a connected quorum makes no progress"),
             ("old-term-0.13.json --set pre_vote=true", 0, ""),
         ],
     );
