@@ -40,7 +40,7 @@ pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool
     certain_members_suffice(stepper, nodes) || is_whole_cluster(stepper, nodes)
 }
 
-/// Whether a check has failed for lack of removed nodes, which may shut down as soon as they hear of their removal. A node
+/// Whether a failed check needed removed nodes that have shut down. A node may shut down once it learns of its removal. A node
 /// that still sends at the end of the check has not shut down.
 pub(super) fn lacks_removed_nodes(stepper: &dyn Stepper, check: &ProgressCheck) -> bool {
     let trace = stepper.trace();
