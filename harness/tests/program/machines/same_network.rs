@@ -1,7 +1,7 @@
 //! The proxy network behaves like the kernel's, or else the run says so.
 
 use super::containers::{expect, prepared};
-use crate::stepped::resets::{shell, system};
+use crate::stepped::resets::{START_TIMEOUT, shell, system};
 use std::collections::BTreeSet;
 
 pub const STEPPED: &str = "--schedule one-step.json --evidence off";
@@ -36,6 +36,8 @@ fn all_network_calls_have_the_same_results_on_both_networks() {
                 &place,
                 &format!(r#"sed -i '{wrapper}; /^ports/s/]/, "600{{index}}"]/' paxos.toml"#),
             );
+            let ready = format!("ready = {{ {START_TIMEOUT} }}");
+            shell(&place, &format!("sed -i '/^ports/a {ready}' paxos.toml"));
             test = "test paxos.toml".to_owned();
         }
         let results = |machine, mode| {

@@ -157,9 +157,7 @@ fn soak_the_remedies_for_go_run_and_npm_start_work() {
     );
     place.write("package.json", r#"{"scripts": {"start": "env"}}"#);
     let variable = r#"env = { npm_config_cache = "/tmp/npm" }"#;
-    let fix = format!(
-        r"sed -i '/^\[node]/a {variable}' system.toml; sed -i 's/^ready = {{/& timeout_ms = 120000,/' system.toml"
-    );
+    let fix = format!(r"sed -i '/^\[node]/a {variable}' system.toml");
     follow_remedy(
         &place,
         r#"exec npm --no-update-notifier start -- "$@""#,

@@ -76,10 +76,6 @@ fn no_round_sees_a_part_of_an_earlier_build_and_a_slow_build_names_the_key() {
         "[ $NODE = n1 ] || exec \"$@\"\n[ -e dist/tool ] || {{ {build}; }}; dist/tool; test -e dist/tool.c; test ! -e dist/old"
     );
     let test = system(&place, &script, "") + &one_step(&place);
-    shell(
-        &place,
-        "sed -i 's/^ready = {/& timeout_ms = 120000,/' system.toml",
-    );
     let text = place.expect_words(0, &test);
     assert!(text.contains("the descriptor's key `build`"), "{text}");
     assert_eq!(shell(&place, "ls dist"), "old\n");

@@ -72,7 +72,9 @@ fn search(place: &Place, code: i32, may_restart: &str) -> String {
     let test = system(place, &format!("mkdir $DATA/started || {may_restart}"), "");
     place.expect_words(
         code,
-        &format!("{test} --steps only --seed 1 --jobs 3 --time-limit 30 --unknown pass-weak"),
+        &format!(
+            "{test} --steps only --seed 1 --jobs 3 --round-limit 30 --time-limit 10m --unknown pass-weak"
+        ),
     )
 }
 

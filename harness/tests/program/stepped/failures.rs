@@ -70,7 +70,10 @@ fn a_start_that_is_too_slow_under_the_tracer_is_named_beside_the_verdict() {
         "grep -q 'Seccomp_filters:.'$(cat filters) /proc/self/status || sleep 600",
         "",
     );
-    shell(&place, "sed -i 's/^ready = {/& timeout_ms = 5000,/' system.toml");
+    shell(
+        &place,
+        "sed -i '/^ready/s/timeout_ms = [0-9]*/timeout_ms = 5000/' system.toml",
+    );
     shell(
         &place,
         "grep Seccomp_filters /proc/self/status | cut -f 2 >filters",

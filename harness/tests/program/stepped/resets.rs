@@ -9,6 +9,8 @@ use test_support::{NAMESPACES, PYTHON, STRACE, require};
 
 const OPTIONS: &str = "--nemesis partition --rate 20 --evidence off --seed 1";
 pub const CANNOT_STEP: &str = "cannot be stepped";
+/// A node's script is a part of its start. Under the tracer on a busy machine, a script can outlast the default timeout.
+pub const START_TIMEOUT: &str = "timeout_ms = 120000";
 
 /// Exits if a clock is behind its mark, and sets the marks. The sleep passes quickly on a stopped clock.
 const CHECK_CLOCKS: &str = r#"import os, sys, time
@@ -34,6 +36,7 @@ pub fn system(place: &Place, script: &str, hooks: &str) -> String {
     let descriptor = fs::read_to_string(format!("{source}.toml")).unwrap();
     let descriptor = descriptor
         .replacen("command = [", wrapper, 1)
+        .replacen("ready = {", &format!("ready = {{ {START_TIMEOUT},"), 1)
         .replace("{dir}/build", "{dir}");
     format!("test {}", place.write("system.toml", &(descriptor + hooks)))
 }
