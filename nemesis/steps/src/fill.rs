@@ -18,16 +18,16 @@ const WAIT_MS: u64 = 2000;
 const LOG_LINES_MAX: usize = 100;
 
 /// Writes `count` times at the first of `nodes`, to the keys from `key` on. A write that does not succeed ends the fill.
-/// Its steps are not folded, because a bug may act in them.
+/// Its steps are not folded, because a bug may act in them. Returns the number of successful writes.
 pub(crate) fn fill(
     stepper: &mut dyn Stepper,
     nodes: &[usize],
     key: u64,
     count: usize,
     per_key: usize,
-) -> Result<(), Stopped> {
+) -> Result<usize, Stopped> {
     let Some(store) = stepper.options().store.clone() else {
-        return Ok(());
+        return Ok(0);
     };
     let first_step = stepper.trace().steps.len();
     let (mut end, mut written) = (first_step, 0);
@@ -47,7 +47,7 @@ pub(crate) fn fill(
         };
         stepper.trace_mut().fold(first_step..end, action, nodes);
     }
-    Ok(())
+    Ok(written)
 }
 
 /// Returns whether the last call has succeeded without a finding.

@@ -58,9 +58,8 @@ pub(crate) enum Service {
     AfterJump,
     /// The trace has a stall, or another finding.
     Finding,
-    /// The check proves nothing: it took too many steps, the clients depend on the silent nodes, removed nodes have shut down,
-    /// or a node that spins may have got too little processor time. Also a suspected stall that has only known symptoms.
-    Undecided,
+    /// The check proves nothing, for this reason.
+    Undecided(&'static str),
 }
 
 /// How much a check does before it calls the nodes stalled.
@@ -108,11 +107,13 @@ pub(crate) fn check(
         awaited_read: None,
     };
     let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
-        return Ok(Service::Undecided);
+        return Ok(Service::Undecided("none of its nodes serves writes"));
     };
     // A script may lack the steps that had made a node a member again.
     if !has_enough_members(stepper, nodes) {
-        return Ok(Service::Undecided);
+        return Ok(Service::Undecided(
+            "its nodes are no majority of the members that the cluster may have",
+        ));
     }
     stepper.trace_mut().progress_check = Some(check.clone());
     let mut run = FairRun {
@@ -137,8 +138,12 @@ pub(crate) fn check(
         played = run.play(rigour, known);
     }
     let ended = match played {
-        Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided),
-        Ok(()) if members::lacks_removed_nodes(run.stepper, &run.check) => Ok(Service::Undecided),
+        Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided(
+            "the clients turned to nodes outside the check",
+        )),
+        Ok(()) if members::lacks_removed_nodes(run.stepper, &run.check) => {
+            Ok(Service::Undecided("it needed a removed node that has shut down"))
+        }
         Ok(()) => {
             run.check.is_stall = true;
             Ok(Service::Finding)
@@ -186,7 +191,7 @@ impl FairRun<'_> {
         let outage_ms: u64 = self.trace().steps.iter().map(|step| step.elapsed_ms).sum();
         self.run_for(span_ms, wait_ms)?;
         if known.first_new(self.trace()).is_none() {
-            return Err(Ok(Service::Undecided));
+            return Err(Ok(Service::Undecided("the suspected stall is already known")));
         }
         self.check.confirms_from = Some(self.trace().steps.len());
         self.stepper.trace_mut().progress_check = Some(self.check.clone());
@@ -272,11 +277,10 @@ impl FairRun<'_> {
             Some(_) if self.has_jumped => Err(Ok(Service::AfterJump)),
             Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),
             Some(node) => Err(Ok(Service::Prompt(node))),
-            None if trace.steps.len() >= STEPS_MAX
-                || self.check.nodes.iter().any(|node| trace.spinning.contains(node)) =>
-            {
-                Err(Ok(Service::Undecided))
-            }
+            None if trace.steps.len() >= STEPS_MAX => Err(Ok(Service::Undecided("it took too many steps"))),
+            None if self.check.nodes.iter().any(|node| trace.spinning.contains(node)) => Err(Ok(
+                Service::Undecided("a node spins, and may have got too little processor time"),
+            )),
             None => Ok(()),
         }
     }
@@ -317,7 +321,9 @@ impl FairRun<'_> {
         for message in std::mem::take(&mut self.across) {
             if self.trace().is_ready(message) {
                 if !self.stepper.options().may_reset {
-                    return Err(Ok(Service::Undecided));
+                    return Err(Ok(Service::Undecided(
+                        "a node may be waiting on a connection that this run does not reset",
+                    )));
                 }
                 self.step(|stepper| stepper.perform(Action::Drop { message }))?;
             }

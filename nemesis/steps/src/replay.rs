@@ -27,7 +27,7 @@ const LATE_MESSAGE_MS: u64 = 1000;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replayed {
     differences: Vec<Difference>,
-    /// The first step that has taken a similar message: one from another step, or with other numbers.
+    /// The first step that was only similar, for example because it has taken a message from another step.
     substitution: Option<Difference>,
     /// The number of steps that have found their message.
     handled: usize,
@@ -144,7 +144,13 @@ impl Replay<'_> {
             Instruction::Call { ref operation, .. } => self.stepper.call(node, operation),
             Instruction::Fill {
                 key, count, per_key, ..
-            } => fill(self.stepper, &nodes, key, count, per_key),
+            } => {
+                let written = fill(self.stepper, &nodes, key, count, per_key)?;
+                if written < count && !self.stepper.trace().has_finding() {
+                    self.note_substitution(Kind::ShortFill { written, count });
+                }
+                Ok(())
+            }
             Instruction::Operate { ref request, .. } => {
                 let request = Request {
                     name: request.clone(),
@@ -163,10 +169,10 @@ impl Replay<'_> {
                     needs_read: self.position + 1 == self.script.steps.len(),
                     ..self.rigour
                 };
-                if progress::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
-                    == Service::Undecided
+                if let Service::Undecided(reason) =
+                    progress::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
                 {
-                    self.note(Kind::Undecided);
+                    self.note(Kind::Undecided(reason));
                 }
                 Ok(())
             }
@@ -195,14 +201,7 @@ impl Replay<'_> {
         if self.stepper.trace().steps.len() > known {
             return Ok(());
         }
-        let (name, step) = (
-            self.stepper.trace().nodes[node].clone(),
-            self.script.steps[self.position].number,
-        );
-        self.replayed.substitution.get_or_insert(Difference {
-            step,
-            kind: Kind::NotOverdue(name),
-        });
+        self.note_substitution(Kind::NotOverdue(self.stepper.trace().nodes[node].clone()));
         if self.changed.is_empty() && self.replayed.differences.is_empty() {
             self.perform(Action::Wait {
                 node,
@@ -321,6 +320,13 @@ impl Replay<'_> {
             .origins
             .get(step)
             .map(|&position| self.script.steps[position].number)
+    }
+
+    fn note_substitution(&mut self, kind: Kind) {
+        let step = self.script.steps[self.position].number;
+        self.replayed
+            .substitution
+            .get_or_insert(Difference { step, kind });
     }
 
     fn note(&mut self, kind: Kind) {

@@ -96,7 +96,7 @@ fn a_smaller_majority_has_to_serve_once_all_members_know_of_the_removal() {
     };
     let text = place.expect_words(2, &format!("{test} {}", file(&all[..2])));
     assert!(
-        text.contains("the liveness check ended without a result"),
+        text.contains("the liveness check ended without a result, because its nodes are no majority"),
         "{text}"
     );
 
@@ -203,7 +203,7 @@ fn a_step_file_cannot_wipe_a_member_or_demand_progress_of_a_removed_node() {
     let file = step_file(&place, &[&steps[..], &[serve(&["n2", "n3"])]].concat());
     let text = place.expect_words(2, &format!("{test} {file}"));
     assert!(
-        text.contains("the liveness check ended without a result"),
+        text.contains("the liveness check ended without a result, because its nodes are no majority"),
         "{text}"
     );
 

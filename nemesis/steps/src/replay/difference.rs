@@ -24,8 +24,13 @@ pub(super) enum Kind {
     UnknownNode(String),
     Missing(Pattern),
     NoDatagram(Pattern),
-    /// A progress check has ended without a result.
-    Undecided,
+    /// A progress check has ended without a result, for this reason.
+    Undecided(&'static str),
+    /// A write of a fill has not succeeded.
+    ShortFill {
+        written: usize,
+        count: usize,
+    },
     /// The node does not serve the call.
     NotServed(String),
     /// The round had its finding before this step.
@@ -52,7 +57,7 @@ impl Kind {
     pub(super) fn is_impossible(&self) -> bool {
         matches!(
             self,
-            Kind::UnknownNode(_) | Kind::NoDatagram(_) | Kind::Undecided | Kind::NotServed(_)
+            Kind::UnknownNode(_) | Kind::NoDatagram(_) | Kind::Undecided(_) | Kind::NotServed(_)
         )
     }
 }
@@ -71,7 +76,8 @@ impl Difference {
     fn event(&self) -> String {
         let sentence = match &self.kind {
             Kind::UnknownNode(node) => format!("the system has no node {node}"),
-            Kind::Undecided => "the liveness check ended without a result".to_owned(),
+            Kind::Undecided(reason) => format!("the liveness check ended without a result, because {reason}"),
+            Kind::ShortFill { written, count } => format!("the fill ended after {written} of {count} writes"),
             Kind::NotServed(node) => format!("the descriptor does not let {node} serve the call"),
             Kind::NotOverdue(node) => format!("no timer of {node} was overdue"),
             Kind::NotReached => "the round had already ended in a finding".to_owned(),

@@ -49,7 +49,7 @@ impl Majorities {
         self.report.late += usize::from(service == Service::AfterJump);
         match service {
             Service::Prompt(_) | Service::Late | Service::AfterJump => self.report.passed += 1,
-            Service::Undecided => self.report.undecided += 1,
+            Service::Undecided(_) => self.report.undecided += 1,
             Service::Finding => {}
         }
     }

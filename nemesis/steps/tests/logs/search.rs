@@ -280,6 +280,17 @@ fn the_report_has_the_pace_of_the_program() {
 }
 
 #[test]
+fn a_replay_names_a_fill_whose_writes_do_not_succeed() {
+    let json = r#"{"steps": [{"do": "fill", "nodes": ["n1"], "count": 5}]}"#;
+    let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
+    let replayed = steps::replay(&Script::from_json(json).unwrap(), &mut cluster).unwrap();
+    assert_eq!(
+        replayed.comparison(),
+        "The execution was only similar to the step file. In step 1, the fill ended after 0 of 5 writes."
+    );
+}
+
+#[test]
 fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
     let json = r#"{"steps": [{"do": "wait", "node": "n1"}, {"do": "serve", "nodes": ["n1", "n2"]},
         {"do": "fill", "nodes": ["n1", "n2"], "key": 5, "count": 110}, {"do": "call", "node": "n1", "f": "read", "key": 5}]}"#;

@@ -113,7 +113,8 @@ impl Round<'_> {
             self.ledger.new_write(self.player.trace()),
         );
         if matches!(service, Err(End::Stopped)) && self.player.now() > start {
-            self.majorities.record(Service::Undecided, 0);
+            self.majorities
+                .record(Service::Undecided("the round was stopped"), 0);
         }
         let service = service?;
         self.majorities.record(service, self.player.now() - start);
