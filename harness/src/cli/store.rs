@@ -60,7 +60,7 @@ pub struct ListOptions {
     #[arg(long, value_name = "N", help_heading = "Filters for runs")]
     pub seed: Option<u64>,
 
-    /// Only runs with this kind of fault, or none
+    /// Only runs with this kind of timed fault, or none
     #[arg(long, value_name = "KIND", value_parser = parse_kind, help_heading = "Filters for runs")]
     pub nemesis: Option<String>,
 

@@ -78,7 +78,7 @@ fn list_runs(options: &ListOptions) -> ExitCode {
         }
         return ExitCode::SUCCESS;
     }
-    let headings = vec!["run", "system", "workload", "faults", "verdict", "reason"];
+    let headings = vec!["run", "system", "workload", "timed faults", "verdict", "reason"];
     print_text(&table(headings, matching.into_iter().map(run_cells).collect()))
 }
 

@@ -28,7 +28,7 @@ pub struct RunRow {
     pub workload: String,
     /// Seed of the run; null if it is not known.
     pub seed: Option<u64>,
-    /// Requested fault kinds.
+    /// Requested kinds of timed faults.
     pub nemesis: Vec<String>,
     /// Start time in UTC, as in RFC 3339.
     pub started_at: String,
