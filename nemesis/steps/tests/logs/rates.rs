@@ -12,13 +12,14 @@ const FINDS: usize = 5;
 const SEEDS: u64 = 7;
 
 /// These bugs need an exact race, which depends on random timers. They get twenty seeds.
-const RARE: [&str; 17] = [
+const RARE: [&str; 18] = [
     "apply-twice",
     "catch-up-sends-votes",
     "commit-old-term",
     "keep-old-ballot",
     "lease-forgotten",
     "no-snapshot-sync",
+    "snapshot-clears-log",
     "snapshot-not-stored",
     "stale-accepted",
     "stale-append-response",
