@@ -237,13 +237,14 @@ fn short_waits_spins_and_signals_neither_hang_nor_end_early() {
         start(&cluster, &clocks, 0).await;
         start(&cluster, &clocks, 1).await;
         let waited = |stream: &TcpStream| response(stream).map(|(waited, _)| waited);
-        // The last timeout also passes in true time. It is a multiple of the kernel's tick, so it is not rounded.
+        // The last timeout also passes in true time. It is a multiple of the kernel's tick, so it is not rounded. Each
+        // expiry wakes the node, so the timeout has to be longer than an idle test, even in an emulator.
         for (mode, length) in [
             ("sleep", WAIT),
             ("poll", WAIT),
             ("select", WAIT),
             ("semaphore", WAIT),
-            ("brief", 20 * MS),
+            ("brief", 400 * MS),
         ] {
             let stream = request(&cluster, "n1", mode);
             pass(&cluster, &clocks, MS);
@@ -252,10 +253,13 @@ fn short_waits_spins_and_signals_neither_hang_nor_end_early() {
                 settle(&cluster);
                 cluster.resume("n1").await.unwrap();
             }
-            tokio::time::sleep(70 * MS).await;
+            tokio::time::sleep(if length == WAIT { 70 * MS } else { 3 * length }).await;
             settle(&cluster);
             let left = clocks.next_timer(0).unwrap();
-            assert!((length - MS - 5 * READ..=length - MS).contains(&left), "{mode}");
+            assert!(
+                (length - MS - 5 * READ..=length - MS).contains(&left),
+                "{mode}: {left:?}"
+            );
             pass(&cluster, &clocks, left - Duration::from_nanos(1));
             assert_eq!(waited(&stream), None, "{mode}");
             pass(&cluster, &clocks, Duration::from_nanos(1));

@@ -66,7 +66,7 @@ static int wait_by(const char *mode, int socket) {
         return !close(timer) && is_right;
     }
     if (IS("socket") || IS("brief")) {
-        if (IS("brief")) limit = (struct timeval){0, 20000};
+        if (IS("brief")) limit = (struct timeval){0, 400000};
         setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
         return recv(socket, &count, 1, MSG_DONTWAIT) < 0 && read(socket, &count, 1) < 0 && errno == EAGAIN;
     }
