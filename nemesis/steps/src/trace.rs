@@ -1,7 +1,9 @@
 //! The record of a stepped round: its steps, messages and calls. Each refers to the others by index.
 
+mod call;
 mod disagreement;
 mod finding;
+mod message;
 mod operator;
 mod repetition;
 
@@ -9,10 +11,11 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
+pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
 pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
+pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub use repetition::{Conditions, Reliability};
 
@@ -237,128 +240,12 @@ pub enum Crash {
     PowerFailure,
 }
 
-/// A datagram, or all that a node wrote to one TCP connection during one step.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Message {
-    /// The sender.
-    pub from: usize,
-    /// The receiver, which can be the sender.
-    pub to: usize,
-    /// The content as text, if it is text or in a format that the harness decodes. It comes from the tested system: escape it.
-    pub text: Option<String>,
-    /// The content for readers, if it says more than `text`: gRPC with its methods and field names, or a long text with
-    /// its last fields. The search and step files ignore it. It comes from the tested system: escape it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub display: Option<String>,
-    /// The first bytes in hexadecimal, if the content is binary, whether or not it was decoded.
-    pub hex: Option<String>,
-    /// The size of the content.
-    pub bytes: usize,
-    /// The number of the TCP connection, which is the same in both directions. `None` for a datagram.
-    pub connection: Option<u64>,
-    /// Index of the step in which the message was sent, or the copy was made.
-    pub sent: usize,
-    /// The message that this message is a copy of.
-    pub copy_of: Option<usize>,
-    /// What became of the message.
-    pub fate: Fate,
-}
-
-impl Message {
-    /// The best text for readers.
-    pub fn shown(&self) -> Option<&String> {
-        self.display.as_ref().or(self.text.as_ref())
-    }
-}
-
-/// The part of a message in the two phases of Paxos.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum MessagePhase {
-    /// A request for a promise.
-    Prepare,
-    /// A promise or a refusal.
-    PrepareReply,
-    /// A request for a vote.
-    Accept,
-    /// A vote or a refusal.
-    AcceptReply,
-}
-
-/// What became of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Fate {
-    /// The message is still in the network.
-    Held,
-    /// The message arrived in the step with this index.
-    Delivered(usize),
-    /// The message was lost in the step with this index.
-    Lost(usize),
-}
-
-/// An operation of a client.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Call {
-    /// The node that got the request.
-    pub node: usize,
-    /// The function in the history, such as `propose` or `read`.
-    pub function: String,
-    /// The offset of the call's key from the key of the round.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub key: u64,
-    /// The argument, such as the proposed or written value.
-    pub argument: Option<Value>,
-    /// All attempts of an update are one operation in the history.
-    #[serde(default, skip_serializing_if = "Attempt::is_first")]
-    pub attempt: Attempt,
-    /// Index of the step in which the call started.
-    pub started: usize,
-    /// Index of the step in which the call ended.
-    pub ended: Option<usize>,
-    /// The outcome so far.
-    pub outcome: Outcome,
-}
-
-/// Which attempt of an update a call is.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[schemars(rename = "CallAttempt")]
-pub enum Attempt {
-    /// A new request.
-    #[default]
-    First,
-    /// A new request, whose success the client does not hear of.
-    ResponseLost,
-    /// The client that does not know the outcome of this update sends its request again.
-    Retry,
-}
-
-impl Attempt {
-    pub(crate) fn is_first(&self) -> bool {
-        *self == Attempt::First
-    }
-}
-
 fn usual_writes_per_key() -> usize {
     WRITES_PER_KEY
 }
 
 fn is_zero(number: &u64) -> bool {
     *number == 0
-}
-
-/// The request of a call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Operation {
-    /// The function in the history.
-    pub function: String,
-    /// The offset of the key from the key of the round. It is less than [`KEYS_PER_ROUND`].
-    pub key: u64,
-    /// Null if the function has no argument.
-    pub argument: Value,
-    /// Other attempts than the first need [`crate::Options::may_retry`].
-    pub attempt: Attempt,
 }
 
 /// The longest wait in which a node is to find its input.
@@ -368,50 +255,6 @@ pub(crate) const SLOW_POLL_MS: u64 = 600;
 
 /// In the usual fill, the first keys end up in a snapshot, and the last keys in the entries after it.
 pub(crate) const WRITES_PER_KEY: usize = 4;
-
-/// The number of keys that a round of a store may use.
-pub const KEYS_PER_ROUND: u64 = 100;
-
-impl Call {
-    /// The argument, if it is a number.
-    pub fn value(&self) -> Option<i64> {
-        self.argument.as_ref()?.as_i64()
-    }
-
-    /// Whether the call has taken effect, and returned.
-    pub fn is_ok(&self) -> bool {
-        matches!(self.outcome, Outcome::Ok(_))
-    }
-
-    /// Whether both calls have the same function, key and argument.
-    pub fn has_request_of(&self, other: &Call) -> bool {
-        (&self.function, self.key, &self.argument) == (&other.function, other.key, &other.argument)
-    }
-
-    /// The request.
-    pub fn operation(&self) -> Operation {
-        Operation {
-            function: self.function.clone(),
-            key: self.key,
-            argument: self.argument.clone().unwrap_or_default(),
-            attempt: self.attempt,
-        }
-    }
-}
-
-/// The outcome of a call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Outcome {
-    /// The client still waits.
-    Pending,
-    /// The call took effect, and returned this value. `null` means no value.
-    Ok(Value),
-    /// The call had no effect.
-    Fail,
-    /// The call may take effect at any later time, or never.
-    Info,
-}
 
 /// A line of a node's output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

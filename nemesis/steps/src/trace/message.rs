@@ -1,0 +1,64 @@
+//! The messages between nodes.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A datagram, or all that a node wrote to one TCP connection during one step.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Message {
+    /// The sender.
+    pub from: usize,
+    /// The receiver, which can be the sender.
+    pub to: usize,
+    /// The content as text, if it is text or in a format that the harness decodes. It comes from the tested system: escape it.
+    pub text: Option<String>,
+    /// The content for readers, if it says more than `text`: gRPC with its methods and field names, or a long text with
+    /// its last fields. The search and step files ignore it. It comes from the tested system: escape it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub display: Option<String>,
+    /// The first bytes in hexadecimal, if the content is binary, whether or not it was decoded.
+    pub hex: Option<String>,
+    /// The size of the content.
+    pub bytes: usize,
+    /// The number of the TCP connection, which is the same in both directions. `None` for a datagram.
+    pub connection: Option<u64>,
+    /// Index of the step in which the message was sent, or the copy was made.
+    pub sent: usize,
+    /// The message that this message is a copy of.
+    pub copy_of: Option<usize>,
+    /// What became of the message.
+    pub fate: Fate,
+}
+
+impl Message {
+    /// The best text for readers.
+    pub fn shown(&self) -> Option<&String> {
+        self.display.as_ref().or(self.text.as_ref())
+    }
+}
+
+/// The part of a message in the two phases of Paxos.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum MessagePhase {
+    /// A request for a promise.
+    Prepare,
+    /// A promise or a refusal.
+    PrepareReply,
+    /// A request for a vote.
+    Accept,
+    /// A vote or a refusal.
+    AcceptReply,
+}
+
+/// What became of a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Fate {
+    /// The message is still in the network.
+    Held,
+    /// The message arrived in the step with this index.
+    Delivered(usize),
+    /// The message was lost in the step with this index.
+    Lost(usize),
+}
