@@ -7,7 +7,7 @@ use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
 pub use history::Cause;
 use history::{History, Operation, Outcome};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// The suffix of the error "too many open files".
 const EMFILE: &str = "(os error 24)";
@@ -103,25 +103,44 @@ impl<'a> Run<'a> {
         failover.map_or(0, |failover| failover.may_take_ns)
     }
 
+    /// Whether the function of this operation succeeded in some phase.
+    fn has_worked(&self, miss: &Miss<'_>) -> bool {
+        let function = self.history.function_name(miss.operation);
+        self.results.ops.by_f.get(function).is_some_and(|row| row.ok > 0)
+    }
+
+    /// The patterns of the followers' responses, if only the primary serves. Whatever their words, they are the
+    /// errors that working functions get too.
+    fn refusals(&self) -> FxHashSet<Vec<&'a str>> {
+        let has_followers = self
+            .history
+            .header
+            .as_ref()
+            .is_some_and(|it| it.served_by_primary);
+        self.misses()
+            .filter(|it| has_followers && matches!(it.cause, Cause::Reported | Cause::Unmatched))
+            .filter(|it| self.has_worked(it))
+            .map(|it| error_pattern(it.error))
+            .collect()
+    }
+
     /// `None` if all selected operations succeeded.
     pub(super) fn dominant(&self, is_selected: impl Fn(&Operation) -> bool) -> Option<Dominant<'a>> {
         let mut misses: Vec<Miss<'a>> = self.misses().filter(|miss| is_selected(miss.operation)).collect();
         // Followers outnumber their leader. But if a function never succeeds, the leader's response is the cause.
-        let has_worked = |miss: &Miss<'_>| {
-            let row = self
-                .results
-                .ops
-                .by_f
-                .get(self.history.function_name(miss.operation));
-            row.is_some_and(|row| row.ok > 0)
+        let refusals = self.refusals();
+        let is_from_follower = |miss: &Miss<'_>| {
+            miss.is_from_follower() || !self.has_worked(miss) && refusals.contains(&error_pattern(miss.error))
         };
+        let faults_broke_connections = self.is_due_to_faults(Cause::NoConnection);
         let of_leader = misses
             .iter()
-            .filter(|it| !it.is_from_follower() && !has_worked(it))
+            .filter(|it| !(faults_broke_connections && it.cause == Cause::NoConnection))
+            .filter(|it| !is_from_follower(it) && !self.has_worked(it))
             .count();
-        let of_followers = misses.iter().filter(|it| it.is_from_follower()).count();
+        let of_followers = misses.iter().filter(|it| is_from_follower(it)).count();
         if 2 * self.history.nodes.len() * of_leader >= of_followers {
-            misses.retain(|it| !it.is_from_follower());
+            misses.retain(|it| !is_from_follower(it));
         }
         let cause = most_frequent(misses.iter().map(|miss| miss.cause))?;
         misses.retain(|miss| miss.cause == cause);
@@ -191,15 +210,7 @@ impl Dominant<'_> {
 
     /// Whether each function of these operations succeeded in some phase.
     pub fn has_worked(&self, run: &Run<'_>) -> bool {
-        let row = |miss: &Miss<'_>| {
-            run.results
-                .ops
-                .by_f
-                .get(run.history.function_name(miss.operation))
-        };
-        self.misses
-            .iter()
-            .all(|miss| row(miss).is_some_and(|row| row.ok > 0))
+        self.misses.iter().all(|miss| run.has_worked(miss))
     }
 
     /// The operations with this cause in the whole run: `212 of 400 operations`.

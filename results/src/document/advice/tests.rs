@@ -39,6 +39,7 @@ fn with_run(
         "schema": "harness.history/v1", "run": "r", "system": "mydb", "workload": "register",
         "model": "cas-register", "seed": 1, "nodes": ["n1"], "clients": 60, "nemesis": nemesis,
         "client_timeout_ns": 1_000_000_000, "started_at": "2026-11-23T06:45:12Z",
+        "served_by_primary": options["served_by_primary"] == true,
     })
     .to_string();
     let phase = |name: &str| json!({"process": "harness", "type": "info", "f": "phase", "value": name});
@@ -226,6 +227,22 @@ fn the_response_of_the_leader_is_blamed_and_not_the_redirects_of_its_followers()
         advice.contains("status 409") && !advice.contains("307"),
         "{advice}"
     );
+}
+
+#[test]
+fn an_error_that_a_working_function_gets_too_is_the_refusal_of_a_follower() {
+    for (of_leader, blamed) in [("status 507", "status 507"), ("timed out", "timed out")] {
+        let [read, write] = ["read", "write"].map(|f| (f, 1, "status 421"));
+        let calls = [("read", 1, ""), read, read, write, write, ("write", 1, of_leader)];
+        for (served_by_primary, blamed) in [(true, blamed), (false, "status 421")] {
+            let options = json!({"served_by_primary": served_by_primary});
+            let finding = with_run(&calls, &[], &options, None, |run| {
+                let is_write = |it: &history::Operation| run.history.function_name(it) == "write";
+                run.dominant(is_write).unwrap().finding(run)
+            });
+            assert!(finding.contains(blamed), "{finding}");
+        }
+    }
 }
 
 #[test]
