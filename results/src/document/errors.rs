@@ -2,9 +2,11 @@
 
 use crate::text::visible;
 use history::{History, Outcome};
+use regex::Regex;
 use rustc_hash::FxHashMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::sync::LazyLock;
 
 /// Number of errors that the document lists.
 const ERRORS_MAX: usize = 5;
@@ -13,6 +15,10 @@ const ERROR_CHARS_MAX: usize = 200;
 const ANY_NUMBER: &str = "*";
 /// Words that precede an error code. Errors with different codes are counted separately.
 const CODE_NAMES: [&str; 6] = ["status", "code", "error", "errno", "sqlstate", "http"];
+/// A hexadecimal ID, such as the UUID of a request, or a decimal number.
+static NUMBER: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?-u)\b[[:xdigit:]]{8,}(-[[:xdigit:]]{4,})*\b|\d+").expect("the pattern is valid")
+});
 
 /// An operation error and its frequency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -59,7 +65,7 @@ impl ErrorRow {
     }
 }
 
-/// Errors that differ only in numbers such as addresses, keys and durations.
+/// Errors that differ only in numbers such as addresses, keys, durations and IDs.
 struct Group<'a> {
     /// The [`parts`] of the error text, with [`ANY_NUMBER`] where the errors differ.
     parts: Vec<&'a str>,
@@ -73,37 +79,34 @@ pub(super) fn error_pattern(error: &str) -> Vec<&str> {
     pattern(&parts(error))
 }
 
-/// Splits a text into its numbers and the pieces between them.
+/// Splits a text into its numbers, which get the odd indices, and the pieces around them.
 fn parts(text: &str) -> Vec<&str> {
     let mut parts = Vec::new();
-    let mut rest = text;
-    while !rest.is_empty() {
-        let end = rest.find(|c: char| c.is_ascii_digit() != is_number(rest));
-        let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
-        parts.push(part);
-        rest = after;
+    let mut start = 0;
+    for number in NUMBER.find_iter(text) {
+        parts.extend([&text[start..number.start()], number.as_str()]);
+        start = number.end();
     }
+    parts.push(&text[start..]);
     parts
-}
-
-fn is_number(part: &str) -> bool {
-    part.starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// The grouping key of an error: its parts, with all numbers blanked except error codes.
 fn pattern<'a>(parts: &[&'a str]) -> Vec<&'a str> {
     let is_code = |index: usize| {
-        let before = index.checked_sub(1).map_or("", |before| parts[before]);
+        let before = parts[index - 1];
         let mut words = before.rsplit(|c: char| !c.is_ascii_alphabetic());
         let word = words.find(|word| !word.is_empty()).unwrap_or_default();
         // SQL errors and RESP replies begin with their code. A number followed by a dot is an IP address.
         let is_address = parts.get(index + 1).is_some_and(|after| *after == ".");
         let is_named = CODE_NAMES.iter().any(|name| word.eq_ignore_ascii_case(name));
-        let is_first = index <= 1 && word.is_empty() || index == 2 && before.len() == 1 && word == before;
-        !is_address && (is_named || is_first)
+        let is_first = index == 1 && word.is_empty()
+            || index == 3 && parts[0].is_empty() && before.len() == 1 && word == before;
+        let is_id = !parts[index].bytes().all(|byte| byte.is_ascii_digit());
+        !is_address && !is_id && (is_named || is_first)
     };
     let shared = |(index, part): (usize, &&'a str)| {
-        if is_number(part) && !is_code(index) {
+        if index % 2 == 1 && !is_code(index) {
             ""
         } else {
             *part
@@ -151,5 +154,24 @@ mod tests {
             "10.0.0.2:7000: status 503 after 12 ms",
         ];
         assert_eq!(rows(&errors), ["2 × 10.0.0.*:7000: status 503 after * ms"]);
+    }
+
+    #[test]
+    fn the_id_of_a_request_does_not_set_its_error_apart() {
+        for ids in [
+            [
+                "76a9a2783adb0ae90cddef48c48c7ac4",
+                "f21a393315486ba88db93225a95ccc01",
+            ],
+            [
+                "0b7e7dee-87b3-4a0c-9c1e-2d6f1a3b4c5d",
+                "C56A4180-65AA-42EC-A945-5FD21DEC0538",
+            ],
+        ] {
+            let [first, second] = ids.map(|id| format!("error {id}: locked"));
+            let other = first.replace("locked", "corrupt");
+            let expected = ["2 × error *: locked".to_owned(), format!("1 × {other}")];
+            assert_eq!(rows(&[&first, &second, &other]), expected);
+        }
     }
 }

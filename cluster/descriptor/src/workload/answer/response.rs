@@ -7,6 +7,8 @@ use protocols::{Completion, CompletionKind, json};
 use regex::bytes::{Match, Regex};
 use serde_json::Value;
 
+const EXCERPT_CHARS_MAX: usize = 120;
+
 /// A response as the rules see it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Response<'a> {
@@ -85,7 +87,21 @@ impl<'a> Response<'a> {
 
     fn excerpt(&self) -> String {
         let text = self.searched();
-        visible(&String::from_utf8_lossy(&text[..text.len().min(200)]), 120)
+        visible(
+            &String::from_utf8_lossy(&text[..text.len().min(200)]),
+            EXCERPT_CHARS_MAX,
+        )
+    }
+
+    /// The beginning of a long document may be only its envelope, so its member `error` is quoted instead.
+    fn error_excerpt(&self, document: &Value) -> String {
+        let is_long = self.body.trim_ascii().len() > EXCERPT_CHARS_MAX;
+        match &document["error"] {
+            error @ (Value::String(_) | Value::Object(_)) if is_long && error != "" => {
+                visible(&error.to_string(), EXCERPT_CHARS_MAX)
+            }
+            _ => self.excerpt(),
+        }
     }
 
     fn summary(&self) -> String {
@@ -160,7 +176,7 @@ impl AnswerRules {
             // The status of a success does not describe an error. 0 is gRPC's status OK.
             let is_in_body = matches!(response.status, Status::Http(0 | 200..300) | Status::Exit(0));
             if is_in_body && completion.error.as_ref() == Some(&summary) && !response.excerpt().is_empty() {
-                completion.error = Some(format!("{summary}: {}", response.excerpt()));
+                completion.error = Some(format!("{summary}: {}", response.error_excerpt(body.document())));
             }
             if completion.kind == CompletionKind::Ok
                 && let Some(captured) = rule.captured(response)
@@ -184,5 +200,21 @@ mod tests {
         let rules = AnswerRules(serde_json::from_value(rules).unwrap());
         let completion = rules.judge(Response::of_http(0, br#"{"error":"busy"}"#), &Value::Null);
         assert_eq!(completion.error.unwrap(), r#"status OK: {"error":"busy"}"#);
+    }
+
+    #[test]
+    fn the_error_at_the_end_of_a_long_document_is_quoted() {
+        let rules = serde_json::json!([{"status": 200, "outcome": "info"}]);
+        let rules = AnswerRules(serde_json::from_value(rules).unwrap());
+        for (error, quoted) in [
+            (r#""locked""#, r#"status 200: "locked""#),
+            (r#"{"code":7}"#, r#"status 200: {"code":7}"#),
+            ("null", r#"status 200: {"id":"aaa"#),
+        ] {
+            let body = format!(r#"{{"id":"{}","error":{error}}}"#, "a".repeat(200));
+            let completion = rules.judge(Response::of_http(200, body.as_bytes()), &Value::Null);
+            let error = completion.error.unwrap();
+            assert!(error.starts_with(quoted), "{error}");
+        }
     }
 }
