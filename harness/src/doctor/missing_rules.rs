@@ -20,8 +20,8 @@ pub type RuleId = (String, String);
 
 #[derive(Default)]
 pub struct MissingRules {
-    /// `None` for a rule that an operation has shown to be false.
-    rules: BTreeMap<RuleId, Option<Suggestion>>,
+    /// An error says how an operation has shown the rule to be false.
+    rules: BTreeMap<RuleId, Result<Suggestion, String>>,
     /// The objects of the latest updates that a rule would declare failed.
     keys: BTreeMap<RuleId, Vec<u64>>,
     /// The tables of the functions that have succeeded, with a result other than null if they return one.
@@ -69,8 +69,13 @@ impl MissingRules {
             keys.insert(0, key);
             keys.truncate(KEYS_MAX);
         }
-        if is_better || !self.rules.contains_key(&id) {
-            self.rules.insert(id, Some(suggestion));
+        if let Some(number) = suggestion.captured
+            && attempt.oracle.rules_out(&number.into())
+        {
+            let reason = format!("its first number was {number}, which no client has sent");
+            self.rules.insert(id, Err(reason));
+        } else if is_better || !self.rules.contains_key(&id) {
+            self.rules.insert(id, Ok(suggestion));
         }
     }
 
@@ -89,7 +94,8 @@ impl MissingRules {
 
     /// Records that an update with this response took effect.
     pub fn withdraw(&mut self, id: RuleId) {
-        self.rules.insert(id, None);
+        self.rules
+            .insert(id, Err("such an update took effect".to_owned()));
     }
 
     /// Adds the rules and the knowledge of another session.
@@ -99,11 +105,11 @@ impl MissingRules {
     }
 
     pub fn lines(&self) -> Vec<String> {
-        let line = |((place, condition), rule): (&RuleId, &Option<Suggestion>)| match rule {
-            Some(it) => format!("{place}: {} {}", it.rule, it.condition)
+        let line = |((place, condition), rule): (&RuleId, &Result<Suggestion, String>)| match rule {
+            Ok(it) => format!("{place}: {} {}", it.rule, it.condition)
                 .trim_end()
                 .to_owned(),
-            None => format!("{place}: no rule for {condition}, because such an update took effect"),
+            Err(reason) => format!("{place}: no rule for {condition}, because {reason}"),
         };
         self.rules.iter().map(line).collect()
     }

@@ -186,6 +186,13 @@ impl Oracle {
             && result.is_some_and(|result| !self.inputs().contains(result))
     }
 
+    /// Whether a value cannot be the result of the last operation, not even a stale one.
+    pub fn rules_out(&self, result: &Value) -> bool {
+        matches!(self.expected(), Expected::Ok(_))
+            && !self.inputs().contains(result)
+            && !self.accepts(EventType::Ok, result.clone())
+    }
+
     /// The histories in which one successful operation has an unknown outcome instead, each with the function of
     /// that operation. If this history is correct, they all are.
     pub fn with_unknown_outcomes(&self) -> impl Iterator<Item = (&str, Oracle)> {

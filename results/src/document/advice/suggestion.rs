@@ -77,6 +77,8 @@ pub struct Suggestion {
     pub is_ok: bool,
     /// False if the rule has a placeholder to fill in.
     pub is_complete: bool,
+    /// The number that the rule's group would return as the result of this response.
+    pub captured: Option<u64>,
 }
 
 /// `[workload.register.read]`, or `[workload.register]` without a function.
@@ -199,6 +201,7 @@ impl Response {
         };
         let selector = self.condition(request.excluded_by);
         let empty = "\"ok\", empty = true".to_owned();
+        let mut captured = None;
         let (selector, outcome, condition) = match (meaning, &request.expectation) {
             (_, Expectation::Failure) => (selector, "\"fail\"".to_owned(), IF_NO_EFFECT),
             (Meaning::NotFound, Expectation::Empty | Expectation::Unknown) if request.has_result => {
@@ -212,7 +215,10 @@ impl Response {
                     _ => "/POINTER".to_owned(),
                 };
                 match self.capture() {
-                    Some(selector) => (selector, "\"ok\"".to_owned(), IF_RESULT),
+                    Some((selector, number)) => {
+                        captured = number;
+                        (selector, "\"ok\"".to_owned(), IF_RESULT)
+                    }
                     None => (selector, format!("\"ok\", value = {pointer:?}"), IF_RESULT),
                 }
             }
@@ -226,20 +232,24 @@ impl Response {
             is_complete: !rule.contains("\"/POINTER\""),
             rule,
             condition,
+            captured,
         })
     }
 
-    /// A `match` whose group is the first number of a text.
-    fn capture(&self) -> Option<String> {
+    /// A `match` whose group is the first number of a text, and that number.
+    fn capture(&self) -> Option<(String, Option<u64>)> {
         let (exit, text) = match self {
             Response::Exit(status, text) => (format!("exit = {status}, "), text),
             Response::Text(text) => (String::new(), text),
             _ => return None,
         };
         let pattern = pattern(text, true);
+        let digits = text
+            .split(|c: char| !c.is_ascii_digit())
+            .find(|it| !it.is_empty())?;
         pattern
             .ends_with(r"(\d+)")
-            .then(|| format!("{exit}match = '{pattern}'"))
+            .then(|| (format!("{exit}match = '{pattern}'"), digits.parse().ok()))
     }
 }
 

@@ -287,6 +287,25 @@ fn all_missing_rules_are_listed_at_once() {
     );
 }
 
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_text_gets_an_ok_rule_only_if_its_number_can_be_the_result() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let example = |name| fs::read_to_string(Path::new(ROOT).join("docs/examples").join(name)).unwrap();
+    let path = place.write("paxos.toml", &example("paxos.toml"));
+    for (response, advice) in [
+        ("DECIDED", r#"{ match = '^DECIDED (\d+)', outcome = "ok" }"#),
+        ("lost to 77", "because its first number was 77,"),
+    ] {
+        place.write("paxos.py", &example("paxos.py").replace("CHOSEN", response));
+        let text = out(&doctor(&place, &path, &[]));
+        let words = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(words.contains(advice), "{text}");
+        assert!(!words.contains(r"'^lost to (\d+)'"), "{text}");
+    }
+}
+
 /// Three nodes that wait for each other. The second exits.
 const ONE_EXITS: &str = r#"name = "one-exits"
 description = "one node exits at the start"

@@ -1,7 +1,9 @@
 //! Guesses what a response means from its status and from words that many systems use.
 
 use super::Response;
+use regex::Regex;
 use serde_json::Value;
+use std::sync::LazyLock;
 
 /// Words of a node that refuses a request because it is not the leader, in lower case.
 const NOT_LEADER: [&str; 13] = [
@@ -51,6 +53,11 @@ const GAVE_UP: [&str; 12] = [
     "exception:",
     "panic:",
 ];
+/// A field that reports the absence of errors, in lower case: `"error": null` or `errors=0`.
+static NO_ERROR: LazyLock<Regex> = LazyLock::new(|| {
+    let (name, value) = (r"\w*(err|fail)\w*", r#"((null|nil|none|false|0)\b|""|\[\])"#);
+    Regex::new(&format!(r#"(?-u)("{name}"\s*:\s*|{name}=){value}"#)).expect("the pattern is valid")
+});
 
 /// The likely meaning of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +74,7 @@ pub enum Meaning {
 
 fn find(text: &str, phrases: &[&'static str]) -> Option<&'static str> {
     let text = text.to_lowercase();
+    let text = NO_ERROR.replace_all(&text, "");
     phrases.iter().find(|phrase| text.contains(**phrase)).copied()
 }
 
@@ -138,6 +146,7 @@ impl Response {
             Response::Http(202 | 408 | 502 | 504, _) => Meaning::Pending,
             Response::Http(200..=299, _) => Meaning::Success,
             Response::Http(404, _) | Response::Rows(0) => Meaning::NotFound,
+            Response::Exit(0, text) | Response::Text(text) if error_values(text).is_some() => of_error(text),
             Response::Exit(0, text) | Response::Text(text) => of_words(text),
             Response::Http(_, text) | Response::Exit(_, text) => of_error(text),
             Response::Reply(reply) if reply == "_" => Meaning::NotFound,
@@ -149,22 +158,27 @@ impl Response {
     /// The values that mark a response as an error despite its status, by JSON pointer. `None` if its body does
     /// not look like an error.
     pub(super) fn error_values(&self) -> Option<Vec<(String, Value)>> {
-        let (Response::Http(200..=299, body) | Response::Grpc(_, body)) = self else {
-            return None;
-        };
-        let reports_error = |(name, value): &(&String, &Value)| match (name.as_str(), value) {
-            ("ok" | "success", Value::Bool(false)) => true,
-            ("result" | "status", Value::String(text)) => {
-                ["error", "fail", "failed"].contains(&&*text.to_lowercase())
-            }
-            ("error", Value::String(text)) => !text.is_empty(),
-            ("error", Value::Bool(true) | Value::Object(_)) => true,
-            _ => false,
-        };
-        let body: Value = serde_json::from_str(body).ok()?;
-        let (name, value) = body.as_object()?.iter().find(reports_error)?;
-        Some(Vec::from_iter(
-            (!value.is_object()).then(|| (format!("/{name}"), value.clone())),
-        ))
+        match self {
+            Response::Http(200..=299, body) | Response::Grpc(_, body) => error_values(body),
+            _ => None,
+        }
     }
+}
+
+/// The values that mark a JSON document as an error, by JSON pointer. `None` for any other text.
+fn error_values(body: &str) -> Option<Vec<(String, Value)>> {
+    let reports_error = |(name, value): &(&String, &Value)| match (name.as_str(), value) {
+        ("ok" | "success", Value::Bool(false)) => true,
+        ("result" | "status", Value::String(text)) => {
+            ["error", "fail", "failed"].contains(&&*text.to_lowercase())
+        }
+        ("error", Value::String(text)) => !text.is_empty(),
+        ("error", Value::Bool(true) | Value::Object(_)) => true,
+        _ => false,
+    };
+    let body: Value = serde_json::from_str(body).ok()?;
+    let (name, value) = body.as_object()?.iter().find(reports_error)?;
+    Some(Vec::from_iter(
+        (!value.is_object()).then(|| (format!("/{name}"), value.clone())),
+    ))
 }

@@ -168,3 +168,18 @@ fn the_error_of_a_program_is_no_success_whatever_its_status() {
         Meaning::Success
     );
 }
+
+#[test]
+fn a_field_that_reports_no_error_is_no_sign_of_an_error() {
+    for (text, meaning) in [
+        (r#"{"chosen": 1, "error": null}"#, Meaning::Success),
+        (r#"{"lastError":"","failures":[],"value":1}"#, Meaning::Success),
+        ("CONSENSUS 1 errors=0", Meaning::Success),
+        ("CONSENSUS 1 errors=02", Meaning::Error),
+        ("ERROR: null", Meaning::Error),
+        ("rejected errno=0", Meaning::Error),
+        (r#"{"ok": false, "error": null}"#, Meaning::Error),
+    ] {
+        assert_eq!(Response::Text(text.to_owned()).meaning(), meaning, "{text}");
+    }
+}
