@@ -95,14 +95,14 @@ fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponse
     }
     if responses.answered == 0 {
         let none = match responses.operations {
-            1 => format!("the only {} was not answered", responses.noun),
-            operations => format!("none of the {} was answered", counted(operations, responses.noun)),
+            1 => format!("the only {} did not succeed", responses.noun),
+            operations => format!("none of the {} succeeded", counted(operations, responses.noun)),
         };
         let answered = history.operations.iter();
         let answered = answered.filter(|operation| operations::is_answered(history, operation));
         let last_ns = answered.map(|operation| operation.end_ns).max();
         let last = last_ns.map_or(String::new(), |last_ns| {
-            format!("; the last response came at {:.1} s", seconds(last_ns))
+            format!("; the last result came at {:.1} s", seconds(last_ns))
         });
         return Rule::of_system(Failure::Stall, NAME, false, format!("{none}{last}"));
     }

@@ -176,7 +176,7 @@ fn a_permanent_outage_is_reported_with_its_start_time() {
     for (outcome, nodes) in [("fail", 3), ("info", 3), ("info", 1)] {
         let failed = Run::new(nodes).failed(|ms, _, _| if ms < 13_000 { "ok" } else { outcome });
         let none = format!(
-            "run-finished: none of the {} final reads was answered; the last response came at 13.0 s",
+            "run-finished: none of the {} final reads succeeded; the last result came at 13.0 s",
             8 * nodes
         );
         assert!(begins(&failed, &none), "{failed:?}");

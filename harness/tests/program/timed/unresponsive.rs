@@ -66,7 +66,7 @@ fn a_node_that_dies_halfway_is_not_valid() {
     let sentence = results["reason"]["sentence"].as_str().unwrap();
     assert!(
         sentence.starts_with("None of the ")
-            && sentence.contains(" final reads was answered; the last response came at "),
+            && sentence.contains(" final reads succeeded; the last result came at "),
         "{sentence}"
     );
 }
