@@ -78,7 +78,8 @@ pub struct KindCoverage {
     /// Time with a quorum and at least one fault of this kind active.
     pub active_with_quorum_ns: u64,
     /// The part of that time in which a failover must have completed, because no fault began or ended for
-    /// longer than the failover time. `None` if the system declares no failover time.
+    /// longer than the failover time. If the system declares none, the time by which the faults outlasted the
+    /// measured elections, or `None` without a measurement.
     pub active_beyond_failover_ns: Option<u64>,
 }
 
@@ -168,6 +169,14 @@ impl Coverage {
             for kind in &mut coverage.kinds {
                 let active = active(&faults, &coverage.names, &kind.kind, end_ns);
                 kind.active_beyond_failover_ns = Some(shared_ns(&active, &beyond));
+            }
+        } else if let Some(election_ns) = progress::measured_election_ns(history) {
+            for kind in &mut coverage.kinds {
+                let active = active(&faults, &coverage.names, &kind.kind, end_ns);
+                let beyond = active
+                    .iter()
+                    .map(|(from, to)| to.saturating_sub(*from).saturating_sub(election_ns));
+                kind.active_beyond_failover_ns = Some(beyond.sum());
             }
         }
         coverage.in_flight_at_change = overlap::in_flight_at_change(history, &faults);

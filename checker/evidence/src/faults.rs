@@ -181,11 +181,15 @@ pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
         let kinds = without_quorum.join(" or a ");
         exemptions.push(format!("there was never a quorum during a {kinds}"));
     }
-    if let (false, Some(failover)) = (too_short.is_empty(), &coverage.progress.failover) {
-        let (kinds, failover_time) = (too_short.join(" or "), failover_time(failover));
-        exemptions.push(format!(
-            "no {kinds} lasted long enough beyond the {failover_time}"
-        ));
+    if !too_short.is_empty() {
+        let kinds = too_short.join(" or ");
+        exemptions.push(match &coverage.progress.failover {
+            Some(failover) => format!(
+                "no {kinds} lasted long enough beyond the {}",
+                failover_time(failover)
+            ),
+            None => format!("no {kinds} outlasted two of the measured election timeouts"),
+        });
     }
     let exemptions = exemptions.join("; ");
     match without_quorum.len() + too_short.len() {

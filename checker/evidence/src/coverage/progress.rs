@@ -213,7 +213,7 @@ impl Progress {
 }
 
 /// The time for an election and its repetition, if stepped rounds have measured the election timeout.
-fn measured_election_ns(history: &History) -> Option<u64> {
+pub(super) fn measured_election_ns(history: &History) -> Option<u64> {
     let timeout_ms = crate::recorded::search_report(history)?.log?.election_timeout_ms;
     (timeout_ms > 0).then(|| 2 * timeout_ms.min(ELECTION_TIMEOUT_MS_MAX) * 1_000_000)
 }

@@ -82,6 +82,10 @@ impl Run {
     /// Judges the run. `outcome` returns an outcome and its latency, or `None` for an open
     /// operation.
     fn judge_outcomes(&self, outcome: impl Fn(u64, u64, &str) -> Option<(&'static str, u64)>) -> Progress {
+        self.coverage(outcome).progress
+    }
+
+    fn coverage(&self, outcome: impl Fn(u64, u64, &str) -> Option<(&'static str, u64)>) -> Coverage {
         let mut lines = Vec::from_iter(self.failover_ms.map(|ms| {
             json!({"schema": "harness.history/v1", "run": "r", "system": "mydb", "workload": "register", "model": "cas-register", "seed": 1,
                    "nodes": ["n1", "n2", "n3", "n4", "n5"], "clients": 10, "nemesis": ["kill"], "client_timeout_ns": 1_000_000_000,
@@ -108,7 +112,7 @@ impl Run {
         history.nodes.sort();
         history.promises.fixed_primary = self.fixed_primary;
         history.notes.clone_from(&self.notes);
-        Coverage::new(&history).progress
+        Coverage::new(&history)
     }
 }
 
@@ -191,6 +195,34 @@ fn a_span_that_is_too_short_for_the_measured_elections_is_no_stall() {
         run.judge(|ms, _, _| !(2_000..5_100).contains(&ms)).stalls.len()
     });
     assert_eq!(stalls, [2, 0]);
+}
+
+#[test]
+fn nothing_has_to_succeed_during_faults_that_are_too_short_for_the_measured_elections() {
+    for (election_timeout_ms, is_excused) in [(Some(600), true), (Some(300), false), (None, false)] {
+        let run = Run {
+            election_timeout_ms,
+            ..Run::new()
+        };
+        let run = run.kill(1, 2_000, 3_000).kill(2, 4_000, 5_000);
+        let coverage = run.coverage(|ms, _, _| {
+            Some((
+                if (1_000..6_000).contains(&ms) {
+                    "fail"
+                } else {
+                    "ok"
+                },
+                1,
+            ))
+        });
+        let rule = crate::faults::worked_under_faults(&["kill".to_owned()], &coverage);
+        let expected = if is_excused {
+            "no kill outlasted two of the measured election timeouts"
+        } else {
+            "no propose succeeded while a kill was active"
+        };
+        assert!(rule.value.starts_with(expected), "{}", rule.value);
+    }
 }
 
 #[test]
