@@ -7,7 +7,7 @@ use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
 pub use history::Cause;
 use history::{History, Operation, Outcome};
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 
 /// The suffix of the error "too many open files".
 const EMFILE: &str = "(os error 24)";
@@ -109,28 +109,28 @@ impl<'a> Run<'a> {
         self.results.ops.by_f.get(function).is_some_and(|row| row.ok > 0)
     }
 
-    /// The patterns of the followers' responses, if only the primary serves. Whatever their words, they are the
-    /// errors that working functions get too.
-    fn refusals(&self) -> FxHashSet<Vec<&'a str>> {
+    /// The pattern of the followers' response, if only the primary serves. Whatever its words, it is the most
+    /// frequent error of the working functions. Their rarer errors may come from a leader that was deposed.
+    fn refusal(&self) -> Option<Vec<&'a str>> {
         let has_followers = self
             .history
             .header
             .as_ref()
             .is_some_and(|it| it.served_by_primary);
-        self.misses()
+        let responses = self
+            .misses()
             .filter(|it| has_followers && matches!(it.cause, Cause::Reported | Cause::Unmatched))
-            .filter(|it| self.has_worked(it))
-            .map(|it| error_pattern(it.error))
-            .collect()
+            .filter(|it| it.is_from_follower() || self.has_worked(it));
+        most_frequent(responses.map(|it| error_pattern(it.error)))
     }
 
     /// `None` if all selected operations succeeded.
     pub(super) fn dominant(&self, is_selected: impl Fn(&Operation) -> bool) -> Option<Dominant<'a>> {
         let mut misses: Vec<Miss<'a>> = self.misses().filter(|miss| is_selected(miss.operation)).collect();
         // Followers outnumber their leader. But if a function never succeeds, the leader's response is the cause.
-        let refusals = self.refusals();
+        let refusal = self.refusal();
         let is_from_follower = |miss: &Miss<'_>| {
-            miss.is_from_follower() || !self.has_worked(miss) && refusals.contains(&error_pattern(miss.error))
+            miss.is_from_follower() || !self.has_worked(miss) && refusal == Some(error_pattern(miss.error))
         };
         let faults_broke_connections = self.is_due_to_faults(Cause::NoConnection);
         let of_leader = misses

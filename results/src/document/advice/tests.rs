@@ -246,6 +246,22 @@ fn an_error_that_a_working_function_gets_too_is_the_refusal_of_a_follower() {
 }
 
 #[test]
+fn an_error_that_a_working_function_gets_rarely_is_still_the_response_of_the_leader() {
+    // In the last case, the followers forward writes and refuse only compare-and-set.
+    for (refusal, refused_writes) in [("NOT_LEADER", 2), ("status 421", 2), ("NOT_LEADER", 0)] {
+        let mut calls = vec![("write", 1, ""), ("write", 1, "UNKNOWN"), ("cas", 1, "UNKNOWN")];
+        calls.extend([("write", 1, refusal)].repeat(refused_writes));
+        calls.extend([("cas", 1, refusal)].repeat(2));
+        let options = json!({"served_by_primary": true});
+        let finding = with_run(&calls, &[], &options, None, |run| {
+            let is_cas = |it: &history::Operation| run.history.function_name(it) == "cas";
+            run.dominant(is_cas).unwrap().finding(run)
+        });
+        assert!(finding.contains("UNKNOWN"), "{refusal}: {finding}");
+    }
+}
+
+#[test]
 fn rounds_get_advice_about_elections_only_after_a_sign_of_one() {
     for (errors, is_advised) in [
         (["bad request", "bad request"], false),
