@@ -35,6 +35,8 @@ END
 mkdir -p "$XDG_RUNTIME_DIR" "$engine"/image/{etc,root,usr,tmp,var/tmp}
 cp --archive --no-preserve=ownership /bin /sbin /lib* "$engine/image"
 cp /etc/{passwd,group,nsswitch.conf,ld.so.cache} "$engine/image/etc"
+# As in Debian's images. Without this link, Node opens every file in /usr/share/zoneinfo before its first HTTP response.
+ln --symbolic /usr/share/zoneinfo/Etc/UTC "$engine/image/etc/localtime"
 tar --create --owner 0 --group 0 --directory "$engine/image" . | podman import --quiet - localhost/base >/dev/null
 for dir in /usr /etc/alternatives /etc/java-*; do
     [ ! -d "$dir" ] || options+=(--volume "$dir:$dir:ro")
