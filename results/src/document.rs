@@ -46,6 +46,7 @@ pub mod replays;
 pub mod restarts;
 pub(crate) mod run_info;
 mod search;
+mod set_aside;
 mod short_partitions;
 mod spans;
 mod stepped;
@@ -117,6 +118,9 @@ pub struct Results {
     /// How the system has failed, if the verdict is unknown. Absent if the test was only too weak.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
+    /// Observations that count neither for nor against the system, doubts first. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set_aside: Vec<evidence::SetAside>,
     /// Changes that would let the next run reach a verdict. Absent unless evidence is missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub advice: Vec<AdviceRow>,

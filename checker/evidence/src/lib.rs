@@ -7,7 +7,7 @@
 //! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
 //! minimums. The crate `results` derives the verdict.
 //!
-//! Read next: [`table`] for the list of rules, [`notes`] for the stored findings,
+//! Read next: [`table`] for the list of rules, [`notes`] for the stored findings, [`set_aside`] for excused evidence,
 //! [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
 //! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
@@ -28,6 +28,7 @@ mod progress;
 mod recorded;
 mod rounds;
 mod rule;
+pub mod set_aside;
 mod silent_nodes;
 mod standstill;
 mod strictness;
@@ -53,6 +54,7 @@ pub use rounds::{
     is_clear_stall, next_search, no_stepped_rounds, other_findings, protocol_rules, stepped_stall,
 };
 pub use rule::{Failure, Rule, not_applicable};
+pub use set_aside::SetAside;
 pub use strictness::Strictness;
 pub use table::{FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED};
 

@@ -2,6 +2,7 @@
 //!
 //! A damaged note must not turn a finding into a weaker verdict. So [`check`] reads all of them before any rule does.
 
+use crate::SetAside;
 use history::exit::ExitRecord;
 use history::text::visible;
 use history::{ExtensionNote, FaultName, History};
@@ -104,6 +105,7 @@ kinds! {
     OPERATOR: OperatorNote = OperatorNote::NOTE;
     OTHER_FINDING: OtherFinding = OtherFinding::NOTE;
     SEARCH: SearchReport = SearchReport::NOTE, needs ["rounds"];
+    SET_ASIDE: SetAside = SetAside::NOTE;
     STALL: StallNote = StallNote::NOTE, needs ["nodes", "function", "elapsed_ms"];
     UNCONFIRMED: String = steps::UNCONFIRMED_NOTE;
     UNRELIABLE: String = steps::UNRELIABLE_NOTE;

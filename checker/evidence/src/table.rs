@@ -1,4 +1,4 @@
-//! The table of all evidence rules. The rules, `--evidence`, the advice and `harness list checks` take their names from here.
+//! The tables of all evidence rules and of all excuses. The rules, `--evidence`, the advice and `harness list checks` take their names from here.
 
 use crate::{Rule, Strictness};
 
@@ -86,8 +86,53 @@ rules! {
         "the lines that match a pattern of `node.agreement` had one value for each position";
     LINES_COMPARED = "lines-compared", Off,
         "in a workload without a read, each pattern of `node.agreement` compared a line";
+    NO_RECURRING_DOUBT = "no-recurring-doubt", Off,
+        "no node has three or more observations that were set aside as doubts";
     AVAILABILITY = "availability", Off,
         "with --availability, that share of the operations succeeded";
+}
+
+/// What an observation that was [set aside](crate::set_aside) means for the verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Weight {
+    /// The observation may be a bug, and must not recur at one node.
+    Doubt,
+    /// Correct systems cause the observation regularly, so it is only shown.
+    Remark,
+}
+
+/// A reason to set an observation aside.
+#[derive(Clone, Copy, Debug)]
+pub struct Excuse {
+    /// The stable name in `results.json`.
+    pub name: &'static str,
+    /// The effect on the verdict.
+    pub weight: Weight,
+    /// The advice if a doubt recurs.
+    pub remedy: &'static str,
+}
+
+macro_rules! excuses {
+    ($($constant:ident = $name:literal, $weight:ident, $remedy:literal;)+) => {
+        $(
+            #[doc = concat!("The excuse `", $name, "`.")]
+            pub const $constant: &str = $name;
+        )+
+
+        /// All excuses. The manual describes each.
+        pub const EXCUSES: &[Excuse] = &[$(
+            Excuse { name: $name, weight: Weight::$weight, remedy: $remedy },
+        )+];
+    };
+}
+
+excuses! {
+    MIXED_LINE = "mixed-line", Doubt, "write each line, with its newline, in one call";
+}
+
+/// `None` for the excuse of a later version.
+pub fn excuse(name: &str) -> Option<&'static Excuse> {
+    EXCUSES.iter().find(|it| it.name == name)
 }
 
 impl Strictness {
@@ -124,6 +169,14 @@ mod tests {
     fn the_manual_has_one_section_for_each_rule() {
         let sections = MANUAL.lines().filter_map(|line| line.strip_prefix("### "));
         assert_eq!(names(sections), names(RULES.iter().map(|it| it.name)));
+    }
+
+    #[test]
+    fn the_manual_has_each_excuse_with_its_weight() {
+        for Excuse { name, weight, .. } in EXCUSES {
+            let start = format!("| `{name}` | {weight:?} |").to_lowercase();
+            assert!(MANUAL.lines().any(|line| line.starts_with(&start)), "{start}");
+        }
     }
 
     #[test]

@@ -70,7 +70,8 @@ pub fn publish(runs: &[(&Results, Option<&str>)], junit: Option<&Path>, summary:
         let invalid = runs
             .iter()
             .find(|(results, _)| results.verdict == Outcome::Invalid || results.is_finding());
-        if let Some(line) = invalid.and_then(|(results, _)| annotation(results)) {
+        let mut candidates = invalid.into_iter().chain(runs);
+        if let Some(line) = candidates.find_map(|(results, _)| annotation(results)) {
             crate::process::ci_commands::print_annotation(&line);
         }
     }

@@ -183,6 +183,14 @@ impl Run<'_> {
                 "",
                 evidence::agreement::REMEDY,
             )),
+            table::NO_RECURRING_DOUBT => {
+                let (.., doubt) = evidence::set_aside::recurring(&self.results.set_aside)?;
+                Some(AdviceRow::new(
+                    &doubt.excuse,
+                    "",
+                    table::excuse(&doubt.excuse)?.remedy,
+                ))
+            }
             table::STEPPED_WRITES_READ => operations::for_unread_writes(self),
             evidence::FINDINGS_CONFIRMED => Some(AdviceRow::new(
                 "step-file",

@@ -50,6 +50,8 @@ impl Results {
         let run = info.map(RunInfo::facts);
         let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), writer);
         rules.extend(availability::rule(info, history));
+        let set_aside = evidence::set_aside::all(history);
+        rules.extend(evidence::set_aside::rule(&set_aside));
         let crashes = evidence::crashes(history, &coverage.faults);
         let (verdict, reason) = decide(
             history, analysis, diagnoses, coverage, &rules, &crashes, strictness,
@@ -124,6 +126,7 @@ impl Results {
             redaction.disagreement(&mut disagreement);
             results.add_disagreement(disagreement);
         }
+        results.add_set_aside(set_aside);
         let failed = failed_rules(&rules, strictness);
         results.advice = AdviceRow::all(&results, history, coverage, &failed);
         results.failure = results.failure_of(&failed);

@@ -39,7 +39,7 @@ pub const FINDING: &str = "finding";
 const TIMED_FAILURES_MAX: usize = 3;
 
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
-const CAUSES: [&[&str]; 9] = [
+const CAUSES: [&[&str]; 10] = [
     &[crashes::RULE],
     &[
         evidence::FINDINGS_CONFIRMED,
@@ -56,6 +56,7 @@ const CAUSES: [&[&str]; 9] = [
     &[table::PROGRESS],
     &[table::OBJECTS_ANSWERED],
     &[table::ELEMENTS_ACCOUNTED_FOR],
+    &[table::NO_RECURRING_DOUBT],
     &[table::EVERY_OPERATION_WORKED, table::WORKED_UNDER_FAULTS],
 ];
 

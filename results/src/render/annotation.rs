@@ -8,11 +8,15 @@
 use crate::document::{Outcome, Results};
 use crate::text::{line, visible};
 
-/// Formats the annotation of an invalid run, or of a stall or crash with steps, without a newline.
+/// Formats the annotation of a run, without a newline: an error for an invalid run and for a stall or crash with steps, and
+/// otherwise a warning for a doubt.
 pub fn annotation(results: &Results) -> Option<String> {
-    if results.verdict != Outcome::Invalid && !results.is_finding() {
-        return None;
-    }
+    let (level, message) = if results.verdict == Outcome::Invalid || results.is_finding() {
+        ("error", results.reason.sentence.clone())
+    } else {
+        let doubt = results.set_aside.iter().find(|it| it.is_doubt)?;
+        ("warning", format!("Set aside: {}", doubt.clause()))
+    };
     let title = match &results.run {
         Some(run) => format!(
             "{} {} {}",
@@ -24,10 +28,7 @@ pub fn annotation(results: &Results) -> Option<String> {
     };
     // A colon or comma would end the property value, so escape them too.
     let title = escaped(&title).replace(':', "%3A").replace(',', "%2C");
-    Some(format!(
-        "::error title={title}::{}",
-        escaped(&line(&results.reason.sentence))
-    ))
+    Some(format!("::{level} title={title}::{}", escaped(&line(&message))))
 }
 
 /// Escapes text like GitHub's own toolkit: percent signs and line breaks.

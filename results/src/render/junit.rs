@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | violation, crash that shows a bug, stall or exit in a stepped round | *failure*, with the reason as message and the terminal summary as text |
 //! | undecided check, failed evidence rule, run without a verdict | *error*, because none of these is a pass |
-//! | rule that does not apply, failed evidence rule in an invalid run | *skipped* |
+//! | rule that does not apply, failed evidence rule in an invalid run, evidence that was set aside | *skipped* |
 //!
 //! Read next: `names` for how test cases are identified.
 
@@ -13,9 +13,10 @@ mod names;
 use crate::document::{Check, Outcome, Results};
 use crate::render::terminal::{BlockOptions, final_block};
 use crate::text::{command, line, permitted, visible};
-use evidence::crashes;
+use evidence::{SetAside, crashes};
 use names::Names;
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// An error from the XML writer, which indicates a bug.
@@ -61,6 +62,12 @@ fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite
             case.set_system_out(format!("[[ATTACHMENT|{}/counterexample.svg]]", line(directory)));
         }
         suite.add_test_case(case);
+    }
+    for excuse in BTreeSet::from_iter(results.set_aside.iter().map(|it| &it.excuse)) {
+        let entries = results.set_aside.iter().filter(|it| it.excuse == *excuse);
+        let mut skipped = TestCaseStatus::skipped();
+        skipped.set_message(line(&Vec::from_iter(entries.map(SetAside::clause)).join("; ")));
+        suite.add_test_case(new_case(&format!("set aside: {excuse}"), skipped));
     }
     if results.verdict == Outcome::Error {
         let sentence = &results.reason.sentence;

@@ -54,6 +54,13 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
         // Also a legal history in which a node crashed or a required rule failed.
         (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
     }
+    // A finding is more urgent than the evidence that did not count.
+    let place = if results.verdict == Outcome::Valid {
+        0
+    } else {
+        blocks.len()
+    };
+    blocks.insert(place, set_aside(results));
     if results.verdict == Outcome::Unknown && results.no_stepped_rounds.is_some() {
         blocks.push(Block::Text(results.coverage_sentences()));
     }
@@ -63,6 +70,11 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             .map(|next| Block::Command(next.purpose, next.arguments)),
     );
     blocks
+}
+
+/// The observations that count neither for nor against the system.
+pub fn set_aside(results: &Results) -> Block<'_> {
+    Block::List("Set aside:".to_owned(), results.set_aside_items())
 }
 
 /// The story of a stepped round that ends in a finding.

@@ -23,6 +23,7 @@ mod messages;
 mod named_faults;
 mod script;
 mod sentences;
+mod set_aside;
 mod several;
 mod standalone_svg;
 mod stepped;

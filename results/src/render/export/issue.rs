@@ -14,7 +14,7 @@ use crate::excerpts;
 use crate::redaction::Redaction;
 use crate::render::counterexample::{Counterexample, Faults};
 use crate::render::markdown::{blocks, bounded, cell, code_block, prose, table};
-use crate::render::summary::{crashes, steps};
+use crate::render::summary::{crashes, set_aside, steps};
 use crate::text::{capitalized, counted, listed, visible};
 use indexmap::IndexSet;
 use regex::Regex;
@@ -110,6 +110,7 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     ));
     sections.extend(headed("Steps", blocks(steps(results))));
     sections.extend(headed("Crashes", blocks(crashes(results))));
+    sections.extend(blocks([set_aside(results)]));
     sections.extend(headed(
         "How to reproduce",
         reproduce::sections(results, repetition, &redaction),

@@ -1,0 +1,181 @@
+//! The record of all evidence that a run has set aside, and the rule that doubts do not recur.
+//!
+//! Code that excuses an observation makes a [`SetAside`] of it, and never counts the observation as passed. A run writes
+//! these entries as notes, or [`all`] derives them from the history. Every output shows the entries.
+//!
+//! Read next: [`table::EXCUSES`] for the reasons to set evidence aside.
+
+use crate::table::{self, Weight};
+use crate::{Failure, Rule, notes};
+use history::History;
+use history::text::{count, times, visible};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// So many doubts at one node are no longer isolated.
+pub const RECURRING: usize = 3;
+
+/// Observations that count neither for nor against the system.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SetAside {
+    /// Stable name of the reason, such as `mixed-line`.
+    pub excuse: String,
+    /// Whether the observations may be a bug. Doubts that recur at one node make the run unknown.
+    pub is_doubt: bool,
+    /// The nodes that the observations concern; may be empty.
+    pub nodes: Vec<String>,
+    /// Distinguishes entries with the same excuse and nodes. Absent if nothing does.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub subject: String,
+    /// Number of observations.
+    pub count: usize,
+    /// The first observation, and why it does not count.
+    pub text: String,
+}
+
+impl SetAside {
+    /// The kind of the note.
+    pub const NOTE: &str = "set-aside";
+
+    /// One observation. `excuse` is a name of [`table::EXCUSES`], and `text` a clause, which may quote the tested system.
+    pub fn new(excuse: &str, text: impl Into<String>) -> SetAside {
+        SetAside {
+            excuse: excuse.to_owned(),
+            is_doubt: table::excuse(excuse).is_none_or(|it| it.weight == Weight::Doubt),
+            nodes: Vec::new(),
+            subject: String::new(),
+            count: 1,
+            text: text.into(),
+        }
+    }
+
+    /// Names the nodes that the observation concerns.
+    pub fn at(mut self, nodes: impl IntoIterator<Item = impl Into<String>>) -> SetAside {
+        self.nodes = nodes.into_iter().map(Into::into).collect();
+        self.nodes.sort_unstable();
+        self.nodes.dedup();
+        self
+    }
+
+    /// Sets the number of observations.
+    pub fn times(self, count: usize) -> SetAside {
+        SetAside { count, ..self }
+    }
+
+    /// Keeps the entry separate from entries with another subject.
+    pub fn about(self, subject: impl Into<String>) -> SetAside {
+        SetAside {
+            subject: subject.into(),
+            ..self
+        }
+    }
+
+    /// The printable text, with the number of observations.
+    pub fn clause(&self) -> String {
+        let text = visible(&self.text, 400);
+        match self.count {
+            1 => text,
+            count => format!("{text} ({})", times(count)),
+        }
+    }
+}
+
+/// Everything that the check of a history sets aside, doubts first.
+pub fn all(history: &History) -> Vec<SetAside> {
+    merged(notes::SET_ASIDE.all(history))
+}
+
+fn merged(entries: impl IntoIterator<Item = SetAside>) -> Vec<SetAside> {
+    let mut merged: Vec<SetAside> = Vec::new();
+    let mut indices = BTreeMap::new();
+    for entry in entries.into_iter().filter(|it| it.count > 0) {
+        let key = (entry.excuse.clone(), entry.nodes.clone(), entry.subject.clone());
+        let index = *indices.entry(key).or_insert(merged.len());
+        match merged.get_mut(index) {
+            Some(first) => first.count = first.count.saturating_add(entry.count),
+            None => merged.push(entry),
+        }
+    }
+    merged.sort_by_key(|entry| !entry.is_doubt);
+    merged
+}
+
+/// The number of observations that are doubts.
+pub fn doubts(entries: &[SetAside]) -> usize {
+    let doubts = entries.iter().filter(|it| it.is_doubt);
+    doubts.fold(0, |sum, it| sum.saturating_add(it.count))
+}
+
+/// The node with the most doubts, their number and their first entry, if they recur. Doubts without nodes count as the doubts
+/// of one node without a name.
+pub fn recurring(entries: &[SetAside]) -> Option<(Option<&str>, usize, &SetAside)> {
+    let mut by_node: BTreeMap<Option<&str>, (usize, &SetAside)> = BTreeMap::new();
+    for entry in entries.iter().filter(|it| it.is_doubt) {
+        let nodes = entry.nodes.iter().map(|node| Some(node.as_str()));
+        for node in nodes.chain(entry.nodes.is_empty().then_some(None)) {
+            let (sum, _) = by_node.entry(node).or_insert((0, entry));
+            *sum = sum.saturating_add(entry.count);
+        }
+    }
+    let (node, (sum, first)) = by_node.into_iter().rev().max_by_key(|(_, (sum, _))| *sum)?;
+    (sum >= RECURRING).then_some((node, sum, first))
+}
+
+/// The failed rule if doubts recur. Isolated doubts have no rule, because they must not look like a pass.
+pub fn rule(entries: &[SetAside]) -> Option<Rule> {
+    let (node, sum, first) = recurring(entries)?;
+    let place = node.map_or(String::new(), |node| format!(" at {}", visible(node, 40)));
+    let value = format!(
+        "{} doubts{place} are too many for chance: {}",
+        count(sum),
+        visible(&first.text, 400)
+    );
+    Some(Rule::of_system(
+        Failure::Suspected,
+        table::NO_RECURRING_DOUBT,
+        false,
+        value,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn doubt(nodes: &[&str], text: &str) -> SetAside {
+        SetAside::new("of a later version", text).at(nodes.iter().copied())
+    }
+
+    #[test]
+    fn equal_entries_are_merged_and_keep_their_first_text() {
+        let remark = SetAside {
+            is_doubt: false,
+            ..doubt(&[], "r")
+        };
+        let entries = merged([
+            remark,
+            doubt(&["n1", "n2"], "a"),
+            doubt(&["n2", "n1"], "b").times(4),
+            doubt(&["n1", "n2"], "c").about("other"),
+            doubt(&["n3"], "d").times(0),
+        ]);
+        let clauses = Vec::from_iter(entries.iter().map(SetAside::clause));
+        assert_eq!(clauses, ["a (5 times)", "c", "r"]);
+        assert_eq!(doubts(&entries), 6);
+    }
+
+    #[test]
+    fn only_doubts_that_recur_at_one_node_fail_the_rule() {
+        let mut entries = vec![doubt(&["n1"], "a").times(2), doubt(&["n2"], "b").times(2)];
+        entries.push(SetAside {
+            is_doubt: false,
+            ..doubt(&["n1"], "r").times(100)
+        });
+        assert_eq!(rule(&entries), None);
+        entries.push(doubt(&["n2", "n3"], "c"));
+        let value = rule(&entries).unwrap().value;
+        assert_eq!(value, "3 doubts at n2 are too many for chance: b");
+        assert!(rule(&[doubt(&[], "a").times(RECURRING)]).is_some());
+    }
+}
