@@ -6,6 +6,7 @@
 //! Read next: `verdict` for the steps of a check, `settings` for its options, `foreign` for files of other tools,
 //! `saving` for the files of a run, `exports` for other formats.
 
+mod decrees;
 mod exports;
 mod foreign;
 mod maelstrom_polls;

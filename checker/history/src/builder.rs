@@ -15,7 +15,7 @@ use crate::error::{Problem, ReadError, printable};
 use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::unused::UnusedFields;
 use crate::time::Clock;
-use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value};
+use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value, functions};
 use processes::{FREE, Processes, RETIRED, UNSEEN};
 use rustc_hash::FxHashMap;
 pub use subscriptions::Line as SubscriptionLine;
@@ -68,6 +68,10 @@ pub struct Parsed {
     pub has_split_pairs: bool,
     /// Whether the values were converted from EDN.
     pub is_edn: bool,
+    /// Whether each entry is a whole operation.
+    pub has_records: bool,
+    /// See [`Clock::is_informal`].
+    pub has_informal_times: bool,
 }
 
 impl Parsed {
@@ -108,6 +112,8 @@ pub struct Builder {
     unused: UnusedFields,
     /// The outcomes from `--map FIELD:CONTENT=OUTCOME`, by the event number of the completion.
     mapped_outcomes: FxHashMap<u32, Outcome>,
+    /// Whether a process has invoked an operation after its `info`.
+    has_continued_process: bool,
     /// The event that invokes the first read with Jepsen's mark `final?`.
     pub first_final_read: Option<usize>,
     /// The events of another tool's nemesis.
@@ -199,7 +205,7 @@ impl Builder {
         history.setup.has_own_model = mapping.has_own_model;
         Builder {
             history,
-            clock: Clock::with_unit(mapping.time_unit()),
+            clock: Clock::with_unit(mapping.time_unit()).with_date_order(mapping.date_order()),
             mapping: mapping.clone(),
             ..Builder::default()
         }
@@ -251,11 +257,16 @@ impl Builder {
                 RETIRED if self.mapping.function(&String::from_utf8_lossy(event.f)) == "txn" => {
                     self.invoke(event, process, number).map(Change::Invoked)
                 }
+                RETIRED if self.may_continue(event) => {
+                    self.has_continued_process = true;
+                    self.invoke(event, process, number).map(Change::Invoked)
+                }
                 RETIRED => Err(Problem::semantic(format!(
                     "process {process} continues after an `info`; its client must take a new process number"
                 ))),
                 _ => Err(Problem::semantic(format!(
-                    "process {process} invokes an operation before its previous one has completed"
+                    "process {process} invokes an operation before its previous one has completed; record an `info` if \
+                     that one timed out, or else give concurrent operations different processes"
                 ))),
             };
         }
@@ -266,6 +277,17 @@ impl Builder {
         }
         self.complete(event, process, state, number)?;
         Ok(Change::Completed(state))
+    }
+
+    /// Whether a client of another program may get a new process for this invocation. It may not if the process
+    /// has a meaning for the object, as for a lock.
+    #[cold]
+    fn may_continue(&self, event: &EventRef<'_>) -> bool {
+        use functions::Effect::{Query, Read, Take, Update};
+        let name = String::from_utf8_lossy(event.f);
+        let f = self.mapping.built_in(&name);
+        let is_anonymous = f == "cas" || matches!(functions::effect(f), Some(Read | Query | Take | Update));
+        is_anonymous && self.history.header.is_none() && !self.processes.is_mid_file
     }
 
     /// Counts an event that belongs to no operation.
@@ -435,6 +457,8 @@ impl Builder {
         Ok(Parsed {
             has_split_pairs: false,
             is_edn: false,
+            has_records: false,
+            has_informal_times: self.clock.is_informal(),
             history: self.history,
             unused: self.unused,
         })

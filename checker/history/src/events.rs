@@ -15,7 +15,7 @@ use crate::error::{Problem, printable};
 use crate::fields::unused::{self, Line};
 use crate::fields::vocabulary::Role;
 use crate::fields::{Fields, outcomes};
-use crate::functions::{self, Returns};
+use crate::functions::{self, PROPOSE, Returns};
 use crate::subscription::WATCH;
 use crate::syntax::json::{self, Members, parse};
 use crate::value::normal;
@@ -35,9 +35,9 @@ pub struct Decoder {
     pub has_numbers: bool,
 }
 
-/// Whether a completion needs a `value`.
+/// Whether a completion needs a `value`. The reads of a decree can show what its proposals do not return.
 pub fn needs_result(kind: EventType, f: &str) -> bool {
-    kind == EventType::Ok && functions::returns(f) == Returns::Required
+    kind == EventType::Ok && functions::returns(f) == Returns::Required && f != PROPOSE
 }
 
 impl Decoder {

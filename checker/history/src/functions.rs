@@ -10,6 +10,9 @@
 //! assert_eq!(functions::canonical("put"), "write");
 //! ```
 
+/// The update of a decree.
+pub(crate) const PROPOSE: &str = "propose";
+
 /// How a function affects its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]

@@ -15,8 +15,8 @@ use crate::events::jepsen::drain;
 use crate::fields::vocabulary::{Role, is_synonym};
 use crate::meaning::keys::Pairs;
 use crate::meaning::readings::Candidates;
-use crate::meaning::{keys, results, types};
-use crate::{History, Independent, Outcome, ReadError, SourceLines, order, read};
+use crate::meaning::{decree, keys, results, types};
+use crate::{History, Independent, Outcome, ReadError, SourceLines, order, read, time};
 use std::path::{Path, PathBuf};
 
 /// Old name of [`sorted_by_time`].
@@ -41,6 +41,24 @@ pub struct Imported {
     pub lines: SourceLines,
     /// The other ways to read the file.
     pub alternatives: Alternatives,
+    decree: decree::Stated,
+}
+
+impl Imported {
+    /// Adapts the results of a decree's operations to the model, in which every proposal returns the decision.
+    /// Proposals may return an acknowledgement or nothing instead. `is_valid` checks one reading of the history.
+    /// A file that this project wrote stays unchanged.
+    ///
+    /// # Errors
+    /// When the verdict depends on the meaning of a result. The message names the options.
+    pub fn interpret_decrees(&mut self, is_valid: impl Fn(&History) -> bool) -> Result<(), ReadError> {
+        if self.history.header.is_none() {
+            let remarks = decree::interpret(&mut self.history, self.decree, &is_valid);
+            self.remarks
+                .extend(remarks.map_err(|error| self.lines.correct(error))?);
+        }
+        Ok(())
+    }
 }
 
 /// The readings of a file in which unused fields are the key, the client or the outcome.
@@ -104,6 +122,9 @@ impl Import {
     pub fn read(&self, path: &Path) -> Result<Imported, ReadError> {
         let mut import = self.clone();
         import.mapping.has_own_model = self.has_own_model;
+        if self.is_for_decree {
+            import.mapping.add_decree_names();
+        }
         let (parsed, copy) = read::parse_file(path, &import, !path.is_file())?;
         let file = path.is_file().then(|| Source::File(path.to_owned()));
         import.finish(parsed, copy.map(Source::Pipe).or(file))
@@ -115,10 +136,11 @@ impl Import {
         let pairs = pairs.map_err(|error| history.setup.lines.correct(error))?;
         let may_have_pairs = pairs == Pairs::Possible;
         let alternatives = Alternatives {
-            candidates: Candidates::new(&unused, &history, may_have_pairs),
+            candidates: Candidates::new(&unused, &history, &self.mapping, may_have_pairs),
             import: self.clone(),
             source: source.filter(|_| !unused.by_path.is_empty() || may_have_pairs),
         };
+        let decree = decree::Stated::new(&history, &self.mapping);
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
             if parsed.is_edn && self.has_own_model {
@@ -126,12 +148,19 @@ impl Import {
             }
             let remark = self.adjust(&mut history, pairs);
             remarks.extend(remark.map_err(|error| history.setup.lines.correct(error))?);
+            if parsed.has_informal_times {
+                if self.order == Order::Auto && !parsed.has_records {
+                    remarks.extend(order::overlap_equal_times(&mut history));
+                }
+                time::count_from_first_minute(&mut history);
+            }
         }
         Ok(Imported {
             lines: history.setup.lines.clone(),
             history,
             remarks,
             alternatives,
+            decree,
         })
     }
 

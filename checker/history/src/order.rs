@@ -64,6 +64,26 @@ pub fn apply(history: &mut History, order: Order) -> Result<Option<String>, Read
     )))
 }
 
+/// Makes an operation that returns at the call time of another process's operation overlap that operation, although its
+/// line comes first. Returns a remark if there are such operations.
+pub fn overlap_equal_times(history: &mut History) -> Option<String> {
+    let mut first_returns: FxHashMap<u64, &Operation> = FxHashMap::default();
+    for operation in history.operations.iter().filter(|it| it.complete != NEVER) {
+        let first = first_returns.entry(operation.end_ns).or_insert(operation);
+        *first = std::cmp::min_by_key(*first, operation, |it| it.complete);
+    }
+    let has_tie = history.operations.iter().any(|call| {
+        let first = first_returns.get(&call.start_ns);
+        first.is_some_and(|it| it.process != call.process && it.precedes(call))
+    });
+    // A history that cannot be sorted keeps the order of its lines.
+    let is_sorted = has_tie && history.backwards.is_empty() && sort(history, SameTime::Overlap).is_ok();
+    is_sorted.then(|| {
+        "Events with equal times count as concurrent; pass --order lines if the lines are in the order of events."
+            .to_owned()
+    })
+}
+
 /// A copy of the history with its events sorted by time, and then by line.
 ///
 /// # Errors

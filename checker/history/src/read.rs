@@ -23,6 +23,7 @@ pub(crate) mod options;
 mod parallel;
 mod scan;
 mod table;
+mod whole_file;
 
 pub use crate::error::ReadError;
 pub use crate::events::jepsen::Independent;
@@ -38,12 +39,14 @@ use crate::events::jepsen::Operations;
 use crate::fields::columns::Columns;
 use crate::syntax::chunks::{self, Chunks};
 use crate::syntax::csv::Table;
+use crate::syntax::python;
 use crate::{History, Syntax};
 use json_objects::JsonObjects;
 use options::Import;
 use std::path::Path;
 
-/// Reads a history file. Memory use depends on the history, not on the size of the file, except for CSV.
+/// Reads a history file. Memory use depends on the history, not on the size of the file, except for CSV
+/// and for JSON with a wrapping object.
 ///
 /// # Errors
 /// See [`ReadError`].
@@ -99,9 +102,7 @@ pub(crate) fn parse_file(
 /// Like [`parse_file`], from memory.
 pub(crate) fn parse_bytes(bytes: &[u8], import: &Import) -> Result<Parsed, ReadError> {
     let bytes = chunks::strip_byte_order_mark(bytes);
-    let mut reader = detect(bytes, import)?.reader(bytes, bytes.len(), import);
-    let consumed = reader.feed(bytes)?;
-    reader.finish(&bytes[consumed..])
+    detect(bytes, import)?.read(bytes, import)
 }
 
 trait Reader {
@@ -121,6 +122,8 @@ enum Shape {
     JsonEvents,
     /// Records, nested fields, or a log with other lines.
     JsonRows,
+    /// JSON whose beginning does not show its shape.
+    WholeFile,
     Table(Table),
     Edn,
     Log,
@@ -137,6 +140,7 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
     let format = || Format::detect(start).map_err(|problem| ReadError::at(1, problem));
     let syntax = match import.stated_syntax() {
         Some(syntax) => syntax,
+        None if python::is_match(head) => Syntax::Json,
         None => {
             let format = format()?;
             if let Some(table) = Table::detect(head, format == Format::JsonLines, &mut is_known) {
@@ -150,9 +154,8 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
         }
     };
     Ok(match syntax {
-        Syntax::Json if json_objects::has_rows(head, import) => Shape::JsonRows,
-        Syntax::Json if json_objects::spans_lines(start) => Shape::JsonEvents,
-        Syntax::Json => Shape::JsonLines,
+        Syntax::Json if whole_file::is_needed(head, import) => Shape::WholeFile,
+        Syntax::Json => json_shape(head, import),
         // Any bytes would pass as a table, even a compressed file.
         Syntax::Csv => format().map(|_| Shape::Table(Table::assume(head, is_known)))?,
         Syntax::Edn => Shape::Edn,
@@ -160,7 +163,25 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
     })
 }
 
+/// The shape of JSON that begins with `head`, which includes the first object.
+fn json_shape(head: &[u8], import: &Import) -> Shape {
+    if json_objects::has_rows(head, import) {
+        Shape::JsonRows
+    } else if json_objects::spans_lines(head) {
+        Shape::JsonEvents
+    } else {
+        Shape::JsonLines
+    }
+}
+
 impl Shape {
+    /// Reads a file that is in memory.
+    fn read(self, bytes: &[u8], import: &Import) -> Result<Parsed, ReadError> {
+        let mut reader = self.reader(bytes, bytes.len(), import);
+        let consumed = reader.feed(bytes)?;
+        reader.finish(&bytes[consumed..])
+    }
+
     /// The reader for a file that begins with `head`, and has about `size` bytes.
     fn reader<'i>(self, head: &[u8], size: usize, import: &'i Import) -> Box<dyn Reader + 'i> {
         let operations = || Operations::new(size, import.options.independent, &import.mapping);
@@ -168,6 +189,7 @@ impl Shape {
             Shape::JsonLines => Box::new(json_lines::JsonLines::new(size, &import.mapping)),
             Shape::JsonEvents => Box::new(JsonObjects::new(import, true)),
             Shape::JsonRows => Box::new(JsonObjects::new(import, false)),
+            Shape::WholeFile => Box::new(whole_file::WholeFile(import)),
             Shape::Table(table) => Box::new(table::TableReader(table, import)),
             Shape::Edn => Box::new(edn::Edn::new(operations())),
             Shape::Log => Box::new(log::Log::new(operations(), head)),

@@ -8,6 +8,7 @@ pub mod csv;
 pub mod edn;
 pub mod json;
 pub mod log;
+pub mod python;
 
 /// The syntax of a history file. Unlike [`Format`], this type gets a variant for every new format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -3,11 +3,17 @@
 //! The unit is inferred from dates, from decimals, from the magnitude of Unix times, or from a field name
 //! such as `time_ms`. Integers without such a hint are nanoseconds, as in Jepsen. A file may begin with
 //! integers and reveal the unit later; [`Clock::read`] then converts the earlier timestamps.
-//! [`detect_unix_time_unit`] detects integer Unix times by looking at all timestamps of the file.
+//! [`detect_unix_time_unit`] detects integer Unix times by looking at all timestamps of the file. `calendar` parses dates
+//! and times of day.
 
+mod calendar;
+
+pub use calendar::DateOrder;
+
+use crate::History;
 use crate::error::{Problem, printable};
 use crate::value::normal;
-use jiff::{Timestamp as Date, civil::DateTime, tz::TimeZone};
+use calendar::{DAY_NS, Moment};
 
 /// A unit of time. The discriminant is the number of decimal places between the unit and nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +28,8 @@ pub enum Unit {
 const UNIX_TIME_RANGE: (u64, u64) = (1_262_304_000, 2_208_988_799);
 /// Decimal times above this number, eleven days in seconds, are probably in another unit.
 const SECONDS_MAX: u64 = 1_000_000;
+/// Times of day that are further apart could be from different days, or from a clock with twelve hours.
+const TIMES_OF_DAY_HOURS_MAX: u64 = 8;
 
 impl Unit {
     const ALL: [Unit; 4] = [
@@ -84,6 +92,7 @@ pub enum Scale {
     Numbers { unit: Unit, range: (u64, u64) },
     Dates,
     LocalDates,
+    TimesOfDay { has_zone: bool },
 }
 
 impl Scale {
@@ -110,7 +119,7 @@ impl Scale {
     pub fn unit_ns(self) -> u64 {
         match self {
             Scale::Numbers { unit, .. } => unit.nanoseconds(),
-            Scale::Dates | Scale::LocalDates => 1,
+            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } => 1,
         }
     }
 
@@ -132,12 +141,11 @@ enum Timestamp {
     Missing,
     /// A positive number in normal form, and whether it was written as a decimal.
     Number(String, bool),
-    /// Nanoseconds since 1970, and whether the date has a time zone.
-    Date(u64, bool),
+    Calendar(Moment),
 }
 
 impl Timestamp {
-    fn parse(text: &str) -> Option<Timestamp> {
+    fn parse(text: &str, order: Option<DateOrder>) -> Option<Timestamp> {
         let text = text.trim();
         let unsigned = text.trim_start_matches(['+', '-']);
         if unsigned.starts_with(|first: char| first.is_ascii_digit()) && unsigned.parse::<f64>().is_ok() {
@@ -148,15 +156,7 @@ impl Timestamp {
                 Timestamp::Number(number, unsigned.contains(['.', 'e', 'E']))
             });
         }
-        let (date, has_zone) = match text.parse::<Date>() {
-            Ok(date) => (date, true),
-            Err(_) => {
-                let local: DateTime = text.parse().ok()?;
-                (TimeZone::UTC.to_timestamp(local).ok()?, false)
-            }
-        };
-        let nanoseconds = u64::try_from(date.as_nanosecond()).ok()?;
-        Some(Timestamp::Date(nanoseconds, has_zone))
+        calendar::parse(text, order).map(Timestamp::Calendar)
     }
 }
 
@@ -187,6 +187,10 @@ pub struct Clock {
     scale: Option<Scale>,
     /// Whether an option decided the unit.
     is_given: bool,
+    date_order: Option<DateOrder>,
+    is_informal: bool,
+    /// The earliest and the latest time of day so far, from the midnight before the day of the first one.
+    times_of_day_ns: Option<(u64, u64)>,
 }
 
 impl Clock {
@@ -195,6 +199,51 @@ impl Clock {
         Clock {
             scale: unit.map(Scale::of_unit),
             is_given: unit.is_some(),
+            ..Clock::default()
+        }
+    }
+
+    pub fn with_date_order(self, date_order: Option<DateOrder>) -> Clock {
+        Clock { date_order, ..self }
+    }
+
+    /// Whether the first timestamp is a time of day, or a date that is not in ISO 8601. Such times are made for people,
+    /// and often have only whole seconds.
+    pub fn is_informal(self) -> bool {
+        self.is_informal
+    }
+
+    /// Puts a time of day on the day that is nearest to the earlier times, so that a history may pass midnight.
+    /// `None` if the times are too far apart for that.
+    fn place_time_of_day(&mut self, time_ns: u64) -> Option<u64> {
+        let (earliest_ns, latest_ns) = self
+            .times_of_day_ns
+            .unwrap_or((DAY_NS + time_ns, DAY_NS + time_ns));
+        let days = (0..3).map(|day| day * DAY_NS + time_ns);
+        let placed_ns = days.min_by_key(|it| it.abs_diff(earliest_ns))?;
+        let span_ns = (earliest_ns.min(placed_ns), latest_ns.max(placed_ns));
+        if span_ns.1 - span_ns.0 > DAY_NS / 24 * TIMES_OF_DAY_HOURS_MAX {
+            return None;
+        }
+        self.times_of_day_ns = Some(span_ns);
+        Some(placed_ns)
+    }
+
+    /// Why a text that is a date or a time of day does not name one moment.
+    pub fn ambiguity(mut self, text: &str) -> Option<Problem> {
+        let shown = printable(text);
+        match calendar::parse(text.trim(), self.date_order)? {
+            Moment::Ambiguous => Some(Problem::semantic(format!(
+                "the date {shown} is ambiguous; pass --map time=dmy if it begins with the day, or --map time=mdy if it \
+                 begins with the month, or write the year first, with four digits"
+            ))),
+            Moment::TimeOfDay(time_ns, _) if self.place_time_of_day(time_ns).is_none() => {
+                Some(Problem::semantic(format!(
+                    "the time {shown} is more than {TIMES_OF_DAY_HOURS_MAX} hours from another time, so their order is \
+                     unclear; add the dates, and count the hours up to 23"
+                )))
+            }
+            Moment::TimeOfDay(..) | Moment::Date(..) => None,
         }
     }
 
@@ -212,7 +261,7 @@ impl Clock {
     pub fn unit(self) -> Option<Unit> {
         match self.scale? {
             Scale::Numbers { unit, .. } => Some(unit),
-            Scale::Dates | Scale::LocalDates => None,
+            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } => None,
         }
     }
 
@@ -239,12 +288,16 @@ impl Clock {
         named: Option<Unit>,
         convert_earlier: impl FnOnce(Scale) -> bool,
     ) -> Result<u64, Problem> {
-        let timestamp = Timestamp::parse(text).ok_or_else(|| invalid(text))?;
+        let timestamp = Timestamp::parse(text, self.date_order).ok_or_else(|| invalid(text))?;
         let named = named.filter(|_| !self.is_given);
         let shown = match &timestamp {
             Timestamp::Missing => return Ok(0),
-            Timestamp::Date(_, true) => Some(Scale::Dates),
-            Timestamp::Date(_, false) => Some(Scale::LocalDates),
+            Timestamp::Calendar(Moment::Date(_, true)) => Some(Scale::Dates),
+            Timestamp::Calendar(Moment::Date(_, false)) => Some(Scale::LocalDates),
+            Timestamp::Calendar(Moment::TimeOfDay(_, has_zone)) => {
+                Some(Scale::TimesOfDay { has_zone: *has_zone })
+            }
+            Timestamp::Calendar(Moment::Ambiguous) => None,
             Timestamp::Number(..) if named.is_some() => named.map(Scale::of_unit),
             Timestamp::Number(number, true) if self.is_undecided() => {
                 let whole = whole_part(number).ok_or_else(|| invalid(text))?;
@@ -260,24 +313,46 @@ impl Clock {
                 return Err(other_unit(text));
             }
             self.scale = shown;
+            self.is_informal =
+                matches!(timestamp, Timestamp::Calendar(_)) && calendar::parse_iso(text.trim()).is_none();
         }
         let nanoseconds = match (&timestamp, self.scale) {
             _ if shown.is_some() && shown != self.scale => None,
-            (Timestamp::Date(nanoseconds, _), _) => Some(*nanoseconds),
+            (Timestamp::Calendar(Moment::Date(nanoseconds, _)), _) => Some(*nanoseconds),
+            (Timestamp::Calendar(Moment::TimeOfDay(time_ns, _)), _) => self.place_time_of_day(*time_ns),
             (Timestamp::Number(number, _), None) => Some(number.parse().map_err(|_| invalid(text))?),
             (Timestamp::Number(number, _), Some(Scale::Numbers { unit, range })) => whole_part(number)
                 .filter(|whole| is_within(*whole, range))
                 .and_then(|_| scaled(number, unit)),
             _ => None,
         };
-        nanoseconds.ok_or_else(|| other_unit(text))
+        nanoseconds.ok_or_else(|| self.ambiguity(text).unwrap_or_else(|| other_unit(text)))
+    }
+}
+
+/// Makes the times of a history with only operations small, and keeps their seconds.
+pub fn count_from_first_minute(history: &mut History) {
+    const MINUTE_NS: u64 = 60_000_000_000;
+    if !history.notes.is_empty() || !history.subscriptions.is_empty() || !history.nemesis_actions().is_empty()
+    {
+        return;
+    }
+    let starts_ns = history.operations.iter().map(|it| it.start_ns);
+    // 0 would mean a missing time.
+    let first_ns = starts_ns.min().unwrap_or(0).saturating_sub(1);
+    let origin_ns = first_ns - first_ns % MINUTE_NS;
+    for operation in &mut history.operations {
+        operation.start_ns -= origin_ns;
+        if operation.end_ns != u64::MAX {
+            operation.end_ns = operation.end_ns.saturating_sub(origin_ns);
+        }
     }
 }
 
 fn invalid(text: &str) -> Problem {
     Problem::semantic(format!(
-        "invalid time {}; use a number or a date such as 2026-01-02T03:04:05Z, or pass --map time=none if the lines are \
-         in the order of events",
+        "invalid time {}; use a number, a time of day or a date such as 2026-01-02T03:04:05Z, or pass --map time=none \
+         if the lines are in the order of events",
         printable(text)
     ))
 }
@@ -411,6 +486,19 @@ mod tests {
             let refused = read_all(&texts).unwrap_err();
             assert!(refused.contains("--map time=UNIT"), "{texts:?}: {refused}");
         }
+    }
+
+    #[test]
+    fn times_of_day_may_pass_midnight_but_not_span_half_a_day() {
+        for texts in [["23:59:59", "0:00:01"], ["0:00:01", "23:59:59"]] {
+            let times = read_all(&texts).unwrap();
+            assert_eq!(times[0].abs_diff(times[1]), 2_000_000_000);
+            assert_eq!(times[0] < times[1], texts[0] == "23:59:59");
+        }
+        for texts in [&["12:59:59", "1:00:00"][..], &["12:00:00", "19:00:00", "5:00:00"]] {
+            assert!(read_all(texts).unwrap_err().contains("add the dates"));
+        }
+        assert!(read_all(&["10:00:01", "2026/1/3 10:00:02"]).is_err());
     }
 
     #[test]

@@ -1,12 +1,12 @@
 //! Checks a history file that does not belong to a stored run, such as the file of another tool.
 
 use super::{
-    CheckSettings, RunAnalysis, maelstrom_polls, model_choice, read_history, readings, recorded_model,
-    verdict,
+    CheckSettings, RunAnalysis, decrees, maelstrom_polls, model_choice, read_history, readings,
+    recorded_model, verdict,
 };
 use crate::model_program;
 use anyhow::{Result, bail};
-use checker::Watch;
+use checker::{Model, Watch};
 use evidence::{Strictness, Writer};
 use history::{History, Import, Imported, Note};
 use std::path::Path;
@@ -81,6 +81,7 @@ fn check_foreign(
 ) -> Result<RunAnalysis> {
     let check_reading = |mut imported: Imported, settings: &CheckSettings, watch: &Watch| {
         maelstrom_polls::complete(path, &mut imported);
+        decrees::interpret(path, &mut imported, settings)?;
         if let Some(key) = key {
             keep_key(path, &mut imported.history, key)?;
         }
@@ -105,5 +106,6 @@ fn check_foreign(
 fn read_for_model(path: &Path, import: &Import, settings: &CheckSettings) -> Result<Imported> {
     let mut import = import.clone();
     import.has_own_model = settings.model().is_some_and(model_program::is_custom);
+    import.is_for_decree = settings.model() == Some(Model::Decree.any());
     read_history(path, &import)
 }

@@ -18,7 +18,8 @@ pub struct InputOptions {
     /// (call=invoke). Nested fields have dots (Input.Key=key). `time=ms` is the unit of times, `none`
     /// ignores a field, and `skip` skips the lines of a function. `state:lost=info` sets the outcome of the
     /// operations whose field `state` is `lost`.
-    /// `write.result=previous`, `applied` or `none` is the meaning of an update's result; repeatable
+    /// `write.result=previous`, `applied` or `none` is the meaning of an update's result, and
+    /// `read.result:timeout=info` takes one result for an outcome; repeatable
     #[arg(long, value_name = "THEIRS=OURS", value_parser = parse_pair)]
     pub map: Vec<(String, String)>,
 
@@ -36,7 +37,11 @@ pub struct InputOptions {
 }
 
 fn parse_pair(text: &str) -> Result<(String, String)> {
-    match text.split_once('=') {
+    // The content in `FIELD:CONTENT=OUTCOME` may have an equals sign.
+    let outcome = text.rsplit_once('=');
+    let outcome =
+        outcome.filter(|(theirs, ours)| theirs.contains(':') && ["ok", "fail", "info"].contains(ours));
+    match outcome.or(text.split_once('=')) {
         Some((theirs, ours)) if !theirs.is_empty() && !ours.is_empty() => Ok((theirs.into(), ours.into())),
         _ => Err(anyhow!("expected THEIRS=OURS, such as write-set=add")),
     }

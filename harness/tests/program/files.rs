@@ -2,6 +2,7 @@
 
 mod bug_reports;
 mod consistency;
+mod decrees;
 mod documents;
 mod earlier;
 mod earlier_steps;

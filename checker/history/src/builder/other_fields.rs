@@ -27,10 +27,10 @@ impl Builder {
         }
     }
 
-    /// Changes the outcomes after all events are paired, because the recorder did not know that a process ends
-    /// at these events.
+    /// Changes the outcomes after all events are paired, and gives a client a new process after each unknown
+    /// outcome, because the recorder did not know that a process ends there.
     pub(super) fn apply_mapped_outcomes(&mut self) {
-        if self.mapped_outcomes.is_empty() {
+        if self.mapped_outcomes.is_empty() && !self.has_continued_process {
             return;
         }
         let history = &mut self.history;
@@ -41,15 +41,17 @@ impl Builder {
             let operation = &mut history.operations[number];
             let recorded = operation.process;
             operation.process = successors.get(&recorded).copied().unwrap_or(recorded);
-            match self.mapped_outcomes.get(&operation.complete) {
+            let mapped = self.mapped_outcomes.get(&operation.complete).copied();
+            let is_recorded_end = self.has_continued_process && operation.outcome == Outcome::Info;
+            match mapped {
                 Some(Outcome::Fail) => (operation.outcome, operation.output) = (Outcome::Fail, Value::NULL),
-                Some(Outcome::Info) => {
-                    history.set_unknown(number as u32, "unknown according to --map");
-                    last_process = last_process.wrapping_add(1);
-                    history.share_client(recorded, last_process);
-                    successors.insert(recorded, last_process);
-                }
+                Some(Outcome::Info) => history.set_unknown(number as u32, "unknown according to --map"),
                 Some(Outcome::Ok) | None => {}
+            }
+            if is_recorded_end || mapped == Some(Outcome::Info) {
+                last_process = last_process.wrapping_add(1);
+                history.share_client(recorded, last_process);
+                successors.insert(recorded, last_process);
             }
         }
     }

@@ -89,8 +89,22 @@ impl<'m> Rows<'m> {
             self.skipped.add(line);
             return Ok(());
         }
-        self.layout = self.layout.or_else(|| Layout::detect(&row, mapping));
+        if self.layout.is_none() {
+            self.layout = Layout::detect(&row, mapping);
+            if self.layout != Some(Layout::Export)
+                && !layout::is_event(&row, mapping)
+                && let Some(problem) = times::unreadable_start(&row, mapping)
+            {
+                return Err(problem.at(line));
+            }
+        }
         let Some(layout) = self.layout.filter(|layout| layout.includes(&row, mapping)) else {
+            if self.layout.is_none()
+                && !self.skips_other_lines
+                && let Some(problem) = advice::unknown_names(&row)
+            {
+                return Err(problem.at(line));
+            }
             let layout = self.layout.unwrap_or(Layout::Events);
             return self.other_line(line, || Problem::syntax(row.source, layout.mismatch(&row)));
         };
@@ -138,6 +152,7 @@ impl<'m> Rows<'m> {
         }
         let mut parsed = self.decoder.builder.finish()?;
         if matches!(self.layout, Some(Layout::Records | Layout::Export)) {
+            parsed.has_records = true;
             self.records.finish(&mut parsed, self.columns.mapping)?;
         }
         parsed.history.remarks.extend(self.skipped.remark());

@@ -3,7 +3,7 @@
 use super::vocabulary::{self, Role};
 use crate::subscription::WATCH;
 use crate::syntax::json::{self, Member};
-use crate::time::Unit;
+use crate::time::{DateOrder, Unit};
 use crate::{EventType, Outcome};
 
 /// The type of the events that a subscription receives.
@@ -27,12 +27,15 @@ pub const ANY_CONTENT: &str = "*";
 /// of a function or an event type.
 ///
 /// `state:lost=info` and `state:rejected=fail` set the outcome of the completions whose field `state` has that
-/// content. `message:*=info` matches every content other than a zero value.
+/// content. `message:*=info` matches every content other than a zero value. `read.result:timeout=info` does the
+/// same for one result of a function. `time=dmy` and `time=mdy` say whether dates begin with the day or the month.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mapping {
     pairs: Vec<(String, String)>,
     /// Whether the names of functions mean nothing to the reader; see [`crate::Import::has_own_model`].
     pub(crate) has_own_model: bool,
+    /// See [`crate::Import::is_for_decree`].
+    pub(crate) is_for_decree: bool,
 }
 
 impl Mapping {
@@ -55,6 +58,21 @@ impl Mapping {
             self.pairs.push((theirs.to_owned(), ours.to_owned()));
         }
         Ok(())
+    }
+
+    /// Adds the functions of a write-once register and of a learner, unless an option gives them another meaning.
+    pub(crate) fn add_decree_names(&mut self) {
+        self.is_for_decree = true;
+        for (names, ours) in [
+            (&["write", "put", "set"][..], "propose"),
+            (&["get", "learn"], "read"),
+        ] {
+            for theirs in names {
+                if self.get(theirs).is_none() {
+                    self.pairs.push(((*theirs).to_owned(), ours.to_owned()));
+                }
+            }
+        }
     }
 
     /// Whether nothing is renamed.
@@ -92,7 +110,7 @@ impl Mapping {
     }
 
     /// The options `--map FIELD:CONTENT=OUTCOME` for a field, as contents and outcomes.
-    fn outcomes(&self, path: &str) -> impl Iterator<Item = (&str, Outcome)> {
+    pub(crate) fn outcomes(&self, path: &str) -> impl Iterator<Item = (&str, Outcome)> {
         self.pairs().filter_map(move |(theirs, ours)| {
             let content = theirs.strip_prefix(path)?.strip_prefix(':')?;
             let mut outcomes = [Outcome::Ok, Outcome::Fail, Outcome::Info].into_iter();
@@ -136,6 +154,10 @@ impl Mapping {
     pub(crate) fn time_unit(&self) -> Option<Unit> {
         let mut pairs = self.pairs.iter();
         pairs.find_map(|(theirs, ours)| unit_of_time(theirs, ours))
+    }
+
+    pub(crate) fn date_order(&self) -> Option<DateOrder> {
+        DateOrder::from_name(self.get("time")?)
     }
 
     pub(crate) fn ignores_time(&self) -> bool {

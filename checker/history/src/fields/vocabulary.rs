@@ -120,6 +120,9 @@ pub fn lookup(name: &str) -> Option<(Role, Certainty)> {
         "out" | "response" | "resp" | "reply" | "answer" | "result" | "results" | "res" | "returnvalue" => {
             (Role::Output, Likely)
         }
+        "decision" | "decided" | "decidedvalue" | "chosen" | "chosenvalue" | "learned" => {
+            (Role::Output, Possible)
+        }
         "node" => (Role::Node, Standard),
         "nodename" | "nodeid" | "server" | "servername" | "serverid" | "replica" | "replicaid" | "host"
         | "hostname" | "endpoint" | "broker" | "instance" | "member" | "peer" | "target" | "address"

@@ -1,21 +1,25 @@
-//! Other ways to read a file, in which an unused field is the key, the client or the outcome.
+//! Other ways to read a file, in which an unused field is the key, the client, the outcome or a proposal's result.
 //!
 //! The contents of a field decide what it could be. A name matters only if the reader knows it in another role.
 //! The caller checks each [`Reading`], and
 //! refuses the file if a verdict differs.
 
+use super::decree::proposals;
+use super::decree::words::Word;
 use crate::fields::mapping::{ANY_CONTENT, Mapping, map_option};
 use crate::fields::outcomes::{self, is_failure_word, is_unknown_word, likely_type};
 use crate::fields::unused::{FieldStatistics, Occurrences, UnusedFields};
 use crate::fields::vocabulary::{self, Role, is_synonym};
+use crate::functions::PROPOSE;
+use crate::syntax::json;
 use crate::text::{listed, visible};
 use crate::{EventType, History, Outcome};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Meanings for some unused fields of a file. [`crate::Alternatives::read`] applies them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// The path of each field, and `key`, `client` or `outcome`.
+    /// The path of each field, and `key`, `client`, `outcome` or `result of a proposal`.
     roles: Vec<(String, &'static str)>,
     /// The pairs for `--map`.
     pairs: Vec<(String, String)>,
@@ -101,6 +105,8 @@ pub(crate) struct Candidates {
     unknown: Vec<Reading>,
     /// Some successful operations failed.
     failed: Vec<Reading>,
+    /// Proposals that seem to return nothing have a result.
+    results: Vec<Reading>,
     /// Whether the values may be `[key, value]` pairs.
     may_have_pairs: bool,
 }
@@ -125,7 +131,12 @@ impl Successes<'_> {
 
 impl Candidates {
     /// `history` still has the names of the file.
-    pub fn new(unused: &UnusedFields, history: &History, may_have_pairs: bool) -> Candidates {
+    pub fn new(
+        unused: &UnusedFields,
+        history: &History,
+        mapping: &Mapping,
+        may_have_pairs: bool,
+    ) -> Candidates {
         let mut candidates = Candidates {
             may_have_pairs,
             ..Candidates::default()
@@ -133,6 +144,7 @@ impl Candidates {
         if unused.by_path.is_empty() {
             return candidates;
         }
+        candidates.add_results(unused, history, mapping);
         let (mut successes, mut without_key) = (Successes(FxHashMap::default()), 0);
         for operation in &history.operations {
             without_key += usize::from(history.keys[operation.key as usize].is_null());
@@ -170,6 +182,39 @@ impl Candidates {
             candidates.unknown.push(Reading::joined(&widest));
         }
         candidates
+    }
+
+    /// Adds the fields in which a proposal has a proposed value or reports its victory, unless proposals have results.
+    fn add_results(&mut self, unused: &UnusedFields, history: &History, mapping: &Mapping) {
+        let is_propose = |f: &str| mapping.function(f) == PROPOSE;
+        let proposals = || {
+            history
+                .operations
+                .iter()
+                .filter(|it| is_propose(history.function_name(it)))
+        };
+        if !history.functions.iter().any(|f| is_propose(f)) || proposals().any(|it| !it.output.is_null()) {
+            return;
+        }
+        let text = |it: &crate::Operation| json::text(&history.values.json(it.input)).into_owned();
+        let proposed = FxHashSet::from_iter(proposals().map(text));
+        for (path, field) in &unused.by_path {
+            let words = field.words.iter();
+            let mut words = words.filter(|(_, content)| content.functions.iter().any(|f| is_propose(f)));
+            let is_output = vocabulary::guess(name(path)) == Some(Role::Output);
+            let mut reading = Reading::new(path, "result of a proposal", path, "propose.output");
+            if words.clone().any(|(text, _)| proposed.contains(text)) || is_output && field.has_free_text {
+                self.results.push(reading);
+            } else if (is_output || Word::of_text(name(path)) == Some(Word::Won))
+                && words.any(|(text, _)| Word::of_text(text) == Some(Word::Won))
+            {
+                let meaning = proposals::Meaning::Applied.name();
+                reading
+                    .pairs
+                    .push(("propose.result".to_owned(), meaning.to_owned()));
+                self.results.push(reading);
+            }
+        }
     }
 
     /// Adds the readings of a field as the outcome, and returns the reading with the most contents.
@@ -259,7 +304,8 @@ impl Candidates {
                 }
                 readings
             });
-        pairs.into_iter().chain(of_fields)
+        let results = self.results.iter().filter(move |_| is_valid).cloned();
+        pairs.into_iter().chain(results).chain(of_fields)
     }
 }
 

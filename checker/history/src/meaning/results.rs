@@ -11,12 +11,16 @@
 //! | `version` | the result becomes `{"version": …}`, for a read with its `value` |
 //!
 //! `--map FUNCTION.argument=none` removes an argument. `--map FUNCTION.absent=JSON` names the result that
-//! stands for an absent key, and replaces it by null.
+//! stands for an absent key, and replaces it by null. `--map FUNCTION.result:CONTENT=OUTCOME` takes one result
+//! for an outcome. The results of `propose` have [their own meanings](proposals).
 
 mod stores;
 
+use super::decree::proposals::{self, Meaning};
 use crate::error::printable;
 use crate::fields::outcomes::is_applied;
+use crate::functions::PROPOSE;
+use crate::syntax::json;
 use crate::{History, Mapping, Operation, Outcome, ReadError, Value, functions};
 
 /// Applies the `result` and `argument` meanings in `mapping` to all operations.
@@ -29,6 +33,7 @@ pub fn apply(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> 
     }
     let meanings = |f: &String| (mapping.meaning(f, "argument"), mapping.meaning(f, "result"));
     let meanings: Vec<_> = history.functions.iter().map(meanings).collect();
+    apply_outcomes(history, mapping);
     stores::replace_absent(history, mapping)?;
     for index in 0..history.operations.len() {
         let mut operation = history.operations[index];
@@ -38,6 +43,12 @@ pub fn apply(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> 
         }
         if let (Some(meaning), Outcome::Ok) = (result, operation.outcome) {
             let rewritten = match meaning {
+                _ if history.function_name(&operation) == PROPOSE => {
+                    Meaning::from_name(meaning).map(|_| operation).ok_or_else(|| {
+                        "the meanings of its result are decision, applied, done and none".to_owned()
+                    })
+                }
+                "decision" if functions::is_read(history.function_name(&operation)) => Ok(operation),
                 "none" => Ok(acknowledged(operation)),
                 "applied" => apply_success_flag(history, operation),
                 "previous" => with_previous(history, operation),
@@ -52,7 +63,33 @@ pub fn apply(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> 
         }
         history.operations[index] = operation;
     }
-    Ok(())
+    match mapping.meaning(PROPOSE, "result").and_then(Meaning::from_name) {
+        Some(meaning) => proposals::apply(history, meaning),
+        None => Ok(()),
+    }
+}
+
+/// Applies `--map FUNCTION.result:CONTENT=OUTCOME`.
+fn apply_outcomes(history: &mut History, mapping: &Mapping) {
+    let paths = Vec::from_iter(history.functions.iter().map(|f| format!("{f}.result")));
+    let rules = Vec::from_iter(paths.iter().map(|path| Vec::from_iter(mapping.outcomes(path))));
+    for number in 0..history.operations.len() {
+        let operation = &mut history.operations[number];
+        let rules = &rules[usize::from(operation.f)];
+        if rules.is_empty() || operation.outcome != Outcome::Ok {
+            continue;
+        }
+        let result = history.values.json(operation.output);
+        let rule = rules.iter().find(|(content, _)| *content == json::text(&result));
+        match rule.map(|(_, outcome)| *outcome) {
+            Some(Outcome::Info) => history.set_unknown(number as u32, "unknown according to --map"),
+            Some(outcome) => {
+                operation.outcome = outcome;
+                operation.output = Value::NULL;
+            }
+            None => {}
+        }
+    }
 }
 
 fn remove_argument(history: &History, operation: &mut Operation) {

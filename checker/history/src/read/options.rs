@@ -41,6 +41,9 @@ pub struct Import {
     /// Whether the history is for a model that the user has written. Names, arguments and results then stay as
     /// they were recorded, and a file that needs a guess is refused.
     pub has_own_model: bool,
+    /// Whether the history is known to be of a decree. The functions of a write-once register then mean `propose` and
+    /// `read`, and a field such as `result` is the result.
+    pub is_for_decree: bool,
 }
 
 impl Import {

@@ -134,12 +134,15 @@ fn contradicting_events_are_refused() {
         error(lines[1]),
         "line 1: process 0 completes an operation that it has not invoked"
     );
-    assert_eq!(
-        error(&format!("{0}\n{0}\n", lines[0])),
-        "line 2: process 0 invokes an operation before its previous one has completed"
+    assert!(
+        error(&format!("{0}\n{0}\n", lines[0])).starts_with(
+            "line 2: process 0 invokes an operation before its previous one has completed; record"
+        )
     );
     let info = lines[1].replace("\"ok\"", "\"info\"");
-    assert!(error(&format!("{0}\n{info}\n{0}\n", lines[0])).starts_with("line 3: process 0 continues after"));
+    // A lock belongs to its process.
+    let continuing = format!("{0}\n{info}\n{0}\n", lines[0]).replace("propose", "acquire");
+    assert!(error(&continuing).starts_with("line 3: process 0 continues after"));
     let read = lines[1].replace("propose", "read");
     assert_eq!(
         error(&format!("{}\n{read}\n", lines[0])),

@@ -227,7 +227,10 @@ fn files_that_could_be_misread_are_refused_even_if_lines_may_be_skipped() {
             format!("{event}\n{{\"type\":\"ok\",\"f\":\"read\"}}"),
             "line 2: it has no field `process`",
         ),
-        (format!("{{\"operations\":[{first}]}}"), "jq '.operations[]'"),
+        (
+            format!("{{\"operations\":[{first}]}}\n").repeat(2),
+            "jq '.operations[]'",
+        ),
         (
             r#"{"ClientId":0,"Input":{},"Call":1,"Output":{},"Return":2}"#.to_owned(),
             "exported fields",
@@ -333,4 +336,112 @@ proptest! {
             prop_assert!(!problem.chars().any(char::is_control), "{problem:?}");
         }
     }
+}
+
+#[test]
+fn operations_may_be_inside_one_wrapping_object() {
+    let list = PORCUPINE.join(",\n");
+    let wrapped = format!("{{\"nodes\": [{{\"id\": 1}}],\n\"history\": [\n{list}\n], \"seed\": 7}}\n");
+    let imported = import(&wrapped, "").unwrap();
+    assert_eq!(rows(&imported.history), EXPECTED);
+    assert_eq!(imported.lines.line(&imported.history, 0), 4);
+    assert_eq!(
+        imported.remarks,
+        ["The history was read from `history`, without `nodes` and `seed`."]
+    );
+    let long = wrapped.replace("\"seed\": 7", &format!("\"log\": \"{}\"", "x".repeat(600_000)));
+    assert_eq!(read(&long, ""), EXPECTED);
+    let events = r#"{"events":[{"process":0,"type":"invoke","f":"write","value":1}]}"#;
+    assert_eq!(read(events, ""), ["0 write null 1 info null"]);
+    let two = format!("{{\"a\": [{list}], \"b\": [{list}]}}");
+    assert!(
+        import(two, "")
+            .unwrap_err()
+            .contains("`a` and `b` each have operations")
+    );
+}
+
+#[test]
+fn the_first_record_may_be_longer_than_a_chunk() {
+    let value = "x".repeat(600_000);
+    let record = format!(r#"{{"client":0,"op":"write","value":"{value}","start":1,"end":2}}"#);
+    for text in [format!("{record}\n"), format!("[{record}]")] {
+        assert_eq!(read(&text, ""), [format!("0 write null \"{value}\" ok null")]);
+    }
+}
+
+#[test]
+fn python_dictionaries_are_read_like_json() {
+    let lines = PORCUPINE.map(|it| {
+        it.replace('"', "'")
+            .replace("true", "True")
+            .replace("false", "False")
+    });
+    let list = lines.join(",\n ");
+    for text in [
+        lines.join("\n"),
+        format!("[{list}]"),
+        format!("{{'history': [{list},]}}"),
+    ] {
+        assert_eq!(read(&text, ""), EXPECTED, "{text}");
+    }
+}
+
+#[test]
+fn times_of_day_and_dates_order_the_records_and_equal_times_overlap() {
+    let precedes = |[call, end, next]: [&str; 3], options: &str| {
+        let table = format!("client,op,value,start,end\n1,read,7,{next},{next}\n0,write,7,{call},{end}\n");
+        let history = import(table, options)?.history;
+        let [first, second] = history.operations[..] else {
+            panic!("the table has two records");
+        };
+        Ok::<_, String>(history.function_name(&first) == "write" && first.precedes(&second))
+    };
+    for (times, expected) in [
+        (["9:59:58", "9:59:59", "10:00:00"], true),
+        (["10:00:00", "10:00:01", "10:00:01"], false),
+        (["23:59:58", "23:59:59.5", "00:00:00"], true),
+        (
+            ["2026/1/9 10:00:01", "2026/1/9 10:00:02", "2026/1/10 9:00:00"],
+            true,
+        ),
+    ] {
+        assert_eq!(precedes(times, ""), Ok(expected), "{times:?}");
+    }
+    let ambiguous = [
+        "01/02/2026 10:00:00",
+        "01/02/2026 10:00:01",
+        "02/01/2026 10:00:00",
+    ];
+    assert!(
+        precedes(ambiguous, "")
+            .unwrap_err()
+            .contains("ambiguous; pass --map time=dmy")
+    );
+    assert_eq!(precedes(ambiguous, "time=mdy"), Ok(true));
+    assert_eq!(precedes(ambiguous, "time=dmy"), Ok(false));
+}
+
+#[test]
+fn a_first_row_that_is_no_operation_is_refused_with_its_cause() {
+    let refusal = |text: &str| import(text, "").unwrap_err();
+    for client in ["", r#""client":1,"#] {
+        let record = format!(r#"{{{client}"op":"write","value":1,"start":"soon","end":2}}"#);
+        assert!(refusal(&record).starts_with("line 1: cannot read the time soon in the field `start`"));
+    }
+    let table = "客户端,操作,值,开始,结束\n1,write,7,1,2\n";
+    assert!(refusal(table).contains("`开始` and `结束` is unknown; pass --map FIELD=ROLE"));
+    let options = "客户端=process 操作=f 值=value 开始=start 结束=end";
+    assert_eq!(read(table, options), ["1 write null 7 ok null"]);
+}
+
+#[test]
+fn a_client_that_continues_after_an_unknown_outcome_gets_a_new_process() {
+    let table = "process,type,f,value\n4,invoke,write,1\n4,info,write,1\n4,invoke,read,\n4,ok,read,1\n";
+    let history = import(table, "").unwrap().history;
+    assert_eq!(
+        rows(&history),
+        ["4 write null 1 info null", "5 read null null ok 1"]
+    );
+    assert_eq!(history.client_name(&history.operations[1]), "4");
 }

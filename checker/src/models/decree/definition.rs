@@ -7,7 +7,7 @@ use crate::verdict::kind::declare_kinds;
 use crate::{Capability, Family, Severity};
 
 pub(crate) static DECREE: Definition = Definition {
-    names: &["decree", "consensus"],
+    names: &["decree", "consensus", "single-decree", "write-once-register"],
     about: "the first propose fixes the value, and every later operation returns it",
     noun: "decree",
     null_meaning: "undecided",

@@ -61,6 +61,30 @@ pub fn missing(row: &Row<'_>, role: Role) -> Problem {
     })
 }
 
+/// The message for a first row with enough fields for an operation, most of which have unknown names.
+pub fn unknown_names(row: &Row<'_>) -> Option<Problem> {
+    const FIELDS_MIN: usize = 4;
+    let is_flat = row.fields.iter().all(|field| !field.column.is_nested);
+    let has_function = row
+        .others()
+        .any(|field| functions::find(&field.text().to_lowercase()).is_some());
+    let has_foreign_name = row.others().any(|field| !field.column.name.is_ascii());
+    if !is_flat || row.fields.len() < FIELDS_MIN || !has_function && !has_foreign_name {
+        return None;
+    }
+    let names = Vec::from_iter(
+        row.others()
+            .take(LISTED_MAX)
+            .map(|field| format!("`{}`", path(field))),
+    );
+    Some(Problem::semantic(format!(
+        "the meaning of {} is unknown; pass --map FIELD=ROLE for each. A whole operation has the roles process, f, \
+         value (or input and output), start and end; an event has process, type, f and value. If the line is no \
+         operation, pass --skip-other-lines",
+        crate::text::listed(&names, "and")
+    )))
+}
+
 /// The message for a row without a type in a file that seems to have events.
 pub fn missing_type(row: &Row<'_>, mapping: &Mapping) -> Problem {
     if let Some(field) = type_candidate(row, mapping).or_else(|| row.candidate(Role::Type)) {

@@ -112,6 +112,12 @@ pub fn is_plain_event(row: &Row<'_>, mapping: &Mapping) -> bool {
     (is_note(row) || is_complete) && Layout::detect(row, mapping) != Some(Layout::Records)
 }
 
+/// Whether a row is an invocation or a note, which may have empty fields for the times of an operation.
+pub fn is_event(row: &Row<'_>, mapping: &Mapping) -> bool {
+    let is_invoke = |field: &Field<'_>| is_invocation(field, mapping);
+    is_note(row) || row.all(Role::Type).any(is_invoke) || type_candidate(row, mapping).is_some()
+}
+
 /// A field that has no role or the wrong role, and contains the type of an event.
 pub fn type_candidate<'r, 'a>(row: &'r Row<'a>, mapping: &Mapping) -> Option<&'r Field<'a>> {
     let is_candidate = |field: &&Field<'_>| match field.column.guess {

@@ -77,6 +77,29 @@ pub fn found_nothing(row: &Row<'_>, function: &str, mapping: &Mapping) -> bool {
         && row.non_null(Role::Found).is_some_and(Field::is_zero)
 }
 
+/// Makes the only field with a name such as `result` the output of a decree's record. That is no guess, because
+/// `meaning::decree` tells values from outcomes. A read keeps its `value`, beside which the field is a status.
+pub fn adopt_result(row: &mut Row<'_>, function: &str) {
+    let is_result = |field: &&mut Field<'_>| {
+        let column = &field.column;
+        field.role.is_none()
+            && column.guess == Some(Role::Output)
+            && !column.is_nested
+            && column.option.is_none()
+            && !column.is_mentioned
+    };
+    let is_read = functions::is_read(function);
+    let has_value_field = row.get(Role::Value).is_some();
+    if row.get(Role::Output).is_some() || is_read && row.has(Role::Value) {
+        return;
+    }
+    if let [field] = &mut Vec::from_iter(row.fields.iter_mut().filter(is_result))[..]
+        && !(is_read && has_value_field && is_success_word(&field.text()))
+    {
+        field.role = Some(Role::Output);
+    }
+}
+
 /// The fields that every event of a row has.
 pub fn common_fields<'r>(row: &'r Row<'_>) -> Fields<'r> {
     let mut fields = Fields::new(row.source);

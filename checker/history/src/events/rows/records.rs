@@ -89,6 +89,9 @@ impl Records {
             return add_nemesis_action(row, &name, notation, &mut decoder.builder);
         }
         columns.specialize(row, function);
+        if mapping.is_for_decree {
+            outcome::adopt_result(row, function);
+        }
         advice::refuse_conflicts(row, &[Role::Start, Role::End])?;
         let stated = outcome::stated_type(row, mapping)?;
         let unusable = match times::start(row) {
@@ -164,7 +167,7 @@ impl Records {
         }
         let has_meaning = mapping
             .meaning(function, "result")
-            .is_some_and(|meaning| meaning != "none");
+            .is_some_and(|meaning| meaning != "none" && function != functions::PROPOSE);
         let found_nothing = outcome::found_nothing(row, function, mapping);
         if needs_result(kind, function) || kind == EventType::Ok && has_meaning {
             let is_present = output.is_some() || found_nothing;

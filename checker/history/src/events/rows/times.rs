@@ -1,12 +1,14 @@
 //! The call time, return time and duration of a record, and the notations of spreadsheets for numbers.
 
 use super::advice::option;
+use super::outcome;
 use crate::builder::Builder;
 use crate::error::{Problem, printable};
+use crate::fields::outcomes::is_unknown_word;
 use crate::fields::row::{Field, Row};
 use crate::fields::vocabulary::Role;
 use crate::time::{Clock, Unit};
-use crate::{History, Operation};
+use crate::{History, Mapping, Operation, functions};
 use std::borrow::Cow;
 
 /// Spreadsheets show numbers from this power of ten in scientific notation.
@@ -16,6 +18,8 @@ const TIME_DIGITS_MIN: usize = 13;
 /// Return times from here on are `math.MaxInt64` or a similar constant for "never".
 const NEVER_MIN: f64 = 4e18;
 const SECOND_NS: u64 = 1_000_000_000;
+const FORMS: &str = "all times must be numbers of one unit, or times of day such as 03:04:05.678, or dates such as \
+                     2026-01-02T03:04:05.678Z";
 
 /// How a file writes numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,7 +102,11 @@ pub fn end<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
         Ok(0.0) => field.role == Some(Role::End),
         Ok(number) => !(0.0..NEVER_MIN).contains(&number),
         // Go's zero time is in the year 1.
-        Err(_) => matches!(text.trim(), "" | "null" | "-") || text.starts_with("0001-01-01"),
+        Err(_) => {
+            matches!(text.trim(), "" | "null" | "-")
+                || is_unknown_word(&text)
+                || text.starts_with("0001-01-01")
+        }
     };
     (!is_never).then_some(field)
 }
@@ -234,16 +242,37 @@ fn read_time(
     }
     // The clock's own messages propose to ignore the times, but records have no order without them.
     builder.read_time(text, unit).map_err(|_| {
-        let remedy = if text.parse::<f64>().is_ok() && !builder.clock.is_given() {
-            "pass --map time=ms if all times are milliseconds, or else ns, us or s"
+        if let Some(problem) = builder.clock.ambiguity(text) {
+            return problem;
+        }
+        if text.parse::<f64>().is_ok() && !builder.clock.is_given() {
+            unreadable(
+                field,
+                "pass --map time=ms if all times are milliseconds, or else ns, us or s",
+            )
         } else {
-            "all times must be numbers of one unit, or dates such as 2026-01-02T03:04:05.678Z"
-        };
-        let (text, path) = (printable(text), printable(&field.column.path));
-        Problem::semantic(format!(
-            "cannot read the time {text} in the field `{path}`; {remedy}"
-        ))
+            unreadable(field, FORMS)
+        }
     })
+}
+
+/// The problem of a row that would be a record if its call time were a time.
+pub fn unreadable_start(row: &Row<'_>, mapping: &Mapping) -> Option<Problem> {
+    let start = row
+        .get(Role::Start)
+        .filter(|it| !it.text().contains(|c: char| c.is_ascii_digit()))?;
+    let has_end = row.get(Role::End).or(row.get(Role::Duration)).is_some();
+    let function = outcome::function(row, mapping)?;
+    // The row below the column names may have their units.
+    let is_operation = functions::find(mapping.function(&function)).is_some();
+    (is_operation && has_end).then(|| unreadable(start, FORMS))
+}
+
+fn unreadable(field: &Field<'_>, remedy: &str) -> Problem {
+    let (text, path) = (printable(&field.text()), printable(&field.column.path));
+    Problem::semantic(format!(
+        "cannot read the time {text} in the field `{path}`; {remedy}"
+    ))
 }
 
 fn invalid_duration(text: &str) -> Problem {
@@ -255,7 +284,9 @@ fn invalid_duration(text: &str) -> Problem {
 
 /// The value of the last digit of a number or of the seconds of a date, in nanoseconds.
 fn resolution_ns(text: &str, unit_ns: u64) -> u64 {
-    let fraction = text.split_once('.').map_or("", |(_, fraction)| fraction);
+    // A date may have points too.
+    let clock = text.split_once(':').map_or(text, |(_, clock)| clock);
+    let fraction = clock.split_once('.').map_or("", |(_, fraction)| fraction);
     let places = fraction.bytes().take_while(u8::is_ascii_digit).count().min(9);
     (unit_ns / 10u64.pow(places as u32)).max(1)
 }
