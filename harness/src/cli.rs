@@ -294,13 +294,17 @@ fn defaults(command: &Command) -> Vec<(&'static str, String)> {
 /// Commands of other tools, each with its replacement.
 const UNSUPPORTED_COMMANDS: [(&str, &str); 2] = [("soak", CAMPAIGN), ("test-all", CAMPAIGN)];
 
+/// Flags of other tools, whose spelling resembles an unrelated flag.
+const UNSUPPORTED_FLAGS: [(&str, &str); 1] = [("--duration", "--time-limit sets the length of a test")];
+
 const CAMPAIGN: &str = "use harness campaign, which runs many tests over systems, workloads and faults";
 
 /// Replaces the error for an unsupported command or flag by one that names the alternative.
 fn with_alternative(base: &clap::Command, error: clap::Error) -> clap::Error {
     if let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg)
         && error.kind() == ErrorKind::UnknownArgument
-        && let Some((flag, alternative)) = find(&maelstrom::UNSUPPORTED_FLAGS, flag)
+        && let Some((flag, alternative)) =
+            find(&UNSUPPORTED_FLAGS, flag).or(find(&maelstrom::UNSUPPORTED_FLAGS, flag))
     {
         let message = format!("{flag} is not supported: {alternative}");
         return base.clone().error(ErrorKind::UnknownArgument, message);

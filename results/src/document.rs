@@ -129,7 +129,8 @@ pub struct Results {
     /// The system under test, as it was when the run began. Absent for a history file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system: Option<SystemRow>,
-    /// Length of the main phase, or of the stepped rounds if the run has no main phase.
+    /// Length of the main phase, or of the stepped rounds if the run has no main phase. The terminal shows the sum of
+    /// both; see `phases`.
     pub duration_s: f64,
     /// Reason why the main phase ended early. Absent if it did not.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -84,14 +84,26 @@ pub fn disagreement(history: &History) -> Option<Disagreement> {
         .next()
 }
 
+/// Longer lines do not fit into a headline.
+const QUOTED_BYTES_MAX: usize = 100;
+
 /// `n1 and n2 printed different values for position 5`
 pub fn describe(disagreement: &Disagreement) -> String {
     let [first, second] = disagreement.lines.each_ref().map(|line| visible(&line.node, 40));
     let position = visible(&disagreement.position, 60);
     if disagreement.lines[0].value.is_none() {
-        format!(
-            "{first} and {second} both printed a line for position {position}, which only one node may print"
-        )
+        // Cutting a line could leave a part of a secret, which the redaction would miss.
+        let [one, other] = disagreement
+            .lines
+            .each_ref()
+            .map(|line| visible(line.text.trim(), usize::MAX));
+        if one.len().max(other.len()) > QUOTED_BYTES_MAX {
+            format!("{first} and {second} both claim position {position}, but only one node may")
+        } else if one == other {
+            format!("{first} and {second} both printed \"{one}\", but only one node may")
+        } else {
+            format!("{first} printed \"{one}\" and {second} printed \"{other}\", but only one node may")
+        }
     } else if first == second {
         format!("{first} printed two different values for position {position}")
     } else {

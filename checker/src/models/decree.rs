@@ -156,7 +156,15 @@ impl<'h> Object<'h> for Decree<'h> {
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        names::with_noun(history, key, "The decree", "Decree")
+        // The key of a stepped round is a large number that the user has never seen.
+        let number = history.keys[key as usize].as_integer();
+        let number = number.and_then(|it| u64::try_from(it).ok());
+        match number.zip(history.setup.first_stepped_key) {
+            Some((number, first)) if number >= first => {
+                format!("The decree of stepped round {}", number - first + 1)
+            }
+            _ => names::with_noun(history, key, "The decree", "Decree"),
+        }
     }
 
     fn explain(&self, part: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> Result<Violation, String> {

@@ -4,10 +4,11 @@ use super::{json, print_text, refuse};
 use crate::cli::{ListFormat, ListOptions, Listing};
 use crate::plan::{systems, workload};
 use checker::AnyModel;
-use comfy_table::{Table, presets};
-use results::text::visible;
+use comfy_table::{ContentArrangement, Table, presets};
+use results::text::{columns, visible};
 use results::{RunFilter, RunRow, Store};
 use serde_json::{Map, Value};
+use std::io::IsTerminal;
 use std::process::ExitCode;
 
 type Rows = Vec<Vec<String>>;
@@ -36,7 +37,7 @@ pub fn list(options: &ListOptions) -> ExitCode {
     print_text(&match options.format {
         ListFormat::Human => {
             let headings = list.columns.iter().map(|(heading, _)| *heading).collect();
-            table(headings, list.rows)
+            table(headings, list.rows, screen_width())
         }
         ListFormat::Json => json(&list.objects()),
     })
@@ -53,13 +54,59 @@ impl List {
     }
 }
 
-fn table(headings: Vec<&str>, rows: Rows) -> String {
+/// `None` for a pipe, whose reader expects each row whole and on one line.
+fn screen_width() -> Option<usize> {
+    let has_width = std::io::stdout().is_terminal() || std::env::var_os("COLUMNS").is_some();
+    has_width.then(|| crate::ui::text_width(std::io::stdout()))
+}
+
+/// A cell that does not fit into `width` continues within its column.
+fn table(headings: Vec<&str>, rows: Rows, width: Option<usize>) -> String {
     let mut table = Table::new();
     table
         .load_style(presets::NOTHING)
         .set_header(headings)
         .add_rows(rows);
+    if let Some(width) = width {
+        table
+            .set_content_arrangement(ContentArrangement::Dynamic)
+            .set_width(u16::try_from(width).unwrap_or(u16::MAX));
+    }
     format!("{}\n", table.trim_fmt())
+}
+
+/// A table with one line for each run. A narrow screen loses the workload and the faults, and the end of the reason.
+fn runs_table(mut rows: Rows, width: Option<usize>) -> String {
+    const REASON_COLUMNS_MIN: usize = 30;
+    const PADDING: usize = 2;
+    let mut headings = vec!["run", "system", "workload", "timed faults", "verdict", "reason"];
+    let Some(width) = width else {
+        return table(headings, rows, None);
+    };
+    let room = |headings: &[&str], rows: &Rows| {
+        let widest = |column: usize| {
+            let cells = rows.iter().map(|row| columns(&row[column]));
+            cells.fold(headings[column].len(), usize::max) + PADDING
+        };
+        width.saturating_sub((0..headings.len() - 1).map(widest).sum::<usize>() + PADDING)
+    };
+    for dropped in ["workload", "timed faults"] {
+        let column = headings.iter().position(|heading| *heading == dropped);
+        if let Some(column) = column.filter(|_| room(&headings, &rows) < REASON_COLUMNS_MIN) {
+            headings.remove(column);
+            for row in &mut rows {
+                row.remove(column);
+            }
+        }
+    }
+    let reason_columns = room(&headings, &rows);
+    for reason in rows.iter_mut().filter_map(|row| row.last_mut()) {
+        if columns(reason) > reason_columns {
+            while columns(reason) >= reason_columns && reason.pop().is_some() {}
+            reason.push('…');
+        }
+    }
+    table(headings, rows, None)
 }
 
 fn list_runs(options: &ListOptions) -> ExitCode {
@@ -78,8 +125,10 @@ fn list_runs(options: &ListOptions) -> ExitCode {
         }
         return ExitCode::SUCCESS;
     }
-    let headings = vec!["run", "system", "workload", "timed faults", "verdict", "reason"];
-    print_text(&table(headings, matching.into_iter().map(run_cells).collect()))
+    print_text(&runs_table(
+        matching.into_iter().map(run_cells).collect(),
+        screen_width(),
+    ))
 }
 
 fn run_cells(row: RunRow) -> Vec<String> {
@@ -215,6 +264,43 @@ const PROPERTIES: [(&str, &str); 2] = [
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lists_fit_the_screen_and_a_run_keeps_to_one_line() {
+        let fits = |text: &str| text.lines().all(|line| columns(line) <= 80);
+        for list in [
+            built_in_systems(),
+            workloads(),
+            nemeses(),
+            checks(),
+            models(),
+            scenarios(),
+            bugs(),
+        ] {
+            let headings = list.columns.iter().map(|(heading, _)| *heading).collect();
+            let text = table(headings, list.rows, Some(80));
+            assert!(fits(&text), "{text}");
+        }
+        let reason = "Decree 147 was decided twice: first as 17, then as 42.";
+        let run = cells(&[
+            "20261219T230058Z-7171044",
+            "paxos",
+            "decree",
+            "partition,kill",
+            "INVALID",
+            reason,
+        ]);
+        let narrow = runs_table(vec![run.clone()], Some(80));
+        assert!(fits(&narrow) && narrow.lines().count() == 2, "{narrow}");
+        assert!(
+            narrow.contains("INVALID  Decree 147 was decided twice"),
+            "{narrow}"
+        );
+        assert_eq!(
+            runs_table(vec![run.clone()], Some(200)),
+            runs_table(vec![run], None)
+        );
+    }
 
     #[test]
     fn json_has_stable_keys() {

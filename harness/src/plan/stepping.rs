@@ -137,6 +137,11 @@ impl Stepping {
         self.first_key + (round - 1) * if self.is_store { KEYS_PER_ROUND } else { 1 }
     }
 
+    /// The round that has this [key](Self::key).
+    pub fn round(&self, key: u64) -> u64 {
+        key.saturating_sub(self.first_key) / (self.key(2) - self.key(1)) + 1
+    }
+
     /// The part of the time limit that is planned for these rounds.
     pub fn time(&self) -> Duration {
         match self.task {

@@ -58,6 +58,14 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
     if Path::new(&format!("{name}.toml")).is_file() {
         bail!("unknown system `{name}`: did you mean the file `{name}.toml`?");
     }
+    let is_fault = |item: &str| {
+        nemesis::package::KINDS
+            .iter()
+            .any(|kind| item.split(':').next() == Some(kind.name))
+    };
+    if name.split(',').all(is_fault) {
+        bail!("unknown system `{name}`: did you mean `--nemesis {name}`?");
+    }
     let unknown = suggest::unknown("system", name, BUILT_IN.iter().map(|known| known.name));
     bail!("{unknown}, or a descriptor file such as ./{name}.toml");
 }

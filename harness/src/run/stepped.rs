@@ -203,9 +203,9 @@ impl SteppedRounds<'_> {
         let mut hunt = Hunt::new(stepper, workers, budget, Some(self.directory));
         let start = std::time::Instant::now();
         hunt.run(&|_, report, state| {
+            let round = report.rounds as u64 + 1;
             self.progress
-                .longest(budget.last_check(state), Some(budget.longest(state)));
-            self.progress.round(report.rounds as u64 + 1);
+                .round(round, state.found_at.is_some(), budget.last_check(state));
             match report.sufficiency() {
                 Sufficiency::Futile(shortfall) => shortfall == Shortfall::NoMessages || !is_whole_run,
                 Sufficiency::Starting(_) => !is_whole_run && start.elapsed() > budget.patience(),

@@ -71,8 +71,6 @@ pub struct CurrentPhase {
     duration: Option<Duration>,
     /// The state of stepped rounds, in place of the nodes and the faults.
     status: Option<String>,
-    /// How long the phase may take, if it can exceed its duration.
-    longest: Option<String>,
     /// After this time, only a finding keeps the search going.
     finding_after: Option<Duration>,
 }
@@ -100,7 +98,6 @@ impl Progress {
             started: Instant::now(),
             duration: None,
             status: None,
-            longest: None,
             finding_after: None,
         };
         // Draws nothing until it has a line.
@@ -122,7 +119,6 @@ impl Progress {
             started: Instant::now(),
             duration,
             status: None,
-            longest: None,
             finding_after: None,
         };
         if self.console.style == Style::Lines {
@@ -133,21 +129,16 @@ impl Progress {
         }
     }
 
-    /// Shows how long the phase may take at most, and how far a finding may extend that.
-    pub fn longest(&self, usual: Duration, with_finding: Option<Duration>) {
-        let rounded_up = |time: Duration| screen::minutes(time + Duration::from_millis(999));
-        let mut text = format!("at most {}", rounded_up(usual));
-        text.extend(with_finding.map(|time| format!(", with a finding {}", rounded_up(time))));
-        lock(&self.phase).finding_after = with_finding.and(Some(usual));
-        let before = lock(&self.phase).longest.replace(text.clone());
-        if self.console.style == Style::Lines && before.as_ref() != Some(&text) {
-            eprintln!("  {text}");
-        }
-    }
-
-    /// Shows the number of the current stepped round.
-    pub fn round(&self, number: u64) {
-        lock(&self.phase).status = Some(format!("round {}, no violation so far", count(number)));
+    /// Shows the number of the current stepped round. After `limit`, only a finding keeps the search going.
+    pub fn round(&self, number: u64, has_finding: bool, limit: Duration) {
+        let purpose = if has_finding {
+            ", looking for further bugs"
+        } else {
+            ""
+        };
+        let mut phase = lock(&self.phase);
+        phase.status = Some(format!("round {}{purpose}", count(number)));
+        phase.finding_after = Some(limit);
     }
 
     /// Shows that a violation with `found` steps is being shrunk, and that `left` steps remain.

@@ -14,3 +14,4 @@ mod series;
 mod serve;
 mod shrink;
 mod signals;
+mod suggestions;

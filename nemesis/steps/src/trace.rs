@@ -29,6 +29,12 @@ pub struct Trace {
     /// Whether the steps begin as soon as the nodes are ready. Otherwise the nodes first ran for a second.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_cold: bool,
+    /// Whether a proposal is no request, but starts its node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub proposals_start_nodes: bool,
+    /// Whether a proposal is no request, but only waits for the decision of its node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub proposals_only_wait: bool,
     /// The seed of the nodes' random bytes. `None` in the records of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,

@@ -1,11 +1,10 @@
 //! Words the coverage of the protocol's rules: a few lines below a verdict, and the rows of the report's table.
 
 use super::{Outcome, Results};
-use crate::text::{count, counted, line, listed, visible};
-use steps::{Coverage, Depth};
+use crate::text::{count, counted, line, visible};
+use steps::{Coverage, Depth, Gap};
 
 /// A line names this many rules, and counts the others.
-const FEW_NAMES_MAX: usize = 2;
 const UNTESTED_NAMES_MAX: usize = 6;
 
 /// A row of the report's table. All texts are printable.
@@ -73,26 +72,25 @@ fn advice(rule: &Coverage) -> String {
 }
 
 fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
-    let [enough, few, unchecked, untested, open] = [
-        Depth::Enough,
-        Depth::Few,
-        Depth::Unchecked,
-        Depth::Untested,
-        Depth::Open,
-    ]
-    .map(|depth| Vec::from_iter(rules.iter().filter(|it| it.depth() == depth)));
-    let all = enough.len() + few.len() + unchecked.len() + untested.len();
+    let having = |depths: &[Depth]| Vec::from_iter(rules.iter().filter(|it| depths.contains(&it.depth())));
+    let covered = having(&[Depth::Enough, Depth::Few]).len();
+    let missing = having(&[Depth::Unchecked, Depth::Untested]);
     let mut lines = Vec::new();
-    if all > 0 {
-        lines.push(("Covered", covered(enough.len(), few, unchecked.len(), all)));
+    if covered + missing.len() > 0 {
+        let all = counted(covered + missing.len(), "protocol rule");
+        let briefly = match having(&[Depth::Few]).len() {
+            0 => String::new(),
+            few => format!(", {few} of them only briefly"),
+        };
+        lines.push(("Covered", format!("{covered} of {all}{briefly}.")));
     }
-    if !untested.is_empty() {
-        lines.push(("Not tested", missing(&untested)));
+    if !missing.is_empty() {
+        lines.push(("Not tested", format!("{}.", names(&missing))));
+        lines.extend(cause(&missing));
     }
-    lines.extend(
-        open.iter()
-            .map(|it| ("Left open", format!("{} ({}).", it.rule, advice(it)))),
-    );
+    for question in having(&[Depth::Open]) {
+        lines.push(("Left open", format!("{} ({}).", question.rule, advice(question))));
+    }
     Vec::from_iter(
         lines
             .into_iter()
@@ -100,41 +98,8 @@ fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
     )
 }
 
-/// `12 of 20 protocol rules, 9 in enough rounds and 3 in only a few, such as a restart (2 of 10 rounds).`
-fn covered(enough: usize, mut few: Vec<&Coverage>, unchecked: usize, all: usize) -> String {
-    let mut text = format!("{} of {}", enough + few.len(), counted(all, "protocol rule"));
-    text += &match (enough, few.len()) {
-        (0, 0) => String::new(),
-        (_, 0) => ", each in enough rounds".to_owned(),
-        (0, _) => ", each in only a few rounds".to_owned(),
-        (_, few) => format!(", {enough} in enough rounds and {few} in only a few"),
-    };
-    few.sort_by_key(|it| {
-        it.rounds
-            .map(|it| it.exercised.saturating_mul(100) / it.enough.max(1))
-    });
-    let name = |it: &&Coverage| match it.rounds {
-        Some(rounds) => format!("{} ({} of {} rounds)", it.rule, rounds.exercised, rounds.enough),
-        None => it.rule.clone(),
-    };
-    if !few.is_empty() {
-        text += if few.len() > FEW_NAMES_MAX {
-            ", such as "
-        } else {
-            ": "
-        };
-        text += &listed(&Vec::from_iter(few.iter().take(FEW_NAMES_MAX).map(name)), "and");
-    }
-    if unchecked > 0 {
-        text += &format!(
-            ". For {unchecked} more, the situation occurred, but no client would have seen a mistake"
-        );
-    }
-    text + "."
-}
-
-/// `snapshots (none was seen; lower the threshold).`
-fn missing(rules: &[&Coverage]) -> String {
+/// `snapshots; two candidates in one term`. The name of a rule may contain commas.
+fn names(rules: &[&Coverage]) -> String {
     // A topic stands for several rules, so the topics come first.
     let topic = |it: &&Coverage| it.gap.as_ref()?.topic.clone();
     let others = rules
@@ -146,10 +111,29 @@ fn missing(rules: &[&Coverage]) -> String {
         let more = names.split_off(UNTESTED_NAMES_MAX).len();
         names.push(format!("and {more} more"));
     }
-    match &distinct(rules.iter().map(|it| advice(it)))[..] {
-        [advice] => format!("{} ({advice}).", names.join(", ")),
-        _ => format!("{}. The report says what each needs.", names.join(", ")),
-    }
+    let has_commas = names.iter().any(|name| name.contains(','));
+    names.join(if has_commas { "; " } else { ", " })
+}
+
+/// The reason and the remedy that most missing rules share, unless they only need more rounds. A system that needs
+/// every node also keeps the search from many situations, whose rules do not know that reason.
+fn cause(missing: &[&Coverage]) -> Option<(&'static str, String)> {
+    let needs_every_node =
+        |it: &&&Coverage| it.gap.as_ref().and_then(|gap| gap.topic.as_deref()) == Some(Gap::FAILOVER);
+    let sharing = |rule: &Coverage| missing.iter().filter(|it| advice(it) == advice(rule)).count();
+    let is_main = |it: &&&Coverage| {
+        2 * sharing(it) > missing.len() && !it.gap.as_ref().is_some_and(Gap::needs_only_rounds)
+    };
+    let rule = missing
+        .iter()
+        .find(needs_every_node)
+        .or(missing.iter().find(is_main))?;
+    let label = if sharing(rule) == missing.len() {
+        "Cause"
+    } else {
+        "Main cause"
+    };
+    Some((label, format!("{}.", advice(rule))))
 }
 
 fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
@@ -163,28 +147,49 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn sentences(rules: serde_json::Value) -> Vec<String> {
+        let rules: Vec<Coverage> = serde_json::from_value(rules).unwrap();
+        Vec::from_iter(
+            lines(&rules)
+                .iter()
+                .map(|(label, text)| format!("{label}: {text}")),
+        )
+    }
+
+    fn row(rule: &str, occurred: usize, exercised: usize, reason: &str) -> serde_json::Value {
+        let gap = (exercised < 10).then(|| json!({"reason": reason, "remedy": "how"}));
+        json!({"rule": rule, "rounds": {"occurred": occurred, "exercised": exercised, "enough": 10}, "gap": gap})
+    }
+
     #[test]
-    fn only_a_rule_whose_situation_never_occurred_is_not_tested() {
-        let row = |rule: &str, occurred: usize, exercised: usize| {
-            let gap = (exercised < 10).then(|| json!({"reason": "why", "remedy": "how"}));
-            json!({"rule": rule, "rounds": {"occurred": occurred, "exercised": exercised, "enough": 10}, "gap": gap})
-        };
+    fn coverage_is_a_count_and_the_names_of_all_missing_rules() {
         let rules = json!([
-            row("a", 12, 10), row("b", 9, 2), row("c", 4, 0), row("d", 0, 0),
+            row("a", 12, 10, ""), row("b", 9, 2, "few"), row("c", 4, 0, "unseen"), row("d", 0, 0, "why"),
             {"rule": "e", "gap": {"reason": "it needs UDP"}},
             Coverage::untested("f", "late", "wait"),
         ]);
-        let rules: Vec<Coverage> = serde_json::from_value(rules).unwrap();
-        let covered = "2 of 4 protocol rules, 1 in enough rounds and 1 in only a few: b (2 of 10 rounds). For 1 more, \
-                       the situation occurred, but no client would have seen a mistake.";
         let expected = [
-            ("Covered", covered),
-            ("Not tested", "d (why; how)."),
-            ("Left open", "f (late; wait)."),
+            "Covered: 2 of 4 protocol rules, 1 of them only briefly.",
+            "Not tested: c, d.",
+            "Left open: f (late; wait).",
         ];
+        assert_eq!(sentences(rules), expected);
+    }
+
+    #[test]
+    fn a_cause_is_named_if_it_explains_most_missing_rules() {
+        let [a, b, c] =
+            [("a", "why"), ("b", "why"), ("c", "other")].map(|(rule, reason)| row(rule, 0, 0, reason));
+        assert_eq!(sentences(json!([a, b]))[2], "Cause: why; how.");
+        assert_eq!(sentences(json!([c, a, b]))[2], "Main cause: why; how.");
+        let mut failover = row("progress", 0, 0, "these roles need every node");
+        failover["gap"]["topic"] = json!(Gap::FAILOVER);
         assert_eq!(
-            lines(&rules),
-            expected.map(|(label, text)| (label, text.to_owned()))
+            sentences(json!([a, b, failover]))[1..],
+            [
+                "Not tested: failover, a, b.",
+                "Main cause: these roles need every node; how."
+            ]
         );
     }
 }

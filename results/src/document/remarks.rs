@@ -7,6 +7,7 @@ use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness};
 use history::timeline::phase_start_ns;
 use history::{History, Note, Phase};
+use steps::Gap;
 
 /// All remarks, in order.
 pub fn all(
@@ -22,6 +23,7 @@ pub fn all(
         time_limit_remark(analysis),
         ignored_rules_remark(history, strictness, rules).filter(|_| verdict == Outcome::Valid),
         elements_remark,
+        roles_remark(history, verdict),
         short_partitions::remark(info, history, coverage).filter(|_| verdict != Outcome::Invalid),
         efficiency_remark(info, history, analysis, coverage),
         truncation_remark(history),
@@ -33,6 +35,21 @@ pub fn all(
         .flatten()
         .chain(invalid_output_remarks(history));
     remarks.chain(isolation::remarks(analysis)).collect()
+}
+
+/// Says that no failure of a node could be judged, unless the summary of the search's coverage says so.
+fn roles_remark(history: &History, verdict: Outcome) -> Option<String> {
+    let roles = &history.setup.roles;
+    let needs_every_node = roles.len() > 1 && roles.iter().all(|role| role.needed() >= role.nodes.len());
+    let mut gaps = evidence::protocol_rules(history)
+        .into_iter()
+        .filter_map(|rule| rule.gap);
+    let is_said = verdict == Outcome::Valid && gaps.any(|gap| gap.topic.as_deref() == Some(Gap::FAILOVER));
+    (needs_every_node && !is_said && verdict != Outcome::Invalid).then(|| {
+        "These roles need every node, because each role needs its own majority, so no failover was tested. If the \
+         roles vote together, make them one role with [override.NODE]."
+            .to_owned()
+    })
 }
 
 /// Warns that the violations or the isolation levels may be incomplete, and names the limit to raise. Time limits

@@ -56,6 +56,10 @@ pub struct ViolationRow {
     pub detail: Vec<String>,
     /// Start of the counterexample's first operation, and end of its last operation.
     pub window_s: [f64; 2],
+    /// In a run with timed rounds, the start of the last operation of the previous round. The nodes were reset
+    /// after it. Absent in other runs, and for the first round.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_round_s: Option<f64>,
     /// Operations of the counterexample, ordered by start time.
     pub core: Vec<CoreRow>,
     /// Operations outside the counterexample that wrote the values it returned, that set the state which it
@@ -151,6 +155,7 @@ pub(super) fn violation_row(
         sentence,
         detail: violation.detail.clone(),
         window_s,
+        previous_round_s: previous_round_ns(history, violation.key).map(text::seconds),
         edges,
         orders: proof::order_rows(&core, &violation.orders),
         frontier: violation.frontier.as_ref().map(|frontier| FrontierRow {
@@ -185,4 +190,12 @@ pub(super) fn violation_row(
         logs: Vec::new(),
         core,
     }
+}
+
+fn previous_round_ns(history: &History, key: u32) -> Option<u64> {
+    if !history.setup.rounds {
+        return None;
+    }
+    let earlier = history.operations.iter().take_while(|it| it.key != key);
+    earlier.last().map(|it| it.start_ns)
 }

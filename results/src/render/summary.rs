@@ -277,7 +277,10 @@ pub fn notes(results: &Results) -> Block<'_> {
         Outcome::Valid => results.conditions(),
         Outcome::Invalid | Outcome::Unknown => results.circumstances(),
     };
-    if results.verdict == Outcome::Valid && !results.is_step_replay() {
+    // Only the file of another program lacks the exits of nodes. The rules of evidence are about runs.
+    let is_foreign =
+        (results.coverage.evidence.iter()).any(|it| it.rule == table::NO_UNEXPECTED_EXIT && !it.asked);
+    if results.verdict == Outcome::Valid && !results.is_step_replay() && !is_foreign {
         notes.extend(evidence::not_applicable(&results.coverage.evidence));
     }
     let remarks = results.remarks.iter().map(|remark| line(remark));

@@ -6,7 +6,8 @@ use super::block::Block;
 use super::counterexample::OperationLine;
 use super::summary;
 use crate::document::{Outcome, Results, STEPS_FILE, STREAM_TITLES, StreamRow};
-use crate::text::{columns, line, visible, wrap, wrap_command};
+use crate::text::{columns, line, wrap, wrap_command};
+use evidence::Failure;
 
 /// How to print the summary.
 #[derive(Clone, Copy, Debug)]
@@ -204,20 +205,14 @@ impl Screen {
         }
     }
 
-    /// The failed checks, and the checks without a result.
+    /// The failed checks, and the stalls. Beside a violation, it does not matter that the test was weak.
     fn checks(&mut self, results: &Results) {
-        let having = |verdict| {
-            results
-                .checks
-                .iter()
-                .filter(move |check| check.verdict == verdict)
-        };
-        for check in having("invalid") {
+        for check in results.checks.iter().filter(|check| check.verdict == "invalid") {
             self.labelled("checks", &line(&format!("✕ {}: {}", check.name, check.result)));
         }
-        let names: Vec<String> = having("unknown").map(|check| visible(&check.name, 60)).collect();
-        if !names.is_empty() {
-            self.labelled("", &format!("? unknown: {}", names.join(", ")));
+        let rules = results.coverage.evidence.iter();
+        for rule in rules.filter(|rule| rule.failure == Some(Failure::Stall)) {
+            self.labelled("", &line(&format!("? {}: {}", rule.name(), rule.value)));
         }
     }
 

@@ -206,6 +206,16 @@ impl Story<'_> {
             vec![event.concat(), vec![Span::plain(route)]]
         };
         match self.trace.steps[step].action {
+            Action::Propose { node, .. } if self.trace.proposals_start_nodes => {
+                let start = Span::plain(format!("{} starts: ", self.node(node)));
+                vec![[vec![start], self.request(step)].concat()]
+            }
+            Action::Propose { node, .. } if self.trace.proposals_only_wait => {
+                vec![vec![Span::plain(format!(
+                    "harness awaits {}'s decision",
+                    self.node(node)
+                ))]]
+            }
             Action::Propose { node, .. } | Action::Read { node } | Action::Call { node } => {
                 let caller = Span::plain(format!("client calls {}: ", self.node(node)));
                 vec![[vec![caller], self.request(step)].concat()]

@@ -59,7 +59,7 @@ const CLAIMS: [(&[&str], &[Cause]); 7] = [
         ],
         &[FailedButApplied],
     ),
-    (&["dirty read", "never committed", "no order with"], &[]),
+    (&["dirty read", "did not last", "no order with"], &[]),
 ];
 
 /// The results, and all outputs in lower case, with their names.

@@ -57,7 +57,7 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
 
 /// The part of the terminal summary from the title of the story to the counts of operations.
 fn story(block: &str) -> &str {
-    &block[block.find("   Decree 147, step by step").unwrap()..block.find("\n system ").unwrap()]
+    &block[block.find("   The violation, step by step").unwrap()..block.find("\n system ").unwrap()]
 }
 
 #[test]
@@ -441,4 +441,23 @@ fn a_secret_with_its_field_name_is_also_redacted_under_its_field_number() {
             .iter()
             .all(|text| !text.contains("hunter2"))
     );
+}
+
+#[test]
+fn a_program_without_clients_has_no_client_in_its_story() {
+    for (proposals_start_nodes, expected) in [
+        (true, "n2 starts: propose(17)"),
+        (false, "harness awaits n2's decision"),
+    ] {
+        let trace = Trace {
+            proposals_start_nodes,
+            proposals_only_wait: !proposals_start_nodes,
+            ..Round::decided_twice(Wire::Text)
+        };
+        let block = in_80_columns(&documents(&trace).results);
+        assert!(
+            block.contains(expected) && !block.contains("client calls"),
+            "{block}"
+        );
+    }
 }

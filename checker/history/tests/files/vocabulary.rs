@@ -84,8 +84,8 @@ fn uncertain_names_are_refused_with_the_same_option_in_every_syntax() {
 fn input_and_output_are_the_value_only_without_doubt() {
     let file = |invocation: &str, completion: &str| {
         read(&format!(
-            "{{\"client\":0,\"op\":\"propose\",\"type\":\"invoke\",{invocation}}}\n\
-             {{\"client\":0,\"op\":\"propose\",{completion}}}\n"
+            "{{\"client\":0,\"op\":\"generate\",\"type\":\"invoke\",{invocation}}}\n\
+             {{\"client\":0,\"op\":\"generate\",{completion}}}\n"
         ))
     };
     let history = file(r#""input":1,"output":0"#, r#""type":"ok","input":1,"output":2"#).unwrap();

@@ -101,7 +101,7 @@ impl Append<'_> {
         Some(
             if first.precedes(second) && self.is_rolled_back(&calls(self, self.history, first), gone) {
                 let gone = self.show_value(gone[0]);
-                let sentence = format!("{start} {gone}, which was never committed:{wait} later it was gone.");
+                let sentence = format!("{start} {gone}, which did not last:{wait} later it was gone.");
                 (kinds::DIRTY_READ, sentence)
             } else if shared == other.len() {
                 let (length, plural) = (one.len(), if one.len() == 1 { "" } else { "s" });

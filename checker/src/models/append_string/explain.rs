@@ -184,7 +184,7 @@ fn explain_gone(
             history.client_name(first_get),
             quote(gone)
         );
-        let sentence = format!("{got}, which was never committed:{wait} later it was gone.");
+        let sentence = format!("{got}, which did not last:{wait} later it was gone.");
         return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed texts are returned."));
     }
     let lacks = lacks(&history.client_name(second_get), name, gone);

@@ -155,7 +155,7 @@ impl Counter<'_> {
                 wait(self.history, first, last),
             );
             return Some(if self.is_rolled_back(&calls, first, last) {
-                let end = format!("a part was never committed:{wait} later it returned {shown}");
+                let end = format!("a part did not last:{wait} later it returned {shown}");
                 (kinds::DIRTY_READ, format!("{start}, but {end}."))
             } else {
                 (kinds::GOING_BACK, format!("{start} and,{wait} later, {shown}."))

@@ -57,7 +57,7 @@ impl MultiRegister<'_> {
         Some(if is_rolled_back {
             let (client, wait) = (client(self.history, first), wait(self.history, first, second));
             let sentence = format!(
-                "Client {client} read {newer} from {name}, but it was never committed:{wait} later {name} was back at {older}."
+                "Client {client} read {newer} from {name}, but it did not last:{wait} later {name} was back at {older}."
             );
             kinds::DIRTY_READ.explanation(sentence, "Only committed values are read.")
         } else if replica(self.history, first) != replica(self.history, second) {

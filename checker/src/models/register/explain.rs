@@ -202,7 +202,7 @@ impl Case<'_> {
         if self.is_rolled_back(newer, read_between, old) {
             let wait = recorded::wait(self.register.history, newer, last);
             let (found, later) = (self.found(newer, read_between), self.back_at(old));
-            let sentence = format!("{found}, but it was never committed:{wait} {later}.");
+            let sentence = format!("{found}, but it did not last:{wait} {later}.");
             return Some(kinds::DIRTY_READ.explanation(sentence, "Only committed values are read."));
         }
         let history = self.register.history;

@@ -101,7 +101,7 @@ impl Set<'_> {
         if self.is_rolled_back(first, lost) {
             (
                 kinds::DIRTY_READ,
-                format!("{shown} was in {name}, but it was never committed:{wait} later it was gone."),
+                format!("{shown} was in {name}, but it did not last:{wait} later it was gone."),
             )
         } else {
             (

@@ -12,6 +12,7 @@ use super::stepper::ClusterStepper;
 use super::stored;
 use super::workers::Workers;
 use crate::plan::stepping;
+use crate::ui::log;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
@@ -268,7 +269,21 @@ impl<'a, 'b> Hunt<'a, 'b> {
         }
         self.state.found_at.get_or_insert(self.stepper.now() - self.start);
         self.setbacks.rules.tolerates_exits |= finding == Some(Finding::Crash);
+        self.announce(found.trace());
         self.keep(found, true);
+    }
+
+    /// Prints a line at once, because the result may be minutes away.
+    fn announce(&self, trace: &Trace) {
+        let finding = match trace.finding() {
+            Some(Finding::Violation) => "a violation",
+            Some(Finding::Crash) => "a crash",
+            Some(Finding::Stall) if self.has_served => "a stall",
+            Some(Finding::Stall) => "a possible stall",
+            None => return,
+        };
+        let round = self.stepper.stepping.round(trace.key);
+        log::println(&format!("found {finding} in round {round}"));
     }
 
     /// Adds a new finding, and decides whether the search looks for further stalls.

@@ -57,8 +57,6 @@ impl SteppedRounds<'_> {
             };
         }
         self.progress.phase("shrink", Some(times.shrink));
-        self.progress
-            .longest(times.end.saturating_sub(stepper.now()), None);
         self.progress.shrunk(trace.lead_up(), trace.lead_up());
         let found = &repetition::choose_conditions(stepper, found, times.conditions());
         let mut results = self.shrink(stepper, workers, found, search, times);

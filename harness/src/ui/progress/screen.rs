@@ -22,8 +22,6 @@ pub struct Snapshot {
     pub duration: Option<Duration>,
     /// The state of stepped rounds. Their nodes restart all the time, so the display omits nodes and faults.
     pub status: Option<String>,
-    /// How long the phase may take, if it can exceed its duration.
-    pub longest: Option<String>,
     /// In a series, the number of this run and the results so far.
     pub series: Option<String>,
     pub is_paused: bool,
@@ -56,8 +54,7 @@ pub fn live_lines(snapshot: &Snapshot, width: usize) -> Vec<String> {
     }
     lines.push(labelled(snapshot.phase, &phase_columns(snapshot, width), width));
     if let Some(status) = &snapshot.status {
-        let columns = Vec::from_iter([status].into_iter().chain(&snapshot.longest).cloned());
-        lines.push(labelled("", &columns, width));
+        lines.push(labelled("", std::slice::from_ref(status), width));
     } else if let Some(operations) = &snapshot.operations {
         lines.push(labelled("ops", &operation_columns(operations), width));
         lines.push(labelled("nodes", &node_columns(snapshot), width));
@@ -102,7 +99,8 @@ pub fn check_line(elapsed: Duration, check: &Progress) -> Option<String> {
 fn phase_columns(snapshot: &Snapshot, width: usize) -> Vec<String> {
     let elapsed = snapshot.elapsed;
     let time = match snapshot.duration {
-        Some(duration) if snapshot.longest.is_some() => {
+        // Stepped rounds may exceed their time.
+        Some(duration) if snapshot.status.is_some() => {
             format!("{} / {}", minutes(elapsed), minutes(duration))
         }
         Some(duration) => format!("{} / {}", minutes(elapsed.min(duration)), minutes(duration)),
@@ -412,13 +410,12 @@ mod tests {
             phase: "steps",
             elapsed: Duration::from_secs(50),
             duration: Some(Duration::from_secs(35)),
-            status: Some("round 120, no violation so far".to_owned()),
-            longest: Some("at most 0:45, with a finding 2:35".to_owned()),
+            status: Some("round 120".to_owned()),
             ..Snapshot::default()
         };
         let lines = live_lines(&snapshot, 80);
         assert!(
-            lines[0].ends_with("0:50 / 0:35") && lines[1].ends_with("with a finding 2:35"),
+            lines[0].ends_with("0:50 / 0:35") && lines[1].ends_with("round 120"),
             "{lines:?}"
         );
     }

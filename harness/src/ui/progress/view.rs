@@ -43,7 +43,6 @@ impl View {
             status: is_extended
                 .then(|| "confirming a suspected finding".to_owned())
                 .or(phase.status),
-            longest: phase.longest,
             series: self.series.clone(),
             is_paused: *self.paused.borrow(),
             check: (phase.name == "check").then(|| self.check.progress()),

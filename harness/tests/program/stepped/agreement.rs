@@ -116,7 +116,7 @@ fn a_position_that_two_nodes_claim_stops_a_timed_run() {
         &place,
         &format!("{test} {TIMED} --nemesis none --time-limit 2m --fail-fast"),
     );
-    assert!(text.contains("which only one node may print"), "{text}");
+    assert!(text.contains("both printed \"leader in term 0\""), "{text}");
     assert_eq!(place.results()["stopped"], "violation");
     assert_disagreement(&place, "check latest");
 }

@@ -157,6 +157,14 @@ impl Coverage {
 }
 
 impl Gap {
+    /// The topic of the rule about progress, if the system needs every node.
+    pub const FAILOVER: &str = "failover";
+
+    /// Whether nothing is known to be missing, except further rounds.
+    pub fn needs_only_rounds(&self) -> bool {
+        self.remedy.as_deref() == Some(MORE_ROUNDS)
+    }
+
     fn new(reason: &str, remedy: &str) -> Gap {
         Gap {
             topic: None,

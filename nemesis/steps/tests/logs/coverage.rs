@@ -172,7 +172,7 @@ fn a_system_that_needs_every_node_has_no_test_of_its_failover() {
     );
     assert!(
         gaps.iter()
-            .any(|gap| gap.reason.contains("each role needs every node")),
+            .any(|gap| gap.reason.contains("these roles need every node")),
         "{gaps:?}"
     );
 }

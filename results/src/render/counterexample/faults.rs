@@ -81,7 +81,10 @@ impl<'a> Faults<'a> {
         }
         let clock = violation.map(Clock::new).unwrap_or_default();
         let [from, to] = violation.map_or([f64::MAX; 2], |violation| clock.window(violation));
+        // A reset removes the damage of earlier rounds.
+        let previous_round_s = violation.and_then(|it| it.previous_round_s);
         let faults = results.faults.iter();
+        let faults = faults.filter(|it| it.ended_s.is_none() || Some(it.requested_s) > previous_round_s);
         let mut faults = Vec::from_iter(faults.filter_map(|it| Some((it, clock.fault(results, it, to)?))));
         faults.sort_by(|(_, (_, a)), (_, (_, b))| a.unwrap_or(f64::MAX).total_cmp(&b.unwrap_or(f64::MAX)));
         let events = faults
@@ -231,6 +234,21 @@ mod tests {
                 .text()
                 .ends_with("(being set up)")
         );
+    }
+
+    #[test]
+    fn the_faults_of_earlier_rounds_leave_no_damage() {
+        let document = include_str!("../../../tests/report/golden/results-first.json");
+        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut row = results.violations.swap_remove(0);
+        results.faults.truncate(1);
+        let fault = &mut results.faults[0];
+        (fault.requested_s, fault.started_s, fault.ended_s) = (0.002, Some(0.002), Some(0.003));
+        for (previous_round_s, is_named) in [(None, true), (Some(0.001), true), (Some(0.004), false)] {
+            row.previous_round_s = previous_round_s;
+            let note = Faults::new(&results, Some(&row), 1).earlier_note();
+            assert_eq!(note.is_some(), is_named, "{previous_round_s:?}");
+        }
     }
 
     #[test]

@@ -235,7 +235,7 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
     let (table, _) = table.split_once("</dl>").unwrap();
     for text in [table, &block] {
         assert!(
-            text.contains("1 of 2 protocol rules, each in enough rounds") && !text.contains("walks"),
+            text.contains("1 of 2 protocol rules.") && !text.contains("walks"),
             "{text}"
         );
     }
@@ -249,4 +249,18 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
         ..BlockOptions::PLAIN
     };
     assert!(final_block(&results, None, verbose).contains("10 walks"));
+}
+
+#[test]
+fn roles_that_need_every_node_are_named_even_without_a_search() {
+    for (voters, is_named) in [(json!(["n1", "n2"]), true), (json!(["n1", "n2", "n3"]), false)] {
+        let role = |name, nodes| json!({"name": name, "nodes": nodes, "serves_clients": true, "votes": true});
+        let mut script = stepped_round(17);
+        script.header(
+            "setup",
+            json!({"roles": [role("data", voters), role("witness", json!(["n4"]))]}),
+        );
+        let (_, block, _) = documents(&script.phase(2_000, "tear-down").history(), Value::Null);
+        assert_eq!(block.contains("These roles need every node"), is_named, "{block}");
+    }
 }

@@ -72,6 +72,8 @@ impl ClusterStepper<'_> {
             nodes: self.plan.nodes.clone(),
             seed,
             starts_cold: self.setup.rules.starts_cold,
+            proposals_start_nodes: self.plan.operations.start_nodes(),
+            proposals_only_wait: self.plan.operations.only_observe(),
             key: self.setup.key,
             conditions: self.setup.rules.conditions,
             ..Trace::default()

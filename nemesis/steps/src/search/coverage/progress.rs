@@ -26,7 +26,7 @@ pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> V
         if quorums.roles.iter().all(|(nodes, needed)| *needed >= nodes.len()) {
             let (reason, remedy) = if quorums.roles.len() > 1 {
                 (
-                    "a majority of each role needs every node",
+                    "these roles need every node, because each role needs its own majority",
                     "if the roles vote together, make them one role with [override.NODE]",
                 )
             } else {
@@ -35,7 +35,10 @@ pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> V
                     "raise --node-count or `tolerated_failures` if it should survive a failure",
                 )
             };
-            untested(reason, remedy)
+            Coverage {
+                gap: Some(Gap::new(reason, remedy).about(Gap::FAILOVER)),
+                ..Coverage::counted(RULE, 0, 0, ENOUGH_ROUNDS)
+            }
         } else if rounds == 0 {
             untested("no liveness check had a result", SEE_MANUAL)
         } else {
