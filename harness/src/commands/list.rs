@@ -4,14 +4,19 @@ use super::{json, print_text, refuse};
 use crate::cli::{ListFormat, ListOptions, Listing};
 use crate::plan::{systems, workload};
 use checker::AnyModel;
-use comfy_table::{ContentArrangement, Table, presets};
-use results::text::{columns, visible};
+use comfy_table::{ColumnConstraint, ContentArrangement, Table, Width, presets};
+use results::text::{columns, visible, wrap};
 use results::{RunFilter, RunRow, Store};
 use serde_json::{Map, Value};
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
 type Rows = Vec<Vec<String>>;
+
+/// The columns between two cells.
+const PADDING: usize = 2;
+/// The columns that a table needs beyond its longest words, for several words on a line.
+const SPARE_COLUMNS_MIN: usize = 12;
 
 /// A list that prints as a table or as JSON.
 struct List {
@@ -62,23 +67,47 @@ fn screen_width() -> Option<usize> {
 
 /// A cell that does not fit into `width` continues within its column.
 fn table(headings: Vec<&str>, rows: Rows, width: Option<usize>) -> String {
+    let longest_word = |column: usize| {
+        let words = rows.iter().flat_map(|row| row[column].split(' '));
+        words.map(columns).max().unwrap_or(0) + PADDING
+    };
+    let least_widths = Vec::from_iter((0..headings.len()).map(longest_word));
+    let least_width: usize = least_widths.iter().sum();
+    if let Some(width) = width.filter(|width| *width < least_width + SPARE_COLUMNS_MIN) {
+        return paragraphs(&headings, &rows, width);
+    }
     let mut table = Table::new();
     table
         .load_style(presets::NOTHING)
         .set_header(headings)
         .add_rows(rows);
     if let Some(width) = width {
+        let narrow = |width: usize| u16::try_from(width).unwrap_or(u16::MAX);
+        let at_least = |width: &usize| ColumnConstraint::LowerBoundary(Width::Fixed(narrow(*width)));
         table
             .set_content_arrangement(ContentArrangement::Dynamic)
-            .set_width(u16::try_from(width).unwrap_or(u16::MAX));
+            .set_constraints(least_widths.iter().map(at_least))
+            .set_width(narrow(width));
     }
     format!("{}\n", table.trim_fmt())
+}
+
+/// The form of a table whose columns would have to break names: the first cell of each row, and the others below it.
+fn paragraphs(headings: &[&str], rows: &Rows, width: usize) -> String {
+    let mut lines = Vec::new();
+    for row in rows {
+        lines.push(row[0].clone());
+        let cells = headings.iter().zip(row).skip(1);
+        for (heading, cell) in cells.filter(|(_, cell)| !cell.is_empty()) {
+            lines.extend(wrap(&format!("  {heading}: {cell}"), 4, width));
+        }
+    }
+    lines.join("\n") + "\n"
 }
 
 /// A table with one line for each run. A narrow screen loses the workload and the faults, and the end of the reason.
 fn runs_table(mut rows: Rows, width: Option<usize>) -> String {
     const REASON_COLUMNS_MIN: usize = 30;
-    const PADDING: usize = 2;
     let mut headings = vec!["run", "system", "workload", "timed faults", "verdict", "reason"];
     let Some(width) = width else {
         return table(headings, rows, None);
@@ -278,8 +307,11 @@ mod tests {
             bugs(),
         ] {
             let headings = list.columns.iter().map(|(heading, _)| *heading).collect();
-            let text = table(headings, list.rows, Some(80));
+            let text = table(headings, list.rows.clone(), Some(80));
             assert!(fits(&text), "{text}");
+            for word in list.rows.iter().flatten().flat_map(|cell| cell.split(' ')) {
+                assert!(text.contains(word), "{word} is broken: {text}");
+            }
         }
         let reason = "Decree 147 was decided twice: first as 17, then as 42.";
         let run = cells(&[

@@ -143,13 +143,9 @@ impl Progress {
 
     /// Shows that a violation with `found` steps is being shrunk, and that `left` steps remain.
     pub fn shrunk(&self, found: usize, left: usize) {
-        let status = format!(
-            "failure found: {} of its {} remain",
-            count(left),
-            counted(found, "step")
-        );
+        let status = format!("{} of {} remain", count(left), counted(found, "step"));
         if self.console.style == Style::Lines && lock(&self.phase).status.is_none() {
-            eprintln!("failure found, with {}", counted(found, "step"));
+            eprintln!("the finding has {}", counted(found, "step"));
         }
         lock(&self.phase).status = Some(status);
     }

@@ -80,6 +80,7 @@ fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
         let all = counted(covered + missing.len(), "protocol rule");
         let briefly = match having(&[Depth::Few]).len() {
             0 => String::new(),
+            few if few == covered => ", each only briefly".to_owned(),
             few => format!(", {few} of them only briefly"),
         };
         lines.push(("Covered", format!("{covered} of {all}{briefly}.")));

@@ -140,6 +140,8 @@ fn a_node_that_timed_faults_leave_down_is_named_with_or_without_a_stall() {
     let options = "--nemesis partition,terminate --recovery-time 1s --no-shrink --rate 20 --seed 1";
     let text = place.expect_words(2, &format!("{test} {options} --steps on --time-limit 24"));
     assert!(text.contains("The stall, step by step"), "{text}");
+    let (before_timed_faults, _) = text.split_once(" run, ").unwrap();
+    assert!(before_timed_faults.contains(" stall in round "), "{text}");
     assert!(text.contains("Under timed faults, terminate"), "{text}");
     place.expect(2, &format!("{test} {options} --steps off --time-limit 12"));
     let headline = place.results()["reason"]["sentence"].to_string();

@@ -12,7 +12,7 @@ fn soak_a_shrunk_story_has_no_needless_crash_and_one_mark() {
     let test = format!("test --bug accept-below-promise --schedule {steps} --shrink-budget 3m --seed 11");
     let output = place.run(&Vec::from_iter(test.split(' ')));
     let (text, progress) = (out(&output), err(&output));
-    assert!(progress.contains("failure found, with 2"), "{progress}");
+    assert!(progress.contains("the finding has 2"), "{progress}");
     assert!(
         text.contains("(18 steps,") && !text.contains("is killed"),
         "{text}"
