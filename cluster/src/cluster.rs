@@ -14,6 +14,7 @@
 
 mod database;
 mod errors;
+mod finishing;
 mod hooks;
 mod idle;
 mod lifecycle;
@@ -113,6 +114,8 @@ struct Shared {
     nodes: Vec<Node>,
     exit_sender: UnboundedSender<UnexpectedExit>,
     failed_restarts: Mutex<Option<UnboundedSender<history::exit::ExitRecord>>>,
+    /// Set by [`Cluster::allow_finishing`].
+    may_finish_at_first_start: std::sync::OnceLock<bool>,
     /// Whether the `setup` hooks have succeeded.
     is_set_up: AtomicBool,
     /// Whether [`Cluster::finish_setup`] has succeeded.
@@ -171,6 +174,7 @@ impl Cluster {
             nodes,
             exit_sender,
             failed_restarts: Mutex::default(),
+            may_finish_at_first_start: std::sync::OnceLock::new(),
             is_set_up: AtomicBool::new(false),
             is_setup_finished: AtomicBool::new(false),
             private_files: Mutex::default(),

@@ -274,7 +274,11 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     }
     report.heading("faults");
     let working = working_session.as_ref().map(|session| session.workload.clone());
+    let has_finished_nodes = testbed.has_finished_nodes();
     match working_session {
+        Some(_) if has_finished_nodes => {
+            report.note("skipped, because the nodes exit after their decision; `harness test` injects faults in its rounds");
+        }
         Some(mut session) => {
             faults::check(&mut testbed, &mut session, report).await?;
             missing_rules.extend(&session.missing_rules);
@@ -295,7 +299,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     }
     testbed.cluster.stop_all().await;
     drop(testbed);
-    if let Some(workload) = working.filter(|_| target.nodes.len() > 1) {
+    if let Some(workload) = working.filter(|_| target.nodes.len() > 1 && !has_finished_nodes) {
         check_failover(target, workload, report, &mut missing_rules, dir, site).await?;
     }
     let lines = missing_rules.lines();
@@ -379,6 +383,11 @@ async fn check_workloads(
             report.note("`propose` returns no value, so a client reads until it learns the decision");
         }
         let mut session = Session::new(workload.clone(), number, testbed, target)?;
+        testbed.decrees = session
+            .spec
+            .decrees
+            .clone()
+            .filter(|_| workload.is_single_decree());
         if workload.operations.only_observe() {
             // The nodes may have printed their decision before the session followed their output.
             testbed.cluster.reset().await?;

@@ -78,6 +78,8 @@ struct State {
     keeps_excerpt: bool,
     /// During stepped rounds: the exits that wait for [`Recorder::take_exits`].
     held_exits: Option<Vec<ExitRecord>>,
+    /// During timed rounds: the exits with status 0 that wait for the end of their round, each with its time.
+    deferred_exits: Vec<(u64, ExitRecord)>,
     phase: Phase,
     tally: Tally,
     /// The node that most recently became the primary.
@@ -126,6 +128,7 @@ impl Recorder {
             excerpt: Excerpt::new(header.clone(), promises.clone(), setup.clone()),
             keeps_excerpt: false,
             held_exits: None,
+            deferred_exits: Vec::new(),
             writer: Writer::with_setup(file, header, promises, setup.clone())?,
             failure: None,
             is_finished: false,
@@ -359,6 +362,19 @@ impl Recorder {
         }
         nemesis::Journal::note(self, exit_note(&exit));
         self.write_exit(exit);
+    }
+
+    /// Holds an exit that is no crash if its node has decided. The stepper or the timed round judges that.
+    pub fn defer_exit(&self, at_ns: u64, exit: ExitRecord) {
+        let state = &mut *lock(&self.state);
+        match &mut state.held_exits {
+            Some(held) => held.push(exit),
+            None => state.deferred_exits.push((at_ns, exit)),
+        }
+    }
+
+    pub fn take_deferred_exits(&self) -> Vec<(u64, ExitRecord)> {
+        std::mem::take(&mut lock(&self.state).deferred_exits)
     }
 
     /// Records a failed restart under timed faults. A stepper judges its restarts itself.

@@ -8,6 +8,7 @@
 
 mod files;
 mod finish;
+mod finished;
 pub mod monitors;
 pub mod setup;
 pub mod stepped;

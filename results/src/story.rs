@@ -3,7 +3,7 @@
 //! A [`Story`] is built from a [`Trace`], which is untrusted: `check` rejects indexes that are out of range, so
 //! all other code may index freely. All texts of a story are printable, but not escaped for any markup.
 //!
-//! Read next: `labels` for the short form of messages, `outline` for the main events of a log, `values` for colours,
+//! Read next: `labels` for the short form of messages, `outline` and `votes` for the main events, `values` for colours,
 //! `keys` for the names of keys, `log` for the nodes' output, `text` for the numbered list, `operator` for its requests,
 //! `ending` for stalls and crashes, `folds` for long stories. `render::html::stepped` draws the diagram.
 
@@ -22,6 +22,7 @@ mod shorten;
 mod text;
 mod times;
 mod values;
+mod votes;
 
 pub use check::check;
 pub use labels::whole_labels;

@@ -127,6 +127,7 @@ macro_rules! excuses {
 }
 
 excuses! {
+    FINISHED_NODE = "finished-node", Remark, "";
     MIXED_LINE = "mixed-line", Doubt, "write each line, with its newline, in one call";
 }
 

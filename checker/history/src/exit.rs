@@ -53,6 +53,11 @@ impl NodeExit {
             ending: ending.unwrap_or_else(|| Ending::Other(text.to_owned())),
         }
     }
+
+    /// Whether the node's main program has exited with status 0.
+    pub fn is_success(&self) -> bool {
+        self.program.is_none() && self.ending == Ending::Status(0)
+    }
 }
 
 fn parse_signal(text: &str) -> Option<Ending> {

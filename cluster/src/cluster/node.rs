@@ -117,6 +117,20 @@ impl Lifecycle {
         }
     }
 
+    /// Remembers the time of an unexpected exit of the main process, and returns its report.
+    pub fn note_unexpected_exit(&mut self, node: &str, exit: &Exit) -> super::UnexpectedExit {
+        let at_ns = u64::try_from(exit.at.as_nanos()).unwrap_or(u64::MAX);
+        self.unexpected_exit_ns = Some(at_ns);
+        let (program, cause) = self.cause_of(exit);
+        let ending = cause.ending();
+        super::UnexpectedExit {
+            node: node.to_owned(),
+            at_ns,
+            status: history::exit::NodeExit { program, ending }.to_string(),
+            stderr: cause.stderr,
+        }
+    }
+
     /// Applies an event that needs a process, and returns that process.
     ///
     /// # Errors

@@ -3,13 +3,12 @@
 use super::hooks::{HookFailure, LastFailure};
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
-use super::{NodeState, ReadinessError, Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
+use super::{NodeState, ReadinessError, Shared, SlowStart, StartError, Started, readiness};
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
 use descriptor::ReadyProbe;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use history::exit::NodeExit;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -140,6 +139,7 @@ impl Shared {
             ReadyProbe::Log(pattern) => Some(node.watches.add(pattern.clone())),
             _ => None,
         };
+        let may_finish = self.may_finish_in_start(node);
         let process = {
             // A pause that is still scanning for processes must not find the new processes.
             let _signals = node.signal_lock.lock().await;
@@ -179,8 +179,13 @@ impl Shared {
                 }
             }
         };
+        let exited = |exit: Exit, took| {
+            let started = may_finish.then(|| self.finish_start(node, &process, &exit, took));
+            let started = started.flatten().ok_or_else(|| node.exit_error(&exit, took))?;
+            Ok((started, Arc::clone(&process)))
+        };
         let result = tokio::select! {
-            exit = process.ended() => return Err(node.exit_error( &exit, begin.elapsed())),
+            exit = process.ended() => return exited(exit, begin.elapsed()),
             result = waiting => result,
         };
         if let Err(last_try) = result {
@@ -224,7 +229,7 @@ impl Shared {
             return Ok((started, process));
         }
         // The node was ready, but has exited or been killed since.
-        Err(node.exit_error(&process.ended().await, took))
+        exited(process.ended().await, took)
     }
 
     /// Extends the first start after a version change if the `passed` probe only shows an open port. Programs
@@ -320,20 +325,8 @@ impl Shared {
             lifecycle.phase = lifecycle.phase.next(Event::Exit).unwrap_or(Phase::Down);
             lifecycle.process = None;
             if !is_expected {
-                let at_ns = u64::try_from(exit.at.as_nanos()).unwrap_or(u64::MAX);
-                lifecycle.unexpected_exit_ns = Some(at_ns);
-                let (companion, cause) = lifecycle.cause_of(exit);
                 // Fails at the end of a run, when the receiver is gone.
-                let _ = exit_sender.send(UnexpectedExit {
-                    node: name,
-                    at_ns,
-                    status: NodeExit {
-                        program: companion,
-                        ending: cause.ending(),
-                    }
-                    .to_string(),
-                    stderr: cause.stderr,
-                });
+                let _ = exit_sender.send(lifecycle.note_unexpected_exit(&name, exit));
             }
         }
     }

@@ -47,7 +47,14 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     if !start_programs(session, report).await {
         return Ok(Rating::Failed);
     }
-    let (key, attempts) = run_when_serving(testbed, session, report).await?;
+    let (key, mut attempts) = run_when_serving(testbed, session, report).await?;
+    if testbed.has_finished_nodes() {
+        // The later operations may have found their node down.
+        let decision = attempts
+            .iter()
+            .position(|it| it.step.f == "propose" && it.completion.kind == EventType::Ok);
+        attempts.truncate(decision.map_or(usize::MAX, |it| it + 1));
+    }
     session.diagnosis = experiments::diagnose(testbed, session, &attempts).await?;
     let mut results = Vec::new();
     for attempt in &attempts {
@@ -70,6 +77,9 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     }
     let home = session.home;
     for node in (0..session.node_count()).filter(|node| *node != home) {
+        if testbed.has_finished_nodes() {
+            break;
+        }
         match check_other_node(testbed, session, report, node, key).await? {
             StepResult::Passed | StepResult::Refused => {}
             // The other nodes would respond in the same way.

@@ -74,6 +74,10 @@ pub struct Session {
 }
 
 impl Workload {
+    pub fn is_single_decree(&self) -> bool {
+        self.is_keyless && self.kind.model == checker::Model::Decree
+    }
+
     pub fn is_write_only(&self) -> bool {
         self.kind.is_write_only(&self.operations)
     }

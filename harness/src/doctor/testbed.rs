@@ -3,6 +3,7 @@
 use super::hints;
 use super::report::{Evidence, Report, format_duration};
 use super::session::PAUSE;
+use crate::client::DecreeResults;
 use crate::doctor::{Device, Target};
 use crate::process;
 use anyhow::{Context, Result};
@@ -28,6 +29,8 @@ const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Testbed {
     pub cluster: Arc<Cluster>,
     exits: UnboundedReceiver<UnexpectedExit>,
+    /// The decisions of a single decree, after which a node may exit with status 0.
+    pub decrees: Option<Arc<DecreeResults>>,
     /// Directory of the nodes and clients.
     pub dir: PathBuf,
     /// The origin of all timestamps.
@@ -113,9 +116,13 @@ impl Testbed {
         })?;
         target.views.cover(&cluster, target.addressing.get())?;
         crate::run::setup::site::warn_if_unguarded(site, target.addressing.get());
+        if let Some(workload) = target.workloads.iter().find(|it| it.is_single_decree()) {
+            cluster.allow_finishing(workload.operations.only_observe());
+        }
         let failover = system.failover.map_or(Duration::ZERO, |failover| failover.0);
         Ok(Testbed {
             exits: cluster.exits(),
+            decrees: None,
             cluster: Arc::new(cluster),
             dir,
             epoch,
@@ -166,6 +173,16 @@ impl Testbed {
         !self.exits.is_empty()
     }
 
+    /// Whether a node has exited after the decision of a single decree. It then serves nothing more.
+    pub fn has_finished_nodes(&self) -> bool {
+        self.cluster.nodes().iter().any(|node| self.has_finished(node))
+    }
+
+    fn has_finished(&self, node: &str) -> bool {
+        let has_decided = |it: &Arc<DecreeResults>| it.has_decided(&self.cluster, node, false);
+        self.cluster.unexpected_exit_ns(node).is_some() && self.decrees.as_ref().is_some_and(has_decided)
+    }
+
     /// The last lines of both streams of a node, in time order.
     pub fn log(&self, node: &str) -> Vec<String> {
         let logs = ["stderr.log", "stdout.log"].map(|name| (self.dir.join("nodes").join(node).join(name), 0));
@@ -192,6 +209,13 @@ impl Testbed {
     pub fn report_exits(&mut self, report: &mut Report) {
         self.report_limits(report);
         while let Ok(exit) = self.exits.try_recv() {
+            if self.has_finished(&exit.node) && self.cluster.may_be_finished(&exit) {
+                report.note(&format!(
+                    "{} has exited with status 0 after its decision",
+                    exit.node
+                ));
+                continue;
+            }
             let line = format!("{} exited unexpectedly: {}", exit.node, exit.status);
             report.fail(&line, &Evidence::default().log("log", &exit.stderr));
         }

@@ -148,11 +148,12 @@ class Real:
     def planted_options(self, bug: str, compares_replicas: bool) -> list[str]:
         group, (subject, name) = (planted_groups("planted") | DEEP)[bug], bug.split("/")
         descriptor, built = SUBJECTS / group["descriptor"], self.work / "planted" / subject
-        if not built.exists():
+        is_compiled = subject in PLANTED["build"]
+        if is_compiled and not built.exists():
             built.mkdir(parents=True)
             command = [word.format(build=built) for word in PLANTED["build"][subject].split()]
             subprocess.run(command, cwd=descriptor.parent, check=True)
-        options = [f"--set=build={built}", f"--set=bug={name}", *group.get("options", "").split()]
+        options = [*[f"--set=build={built}"] * is_compiled, f"--set=bug={name}", *group.get("options", "").split()]
         if not compares_replicas:
             return [str(descriptor), *options]
         (built / descriptor.name).write_text(descriptor.read_text() + descriptor.with_name("agreement.toml").read_text())

@@ -42,7 +42,7 @@ pub use trace::{
 };
 pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, MemberStep, OperatorCall, OtherFinding, PrintedLine,
-    ProgressCheck, Reliability, Request, StallNote, Symptom, WholeTrace,
+    ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
 pub use trial::{Clusters, Trial, TrialResult};
 

@@ -46,6 +46,7 @@ const BURST: usize = 100;
 const LOOP_DELIVERIES: usize = 600;
 /// A check with more steps ends without a result.
 const STEPS_MAX: usize = 20_000;
+const FINISHED: &str = "one of its nodes has exited after its decision";
 
 /// The result of a progress check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +110,9 @@ pub(crate) fn check(
     let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
         return Ok(Service::Undecided("none of its nodes serves writes"));
     };
+    if nodes.iter().any(|&node| trace.has_finished(node)) {
+        return Ok(Service::Undecided(FINISHED));
+    }
     // A script may lack the steps that had made a node a member again.
     if !has_enough_members(stepper, nodes) {
         return Ok(Service::Undecided(
@@ -277,6 +281,9 @@ impl FairRun<'_> {
             Some(_) if self.has_jumped => Err(Ok(Service::AfterJump)),
             Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),
             Some(node) => Err(Ok(Service::Prompt(node))),
+            None if self.check.nodes.iter().any(|&node| trace.has_finished(node)) => {
+                Err(Ok(Service::Undecided(FINISHED)))
+            }
             None if trace.steps.len() >= STEPS_MAX => Err(Ok(Service::Undecided("it took too many steps"))),
             None if self.check.nodes.iter().any(|node| trace.spinning.contains(node)) => Err(Ok(
                 Service::Undecided("a node spins, and may have got too little processor time"),

@@ -222,7 +222,7 @@ impl Search {
         }
     }
 
-    /// Fills [`Trace::phases`] of a finished round.
+    /// Fills [`Trace::phases`] and [`Trace::votes`] of a finished round.
     pub fn label_phases(&self, trace: &mut Trace) {
         if let Strategy::Decree(search) = &self.strategy {
             search.label_phases(trace);

@@ -3,9 +3,11 @@
 mod call;
 mod disagreement;
 mod finding;
+mod finished;
 mod message;
 mod operator;
 mod repetition;
+mod vote;
 
 use std::collections::BTreeMap;
 
@@ -18,6 +20,8 @@ pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub use repetition::{Conditions, Reliability};
+pub(crate) use vote::BALLOT_MIN;
+pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -48,6 +52,12 @@ pub struct Trace {
     /// The phases of binary messages, by the index of the message, as far as the search has recognised them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub phases: BTreeMap<usize, MessagePhase>,
+    /// The votes of a Paxos in the order of their steps, as far as the search has recognised them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub votes: Vec<Vote>,
+    /// The nodes that have exited with status 0 after their decision, each with the index of that step.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub finished: BTreeMap<usize, usize>,
     /// The operations of clients, in the order in which they started.
     pub calls: Vec<Call>,
     /// The requests of the operator, in the order in which they started.

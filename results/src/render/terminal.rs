@@ -75,6 +75,7 @@ pub fn final_block_of_command(
     if screen.lines.len() > SCREEN_LINES {
         screen.gap();
         headline(&mut screen);
+        screen.votes(results);
     }
     let border = "─".repeat(options.width.min(BORDER_COLUMNS));
     format!("{border}\n{}\n{border}\n", screen.lines.join("\n").trim_end())
@@ -165,6 +166,19 @@ impl Screen {
                 self.lines
                     .extend(lines.map(|text| format!("{INDENT}{text}").trim_end().to_owned()));
             }
+        }
+    }
+
+    /// Repeats the main events of a decree, which say how the headline came about.
+    fn votes(&mut self, results: &Results) {
+        let story = results.stepped_violation().and_then(|_| results.story());
+        if let Some(story) = story.filter(|it| !it.trace.has_keys()) {
+            let lines = story.outline_text(
+                self.options.color,
+                self.options.width.saturating_sub(INDENT.len()),
+            );
+            self.lines
+                .extend(lines.iter().map(|text| format!("{INDENT}{text}")));
         }
     }
 

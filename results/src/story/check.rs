@@ -15,6 +15,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         ("messages", messages, MESSAGES_MAX),
         ("calls", trace.calls.len(), STEPS_MAX),
         ("operator_calls", trace.operator_calls.len(), STEPS_MAX),
+        ("votes", trace.votes.len(), MESSAGES_MAX),
         ("anomalies", trace.anomalies.len(), 2 * STEPS_MAX),
     ] {
         if length > length_max {
@@ -72,6 +73,12 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         place.refers_to("step", [anomaly.step], 0..steps)?;
         place.refers_to("step", anomaly.overtaken_by, 0..anomaly.step)?;
     }
+    for (index, vote) in trace.votes.iter().enumerate() {
+        let place = Place("votes", index);
+        place.refers_to("node", [vote.node], 0..nodes)?;
+        place.refers_to("step", [vote.step], 0..steps)?;
+    }
+    Place("finished", 0).refers_to("node", trace.finished.keys().copied(), 0..nodes)?;
     if let Some(exit) = &trace.exit {
         Place("exit", 0).refers_to("node", [exit.node], 0..nodes)?;
     }

@@ -32,6 +32,12 @@ impl Story<'_> {
         )
     }
 
+    /// The nodes that exit in a step, after their decision.
+    pub fn finishing(&self, step: usize) -> impl Iterator<Item = usize> {
+        let finished = self.trace.finished.iter();
+        finished.filter(move |it| *it.1 == step).map(|it| *it.0)
+    }
+
     /// What follows the last step: a node that exits, or calls that never end. Each text has its node.
     pub fn endings(&self, step: usize) -> Vec<(usize, String)> {
         let trace = self.trace;

@@ -1,10 +1,11 @@
-//! The main events in the story of a replicated log.
+//! The main events in the story of a replicated log or of a Paxos.
 
 use super::Story;
 use super::values::{Span, Style};
+use super::votes;
 use crate::text::listed;
-use std::collections::HashSet;
-use steps::{Attempt, Call, Outcome, Reign};
+use std::collections::{BTreeMap, HashSet};
+use steps::{Action, Attempt, Call, Crash, Outcome, Reign, Vote};
 
 /// The most lines of an outline. The last lines are kept.
 const LINES_MAX: usize = 12;
@@ -16,9 +17,9 @@ impl Story<'_> {
         self.reigns.iter().find(|reign| reign.step == step)
     }
 
-    /// The events that introduce the story of a violation in a replicated log. Empty for any other story.
+    /// The events that introduce the story of a violation. Empty for any other story.
     pub fn outline(&self) -> Vec<Vec<Span>> {
-        if self.trace.has_keys() && self.trace.is_violation {
+        if self.trace.is_violation {
             self.event_lines()
         } else {
             Vec::new()
@@ -31,7 +32,7 @@ impl Story<'_> {
         self.event_lines().into_iter().map(text).collect()
     }
 
-    /// One line for each election, restart, step of the operator, disagreeing line, and response about the key of the
+    /// One line for each election, vote, restart, step of the operator, disagreeing line, and response about the key of the
     /// violation. A stall or an exit is the last line.
     fn event_lines(&self) -> Vec<Vec<Span>> {
         let trace = self.trace;
@@ -45,7 +46,20 @@ impl Story<'_> {
         };
         let mut events: Vec<(usize, Vec<Span>)> = Vec::new();
         let mut printed = HashSet::new();
+        // By the position of an event, the votes that share its line.
+        let mut lines_of_votes: BTreeMap<usize, Vec<Vote>> = BTreeMap::new();
+        let all_votes = self.votes();
         for step in 0..trace.steps.len() {
+            for vote in all_votes.iter().filter(|it| it.step == step) {
+                let last = lines_of_votes.get(&events.len().wrapping_sub(1));
+                if !last.is_some_and(|line| votes::continues(line, vote)) {
+                    events.push((step, Vec::new()));
+                }
+                let position = events.len() - 1;
+                let line = lines_of_votes.entry(position).or_default();
+                line.push(*vote);
+                events[position].1 = self.vote_event(line);
+            }
             if let Some(reign) = self.reign(step) {
                 let voters = Vec::from_iter(reign.voters.iter().map(|&voter| self.node(voter)));
                 let support = match voters.len() {
@@ -67,7 +81,10 @@ impl Story<'_> {
                 let place = Span::plain(format!(" on {}", self.node(call.node)));
                 if call.ended == Some(step) {
                     events.push((step, [self.response(call), vec![place]].concat()));
-                } else if call.started == step && (!call.is_ok() || call.attempt == Attempt::Retry) {
+                } else if call.started == step
+                    && (trace.has_keys() || all_votes.is_empty())
+                    && (!call.is_ok() || call.attempt == Attempt::Retry)
+                {
                     let verb = if call.attempt == Attempt::Retry {
                         " is retried"
                     } else {
@@ -80,10 +97,14 @@ impl Story<'_> {
                 }
             }
             if let Some(node) = trace.actor(step).filter(|_| trace.is_restart(step)) {
-                events.push((
-                    step,
-                    vec![Span::new(format!("{} restarts", self.node(node)), Style::Fault)],
-                ));
+                let crash = match trace.steps[step].action {
+                    Action::Crash {
+                        kind: Crash::Kill, ..
+                    } => "is killed",
+                    _ => "loses power",
+                };
+                let text = format!("{} {crash}, and restarts", self.node(node));
+                events.push((step, vec![Span::new(text, Style::Fault)]));
             }
             for line in &trace.steps[step].log {
                 if trace.disagrees(line) && printed.insert((line.node, &line.text)) {
@@ -105,19 +126,23 @@ impl Story<'_> {
                 check.awaited_read.as_ref().map_or("call", |_| "read")
             );
             events.retain(|(step, _)| *step < check.first_step);
+            lines_of_votes.retain(|&position, _| position < events.len());
             events.push((check.first_step, vec![Span::plain(text)]));
         }
         let digits = trace.steps.len().to_string().len();
-        let line = |(step, event): (usize, Vec<Span>)| {
-            [
-                vec![Span::new(format!("step {:>digits$}  ", step + 1), Style::Quiet)],
-                event,
-            ]
-            .concat()
+        let label = |position: usize| match lines_of_votes.get(&position) {
+            Some(votes) if votes.len() > 1 => {
+                let steps = Vec::from_iter(votes.iter().map(|it| (it.step + 1).to_string()));
+                format!("steps {}", steps.join(", "))
+            }
+            _ => format!("step {:>digits$}", events[position].0 + 1),
         };
-        events
-            .drain(events.len().saturating_sub(LINES_MAX)..)
-            .map(line)
-            .collect()
+        let kept = events.len().saturating_sub(LINES_MAX)..events.len();
+        let width = kept.clone().map(|it| label(it).len()).max().unwrap_or(0);
+        let line = |position: usize| {
+            let label = Span::new(format!("{:width$}  ", label(position)), Style::Quiet);
+            [vec![label], events[position].1.clone()].concat()
+        };
+        kept.map(line).collect()
     }
 }

@@ -114,23 +114,19 @@ impl Story<'_> {
     /// The outline and the numbered steps as text in `width` columns. `color` adds the escape sequences of a terminal.
     /// Unless the text `is_whole`, steps are folded and their output is cut.
     pub fn text(&self, color: bool, width: usize, is_whole: bool) -> Vec<String> {
-        let paint = |span: &Span| {
-            let sgr = match span.style {
-                _ if !color => return span.text.clone(),
-                Style::Plain => return span.text.clone(),
-                Style::Message => "1",
-                Style::Quiet => "2",
-                Style::Fault => "1;31",
-                Style::Value(colour) => ["1;94", "1;33", "1;35", "1;32"][colour % 4],
-            };
-            format!("\x1b[{sgr}m{}\x1b[0m", span.text)
-        };
-        let wrapped =
-            |(line, indent): (Line, usize)| wrap(&line.iter().map(paint).collect::<String>(), indent, width);
-        let mut lines: Vec<(Line, usize)> = self.outline().into_iter().map(|line| (line, 10)).collect();
+        let mut lines = self.outline_text(color, width);
         lines.extend((!lines.is_empty()).then(Default::default));
-        lines.extend(self.rows(width, is_whole));
-        lines.into_iter().flat_map(wrapped).collect()
+        lines.extend(painted(self.rows(width, is_whole), color, width));
+        lines
+    }
+
+    /// Only the outline.
+    pub fn outline_text(&self, color: bool, width: usize) -> Vec<String> {
+        let lines = self.outline().into_iter().map(|line| {
+            let indent = columns(&line[..1]);
+            (line, indent)
+        });
+        painted(lines.collect(), color, width)
     }
 
     /// The event of a step in one sentence, for screen readers.
@@ -186,6 +182,12 @@ impl Story<'_> {
                 line.push(Span::plain(format!(" on {}", self.node(node))));
             }
             effects.push(line);
+        }
+        for node in self.finishing(step) {
+            effects.push(vec![Span::plain(format!(
+                "{}exits with status 0",
+                self.subject(step, node)
+            ))]);
         }
         let event = if steps.len() == 1 {
             self.event(step)
@@ -398,4 +400,22 @@ impl Story<'_> {
         }
         lines
     }
+}
+
+/// Wraps lines that each have the indentation of their continuation.
+fn painted(lines: Vec<(Line, usize)>, color: bool, width: usize) -> Vec<String> {
+    let paint = |span: &Span| {
+        let sgr = match span.style {
+            _ if !color => return span.text.clone(),
+            Style::Plain => return span.text.clone(),
+            Style::Message => "1",
+            Style::Quiet => "2",
+            Style::Fault => "1;31",
+            Style::Value(colour) => ["1;94", "1;33", "1;35", "1;32"][colour % 4],
+        };
+        format!("\x1b[{sgr}m{}\x1b[0m", span.text)
+    };
+    let wrapped =
+        |(line, indent): (Line, usize)| wrap(&line.iter().map(paint).collect::<String>(), indent, width);
+    lines.into_iter().flat_map(wrapped).collect()
 }

@@ -21,6 +21,8 @@ pub struct DecreeResults {
     has_own_values: bool,
     rounds: Mutex<Rounds>,
     printed: Mutex<PrintedDecisions>,
+    /// The read, if it takes the decisions from the nodes' output.
+    log_read: Option<TextOperation>,
     /// Changes when a round ends.
     ends: watch::Sender<()>,
 }
@@ -32,6 +34,8 @@ struct Rounds {
     /// Values of earlier rounds. If a node returns one of them, the reset has failed.
     earlier: HashSet<Value>,
     ended: u64,
+    /// Whether an operation of the current round has returned a value.
+    has_result: bool,
     /// The nodes that a proposal of the current round has started.
     started: HashSet<String>,
     /// The nodes that have returned only one value since the run began, with that value. Once the first round
@@ -60,12 +64,14 @@ impl Rounds {
 
 impl DecreeResults {
     pub fn new(recipe: &WorkloadRecipe, cluster: &Cluster) -> DecreeResults {
-        let printed = match recipe.operations.get("read") {
-            Some(Operation::Text(read)) if read.reads_node_output() => PrintedDecisions::new(cluster),
-            _ => PrintedDecisions::default(),
+        let log_read = match recipe.operations.get("read") {
+            Some(Operation::Text(read)) if read.reads_node_output() => Some(TextOperation::clone(read)),
+            _ => None,
         };
+        let printed = log_read.as_ref().map(|_| PrintedDecisions::new(cluster));
         DecreeResults {
-            printed: Mutex::new(printed),
+            printed: Mutex::new(printed.unwrap_or_default()),
+            log_read,
             values: recipe.values.clone(),
             reads_may_lag: recipe.reads_may_lag,
             has_own_values: recipe.own_values,
@@ -93,6 +99,21 @@ impl DecreeResults {
         lock(&self.printed).read(cluster, node, read)
     }
 
+    /// Whether a node has decided in this round. A node that prints its decisions has to have printed one. For any other
+    /// node, a decision of the round has to be known, unless the caller knows that one `is_likely`.
+    pub fn has_decided(&self, cluster: &Cluster, node: &str, is_likely: bool) -> bool {
+        let has_printed =
+            |node: &str| lock(&self.printed).has_decision(cluster, node, self.log_read.as_ref()?);
+        has_printed(node).unwrap_or_else(|| {
+            is_likely || self.has_result() || cluster.nodes().iter().any(|it| has_printed(it) == Some(true))
+        })
+    }
+
+    /// Whether an operation of this round has returned a value.
+    pub fn has_result(&self) -> bool {
+        lock(&self.rounds).has_result
+    }
+
     /// Registers a proposal that a client is about to send.
     pub(super) fn begin_proposal(&self, value: &Value) {
         if !self.has_own_values {
@@ -111,6 +132,7 @@ impl DecreeResults {
         lock(&self.printed).next_round();
         let mut rounds = lock(&self.rounds);
         rounds.started.clear();
+        rounds.has_result = false;
         let current = std::mem::take(&mut rounds.current);
         if rounds.ended == 0 {
             let constants = &mut rounds.constants;
@@ -181,6 +203,7 @@ impl DecreeResults {
             rounds.survivor.get_or_insert((value, node.to_owned()));
             return Outcome::unknown(format!("{shown} is a value of an earlier round"));
         }
+        rounds.has_result |= !value.is_null();
         Outcome {
             value: Some(value),
             ..outcome

@@ -1,6 +1,6 @@
 //! Creates a cluster for a plan, and connects it to a recorder.
 
-use crate::plan::Plan;
+use crate::plan::{Mode, Plan};
 use crate::process;
 use crate::recorder::Recorder;
 use anyhow::Result;
@@ -38,17 +38,26 @@ pub fn create_cluster(
         let latency = plan.config.latency_dist.with_mean(latency);
         cluster.network().delay_servers(&latency)?;
     }
+    if plan.mode == Mode::Rounds {
+        cluster.allow_finishing(plan.operations.only_observe());
+    }
     Ok(cluster)
 }
 
 pub fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<()> {
     let (mut exits, mut failed_restarts) = (cluster.exits(), cluster.failed_restarts());
-    let recorder = Arc::clone(recorder);
+    let (recorder, cluster) = (Arc::clone(recorder), Arc::downgrade(cluster));
     tokio::spawn(async move {
         loop {
             tokio::select! {
                 Some(exit) = exits.recv() => {
-                    recorder.note_exit(ExitRecord::new(&exit.node, Some(exit.status), false, &exit.stderr));
+                    let may_be_finished = cluster.upgrade().is_some_and(|it| it.may_be_finished(&exit));
+                    let record = ExitRecord::new(&exit.node, Some(exit.status), false, &exit.stderr);
+                    if may_be_finished {
+                        recorder.defer_exit(exit.at_ns, record);
+                    } else {
+                        recorder.note_exit(record);
+                    }
                 }
                 Some(exit) = failed_restarts.recv() => recorder.note_failed_restart(exit),
                 else => break,

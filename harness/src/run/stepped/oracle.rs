@@ -4,6 +4,7 @@ use super::round::{Rules, Violation};
 use crate::analysis::CheckSettings;
 use crate::client::ClientSpec;
 use crate::plan::{Mode, Plan};
+use crate::run::finished;
 use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::Cluster;
@@ -16,6 +17,7 @@ use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
 
 pub struct Oracle<'a> {
     plan: &'a Plan,
+    cluster: &'a Cluster,
     spec: &'a ClientSpec,
     agreement: Option<Arc<AgreementMonitor>>,
     /// The violation of this round, or of the round that it is a variant of. No other violation counts.
@@ -23,10 +25,11 @@ pub struct Oracle<'a> {
 }
 
 impl<'a> Oracle<'a> {
-    pub fn new(plan: &'a Plan, cluster: &Cluster, spec: &'a ClientSpec) -> Oracle<'a> {
+    pub fn new(plan: &'a Plan, cluster: &'a Cluster, spec: &'a ClientSpec) -> Oracle<'a> {
         spec.recorder.hold_exits(true);
         Oracle {
             plan,
+            cluster,
             spec,
             agreement: AgreementMonitor::of_run(plan, cluster),
             violation: None,
@@ -83,6 +86,11 @@ impl<'a> Oracle<'a> {
             let ending = NodeExit::parse(&status).ending;
             // The node has survived the errors of earlier steps.
             let exit = ExitRecord::new(&name, Some(status.clone()), exit.during_start, &errors[node]);
+            if NodeExit::parse(&status).is_success() && self.has_decided(trace, node) {
+                trace.finished.insert(node, trace.steps.len() - 1);
+                finished::note(&self.spec.recorder, &name);
+                continue;
+            }
             if is_departure(trace, node, &exit) {
                 continue;
             }
@@ -104,6 +112,16 @@ impl<'a> Oracle<'a> {
             self.spec.recorder.record_exit(exit);
         }
         Ok(())
+    }
+
+    fn has_decided(&self, trace: &Trace, node: usize) -> bool {
+        let decrees = self
+            .spec
+            .decrees
+            .as_ref()
+            .filter(|_| self.plan.mode == Mode::Rounds);
+        decrees
+            .is_some_and(|it| it.has_decided(self.cluster, &trace.nodes[node], trace.may_have_decided(node)))
     }
 
     fn check_lines(&mut self, trace: &mut Trace) {

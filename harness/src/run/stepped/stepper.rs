@@ -384,7 +384,7 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn restart(&mut self, node: usize) -> Stepped {
-        let is_retired = self.trace.allows(MemberStep::Join, node);
+        let is_retired = self.trace.allows(MemberStep::Join, node) || self.trace.has_finished(node);
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
         }

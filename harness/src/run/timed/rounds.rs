@@ -14,6 +14,7 @@ mod wave;
 use crate::client::{Client, DecreeResults};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
+use crate::run::finished::TimedExits;
 use anyhow::{Context, Result};
 use cluster::Cluster;
 use faults::WaveFaults;
@@ -48,13 +49,16 @@ impl Rounds<'_> {
         let config = &self.plan.config;
         let (start, end) = (Instant::now(), Instant::now() + duration);
         let mut proposers = Proposers::new(self.plan, self.decrees, clients);
+        let mut exits = TimedExits::default();
         for round in 1..=rounds::count(config.time_limit) {
             if round > 1 {
+                exits.judge(self.cluster, self.recorder, self.decrees);
                 self.reset()
                     .await
                     .with_context(|| format!("cannot begin round {round}"))?;
             }
             self.play(round, &mut proposers).await;
+            exits.judge(self.cluster, self.recorder, self.decrees);
             self.decrees.check_reset()?;
             if self.decrees.needs_second_round() {
                 continue;
@@ -78,7 +82,10 @@ impl Rounds<'_> {
             proposers.race(round).await;
             faults.heal().await;
         }
-        proposers.confirm(round).await;
+        // Nodes that have exited after their decision may leave no quorum for further proposals.
+        let has_exited = |node: &String| self.cluster.unexpected_exit_ns(node).is_some();
+        let may_be_over = || self.decrees.has_result() && self.cluster.nodes().iter().any(has_exited);
+        proposers.confirm(round, may_be_over).await;
         proposers.end_round().await;
     }
 

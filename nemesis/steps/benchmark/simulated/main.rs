@@ -20,6 +20,8 @@ mod decrees {
     pub mod cluster;
     mod node;
     mod proposer;
+    mod reader;
+    pub mod reading;
     pub mod style;
     mod wire;
 }
@@ -28,6 +30,7 @@ mod go_raft;
 mod mutant;
 mod selection;
 
+use decrees::reading;
 use decrees::style::{Bug, Style};
 use logs::cluster::{Cluster, Replica};
 use logs::styles::{self, Setup};
@@ -99,6 +102,15 @@ fn planted_decrees() -> impl Iterator<Item = (String, Style, Bug)> {
     })
 }
 
+fn planted_reads() -> impl Iterator<Item = (String, Style, Bug)> {
+    reading::styles().flat_map(|style| {
+        let bugs = reading::READ_BUGS.into_iter();
+        let name = move |bug| format!("reads/{:?}/{bug:?}/{}", style.reading, style.name);
+        bugs.filter(move |&bug| reading::admits(&style, bug))
+            .map(move |bug| (name(bug), style, bug))
+    })
+}
+
 impl Job {
     fn run(&self) -> Value {
         let name = match &self.subject {
@@ -120,7 +132,10 @@ impl Job {
                 self.search_replicas::<logs::multi_paxos::MultiPaxos>(setup, logs::run::options(setup))
             }
             None => {
-                let (_, style, bug) = planted_decrees().find(|it| it.0 == *name).unwrap();
+                let (_, style, bug) = planted_decrees()
+                    .chain(planted_reads())
+                    .find(|it| it.0 == *name)
+                    .unwrap();
                 let mut cluster = decrees::cluster::Cluster::new(style, Some(bug), self.seed);
                 let options = self.reduce(cluster.search_options(style.needs_power_failure(bug)));
                 self.search(&mut cluster, options, Finding::Violation)
@@ -245,7 +260,7 @@ fn main() {
         Some(_) => {
             let names = planted_logs()
                 .map(|it| it.0)
-                .chain(planted_decrees().map(|it| it.0));
+                .chain(planted_decrees().chain(planted_reads()).map(|it| it.0));
             names.for_each(|name| println!("{name}"));
         }
         None => {

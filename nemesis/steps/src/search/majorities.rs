@@ -1,7 +1,7 @@
 //! Chooses the bare majorities whose progress a round checks, and counts the results.
 //!
-//! A check leaves out what a correct system need not survive: a majority with a restarted node that stores nothing or
-//! with a node that may have been removed, a reset connection if no requested fault breaks connections, and a cluster that
+//! A check leaves out what a correct system need not survive: a majority with a restarted node that stores nothing,
+//! with a node that has finished or may have been removed, a reset connection if no requested fault breaks connections, and a cluster that
 //! may not have formed yet.
 
 use serde::{Deserialize, Serialize};
@@ -105,7 +105,9 @@ impl Quorums {
     pub(super) fn must_serve(&self, nodes: &[usize], stepper: &dyn Stepper) -> bool {
         let is_within = |message: &Message| nodes.contains(&message.from) && nodes.contains(&message.to);
         (self.must_reconnect || !stepper.trace().resets().any(is_within))
-            && !nodes.iter().any(|&node| has_lost_state(node, stepper))
+            && !nodes
+                .iter()
+                .any(|&node| has_lost_state(node, stepper) || stepper.trace().has_finished(node))
             && progress::has_enough_members(stepper, nodes)
     }
 }
@@ -115,7 +117,9 @@ fn has_lost_state(node: usize, stepper: &dyn Stepper) -> bool {
 }
 
 fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
-    has_lost_state(node, stepper) || stepper.trace().may_be_no_member(node)
+    has_lost_state(node, stepper)
+        || stepper.trace().may_be_no_member(node)
+        || stepper.trace().has_finished(node)
 }
 
 impl Merge for Majorities {

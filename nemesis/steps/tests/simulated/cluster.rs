@@ -7,7 +7,7 @@ use serde_json::Value;
 use steps::{Action, Call, Fate, Message, Options, Outcome, Quorums, Step, Stepper, Stopped, Trace};
 
 use super::node::{Node, Output, Timer};
-use super::style::{Bug, Habit, Learning, Style, Transport};
+use super::style::{Bug, Habit, Learning, Reading, Style, Transport};
 use super::wire::{Kind, Packet};
 
 struct Connection {
@@ -32,6 +32,8 @@ pub struct Cluster {
     trace: Trace,
     /// For each message of the trace.
     pub packets: Vec<Packet>,
+    /// The step, the acceptor and the value of each vote of the round.
+    pub votes: Vec<(usize, usize, u32)>,
     connections: Vec<Connection>,
     /// The sender, the receiver and the content of each message that waits in its sender.
     queued: Vec<(usize, usize, Packet)>,
@@ -49,6 +51,7 @@ impl Cluster {
             nodes: Vec::new(),
             trace: Trace::default(),
             packets: Vec::new(),
+            votes: Vec::new(),
             connections: Vec::new(),
             queued: Vec::new(),
             now_ms: 0,
@@ -79,7 +82,7 @@ impl Cluster {
                 ..Quorums::default()
             }),
             store: None,
-            readers: if self.style.learning == Learning::None {
+            readers: if self.style.learning == Learning::None && self.style.reading == Reading::Local {
                 Vec::new()
             } else {
                 self.style.learner_nodes().collect()
@@ -129,6 +132,9 @@ impl Cluster {
                 }
             }
         }
+        let step = self.step();
+        self.votes
+            .extend(self.nodes[id].new_votes.drain(..).map(|value| (step, id, value)));
         let mut receivers: Vec<usize> = (0..self.nodes.len()).collect();
         receivers.shuffle(&mut self.rng);
         sends.sort_by_key(|&(to, ..)| receivers[to]);
@@ -305,7 +311,7 @@ impl Cluster {
         let precedes =
             |other: &Call| has_value(&other.outcome) && other.ended < Some(self.trace.calls[call].started);
         let is_stale = outcome == Outcome::Ok(Value::Null) && self.trace.calls.iter().any(precedes);
-        self.trace.is_violation |= is_stale && self.style.has(Habit::Leases);
+        self.trace.is_violation |= is_stale && !self.style.reads_may_lag();
         (self.trace.calls[call].ended, self.trace.calls[call].outcome) = (Some(self.step()), outcome);
     }
 
@@ -431,6 +437,7 @@ impl Stepper for Cluster {
             ..Trace::default()
         };
         self.queued.clear();
+        self.votes.clear();
         (self.packets, self.connections) = (Vec::new(), Vec::new());
         for from in ids
             .clone()
@@ -471,16 +478,9 @@ impl Stepper for Cluster {
                     self.run(node, |node| node.on_proposal(call, value as u32));
                 }
             }
-            Action::Read { node } if self.style.has(Habit::Leases) => {
-                let call = self.start_call(node, None);
-                self.run(node, |node| node.on_proposal(call, 0));
-            }
             Action::Read { node } => {
                 let call = self.start_call(node, None);
-                self.end_call(
-                    call,
-                    Outcome::Ok(self.nodes[node].decision.map_or(Value::Null, Value::from)),
-                );
+                self.run(node, |node| node.on_read(call));
             }
             Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
                 panic!("a decree has only proposals and reads")

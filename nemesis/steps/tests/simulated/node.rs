@@ -1,7 +1,8 @@
-//! A simulated node: its storage, timers, acceptor and learner. `proposer` has the rest.
+//! A simulated node: its storage, timers, acceptor and learner. `proposer` and `reader` have the rest.
 
 use super::proposer::Proposer;
-use super::style::{Bug, Gathering, Habit, Learning, Refusals, Style};
+use super::reader::{POLL_MS, Reader};
+use super::style::{Bug, Gathering, Habit, Learning, Reading, Refusals, Style};
 use super::wire::{Kind, Packet};
 
 pub const LEASE_MS: u64 = 300;
@@ -26,6 +27,8 @@ pub enum Timer {
     Heartbeat,
     Poll,
     Expiry,
+    Query(u32),
+    Learn,
     Reconnect(usize),
     Respond(usize, Packet, Option<u64>),
 }
@@ -47,7 +50,10 @@ pub struct Node {
     pub decision: Option<u32>,
     /// The acceptor and the ballot of each vote that the learner has seen.
     votes: Vec<(usize, Packet)>,
+    /// The values that the acceptor has voted for since the cluster last looked.
+    pub new_votes: Vec<u32>,
     pub proposer: Proposer,
+    pub reader: Reader,
     /// The holder and the end of the lease that the acceptor has granted.
     lease: (usize, u64),
     pub now_ms: u64,
@@ -65,6 +71,8 @@ impl Node {
         let heartbeat = style
             .has(Habit::Heartbeats)
             .then_some((now_ms + 40, Timer::Heartbeat));
+        let learns = style.reading == Reading::Polls && style.learner_nodes().contains(&id);
+        let poll = learns.then_some((now_ms + POLL_MS, Timer::Learn));
         Node {
             id,
             style,
@@ -73,11 +81,13 @@ impl Node {
             durable: State::default(),
             decision: None,
             votes: Vec::new(),
+            new_votes: Vec::new(),
             proposer: Proposer::default(),
+            reader: Reader::default(),
             lease: (0, 0),
             now_ms,
             jitter: 0,
-            timers: heartbeat.into_iter().collect(),
+            timers: heartbeat.into_iter().chain(poll).collect(),
             outputs: Vec::new(),
             is_doomed: false,
             is_dead: false,
@@ -123,6 +133,11 @@ impl Node {
         self.bug == Some(bug)
     }
 
+    /// The ballot and the value.
+    pub fn own_vote(&self) -> (u32, u32) {
+        (self.state.voted, self.state.value)
+    }
+
     pub fn sync(&mut self) {
         self.is_dead |= self.is_doomed;
         if !self.is_dead {
@@ -157,6 +172,8 @@ impl Node {
             Timer::BackOff => self.begin_attempt(),
             Timer::Deadline(call) => self.give_up(call),
             Timer::Expiry => self.state.promised = self.state.voted,
+            Timer::Query(number) => self.on_failed_query(number, None),
+            Timer::Learn => self.poll_acceptors(),
             Timer::Reconnect(peer) => self.emit(Output::Connect(peer)),
             Timer::Poll => self.review(self.id, false),
             Timer::Respond(to, packet, connection) => self.outputs.push(Output::Send(to, packet, connection)),
@@ -177,6 +194,20 @@ impl Node {
                 self.decision.get_or_insert(packet.value);
                 self.respond(from, Packet::new(Kind::Learned, packet.ballot, 0), connection);
             }
+            Kind::Decide if self.has(Bug::DecisionWithoutValue) && self.state.voted != 0 => {
+                self.learn(self.state.value)
+            }
+            Kind::Query => {
+                if self.has(Bug::QueryClearsPromise) {
+                    self.state.promised = self.state.voted;
+                }
+                let report = Packet {
+                    other: self.state.voted,
+                    ..Packet::new(Kind::Report, packet.ballot, self.state.value)
+                };
+                self.respond(from, report, connection);
+            }
+            Kind::Report => self.on_report(from, packet),
             Kind::Decide => self.learn(packet.value),
             Kind::Accepted if self.style.learning == Learning::FromVotes => self.on_vote(from, packet),
             Kind::Promise | Kind::Accepted | Kind::Refuse | Kind::Learned | Kind::Pong => {
@@ -272,6 +303,7 @@ impl Node {
     }
 
     fn vote(&mut self, ballot: u32, value: u32) -> Packet {
+        self.new_votes.push(value);
         if !self.has(Bug::AcceptKeepsPromise) {
             self.state.promised = self.state.promised.max(ballot);
         }
@@ -301,14 +333,20 @@ impl Node {
     fn on_vote(&mut self, from: usize, vote: Packet) {
         self.votes.push((from, vote));
         let counts = |other: &Packet| {
-            other.ballot == vote.ballot || self.has(Bug::VotesKept) && other.value == vote.value
+            other.ballot == vote.ballot
+                || self.has(Bug::LearnsFromAnyBallots)
+                || self.has(Bug::VotesKept) && other.value == vote.value
         };
         let has_voted = |node: &usize| {
             self.votes
                 .iter()
                 .any(|(voter, other)| voter == node && counts(other))
         };
-        if (0..self.style.acceptors).filter(has_voted).count() >= self.quorum(Kind::Accept) {
+        let count = match self.bug {
+            Some(Bug::LearnsFromCopies) => self.votes.iter().filter(|it| counts(&it.1)).count(),
+            _ => (0..self.style.acceptors).filter(has_voted).count(),
+        };
+        if count >= self.quorum(Kind::Accept) || self.has(Bug::LearnsFirstVote) {
             self.learn(vote.value);
         }
     }

@@ -240,7 +240,9 @@ impl Node {
 
     /// The connection of a request has been reset.
     pub fn on_reset(&mut self, peer: usize, request: Packet) {
-        if let Some(phase) = self
+        if request.kind == Kind::Query {
+            self.on_failed_query(request.ballot, Some(peer));
+        } else if let Some(phase) = self
             .proposer
             .phase
             .as_mut()
@@ -331,8 +333,13 @@ impl Node {
                 } else {
                     self.proposer.attempt_began_ms
                 };
-                self.proposer.lease_ends_ms = start_ms + LEASE_MS;
+                if self.style.has(Habit::Leases) {
+                    self.proposer.lease_ends_ms = start_ms + LEASE_MS;
+                }
                 self.end_call(0, Some(0));
+            }
+            (Kind::Prepare, _) if self.is_reading() && self.has(Bug::NoWriteBack) => {
+                self.end_call(0, Some(self.pick_value(&consents)))
             }
             (Kind::Prepare, _) => {
                 let is_target = |node: &usize| {
@@ -354,6 +361,12 @@ impl Node {
                     Packet::new(Kind::Accept, request.ballot, self.proposer.offered),
                     targets,
                 );
+                if self.has(Bug::AnnouncesBeforeVotes) {
+                    self.announce(Packet::new(Kind::Decide, request.ballot, self.proposer.offered));
+                }
+                if self.is_reading() && self.has(Bug::WriteBackNotAwaited) {
+                    self.end_call(0, Some(self.proposer.offered));
+                }
             }
             (Kind::Accept, Learning::Acknowledged) => {
                 self.begin_phase(announcement, self.style.proposer_nodes().collect())
@@ -363,16 +376,33 @@ impl Node {
                 self.end_call(0, Some(request.value));
             }
             (_, learning) => {
-                for peer in self
-                    .style
-                    .proposer_nodes()
-                    .filter(|_| learning == Learning::Announced)
-                {
-                    self.emit(Output::Send(peer, announcement, None));
+                if self.has(Bug::AnnouncesOwnValue) {
+                    let value = self.proposer.calls[0].1;
+                    self.announce(Packet {
+                        value,
+                        ..announcement
+                    });
+                } else if learning == Learning::Announced {
+                    self.announce(announcement);
                 }
                 self.learn(request.value);
             }
         }
+    }
+
+    fn announce(&mut self, announcement: Packet) {
+        let (id, is_early) = (self.id, self.has(Bug::AnnouncesBeforeVotes));
+        for peer in self
+            .style
+            .proposer_nodes()
+            .filter(|&peer| peer != id || !is_early)
+        {
+            self.emit(Output::Send(peer, announcement, None));
+        }
+    }
+
+    fn is_reading(&self) -> bool {
+        self.proposer.calls.first().is_some_and(|call| call.1 == 0)
     }
 
     fn pick_value(&self, promises: &[(usize, Packet)]) -> u32 {
@@ -399,8 +429,13 @@ impl Node {
     }
 
     fn fail(&mut self) {
-        self.proposer.phase = None;
-        if self.style.has(Habit::GivesUp) {
+        let request = self.proposer.phase.take().map(|it| it.request);
+        if let Some(request) = request.filter(|it| it.kind == Kind::Accept)
+            && self.is_reading()
+            && self.has(Bug::FailedWriteBackReturns)
+        {
+            self.end_call(0, Some(request.value));
+        } else if self.style.has(Habit::GivesUp) {
             self.end_call(0, None);
         } else {
             self.set_timer(4 + self.jitter % 60, Timer::BackOff);

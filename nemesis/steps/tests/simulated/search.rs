@@ -109,8 +109,8 @@ fn a_search_can_go_on_without_resets_and_crashes() {
 #[test]
 fn stale_reads_under_a_lease_are_found() {
     let style = STYLES.into_iter().find(|style| style.has(Habit::Leases)).unwrap();
-    assert!(find(style, Bug::LeaseStartsLate, 1, 15).is_some());
-    assert!(find(style, Bug::LeaseNotStored, 1, 15).is_some());
+    assert!(find(style, Bug::LeaseStartsLate, 1, 16).is_some());
+    assert!(find(style, Bug::LeaseNotStored, 1, 16).is_some());
 }
 
 #[test]

@@ -60,6 +60,19 @@ pub enum Learning {
     FromVotes,
 }
 
+/// How a node serves a read, unless it knows the decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reading {
+    /// It returns no value, which may be out of date.
+    Local,
+    /// The same, but a timer makes it ask the acceptors for their votes.
+    Polls,
+    /// It runs the first phase, and the second if that has reported a vote.
+    Prepares,
+    /// It asks the acceptors for their votes. If these leave a doubt, it goes on like `Prepares`.
+    Queries,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Habit {
     /// A failed attempt ends the call.
@@ -132,6 +145,7 @@ pub struct Style {
     pub gathering: Gathering,
     pub refusals: Refusals,
     pub learning: Learning,
+    pub reading: Reading,
     pub timeout_ms: u64,
     pub resends: u32,
     pub deadline_ms: u64,
@@ -148,6 +162,7 @@ const PEERS: Style = Style {
     gathering: Gathering::Quorum,
     refusals: Refusals::Fatal,
     learning: Learning::Announced,
+    reading: Reading::Local,
     timeout_ms: 250,
     resends: 0,
     deadline_ms: 2000,
@@ -287,6 +302,33 @@ pub enum Bug {
     TimeoutEndsPromises,
     VotesComparedByRound,
     LatePromiseAsksAgain,
+    // The following bugs are in `reading::READ_BUGS`.
+    MixedVotesAreNoValue,
+    ReadsHighestVote,
+    ReadsCommonValue,
+    FirstReportIsEmpty,
+    FewReports,
+    TimeoutEndsRead,
+    StaleReports,
+    ReadsShareQuery,
+    DuplicateReports,
+    NoWriteBack,
+    WriteBackNotAwaited,
+    ReadsOwnVote,
+    LearnsFirstVote,
+    LearnsFromAnyBallots,
+    AnnouncesBeforeVotes,
+    DecisionWithoutValue,
+    LastReportIsEmpty,
+    ReadsUncontestedVote,
+    ConflictIsNoValue,
+    ReadsHighestOfFullQuorum,
+    EmptyReadCached,
+    EmptyAfterOwnPromise,
+    FailedWriteBackReturns,
+    QueryClearsPromise,
+    LearnsFromCopies,
+    AnnouncesOwnValue,
 }
 
 #[rustfmt::skip]
@@ -341,6 +383,11 @@ impl Style {
         } else {
             self.nodes() - self.learners..self.nodes()
         }
+    }
+
+    /// Whether a read that begins after the decision may return no value.
+    pub fn reads_may_lag(&self) -> bool {
+        matches!(self.reading, Reading::Local | Reading::Polls) && !self.has(Habit::Leases)
     }
 
     pub fn needs_power_failure(&self, bug: Bug) -> bool {

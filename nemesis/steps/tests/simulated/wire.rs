@@ -25,6 +25,9 @@ pub enum Kind {
     Receipt,
     /// A part of the handshake of a connection. Its ballot is the number of later parts.
     Handshake,
+    /// A request for an acceptor's vote, and its response. Their ballot is the number of the request.
+    Query,
+    Report,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

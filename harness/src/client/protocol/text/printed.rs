@@ -56,9 +56,13 @@ impl PrintedDecisions {
         }
     }
 
-    /// The oldest decision of a node that no read has returned, or else its latest. So a node that changes its
-    /// mind cannot hide that between two reads.
-    pub fn read(&mut self, cluster: &Cluster, node: &str, read: &TextOperation) -> Option<TextResponse> {
+    /// Whether a node has printed a decision in this round. `None` if the node serves no reads.
+    pub fn has_decision(&mut self, cluster: &Cluster, node: &str, read: &TextOperation) -> Option<bool> {
+        Some(!self.output(cluster, node, read)?.decisions.is_empty())
+    }
+
+    /// The node's output, with all that it has printed so far.
+    fn output(&mut self, cluster: &Cluster, node: &str, read: &TextOperation) -> Option<&mut Output> {
         let output = self.outputs.get_mut(node)?;
         let reset_ns = cluster.reset_ns(node);
         if reset_ns != output.reset_ns {
@@ -76,6 +80,13 @@ impl PrintedDecisions {
                 output.add(&line, read);
             }
         }
+        Some(output)
+    }
+
+    /// The oldest decision of a node that no read has returned, or else its latest. So a node that changes its
+    /// mind cannot hide that between two reads.
+    pub fn read(&mut self, cluster: &Cluster, node: &str, read: &TextOperation) -> Option<TextResponse> {
+        let output = self.output(cluster, node, read)?;
         if output.is_first_read && output.decisions.len() > 1 {
             output.decisions.pop_front();
         }

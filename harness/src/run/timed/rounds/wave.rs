@@ -91,8 +91,9 @@ impl<'a> Proposers<'a> {
         }
     }
 
-    /// Without faults: proposes through every server until one proposal succeeds, then reads through every server.
-    pub async fn confirm(&mut self, round: u64) {
+    /// Without faults: proposes through every server until one proposal succeeds or the round `may_be_over`, then reads
+    /// through every server.
+    pub async fn confirm(&mut self, round: u64, may_be_over: impl Fn() -> bool) {
         let failover = self
             .plan
             .system
@@ -100,7 +101,7 @@ impl<'a> Proposers<'a> {
             .map_or(Duration::ZERO, |failover| failover.0);
         let deadline = Instant::now() + self.plan.config.client_timeout + failover;
         let mut pause = RETRY_PAUSE;
-        while Instant::now() < deadline && self.decrees.survivor().is_none() {
+        while Instant::now() < deadline && self.decrees.survivor().is_none() && !may_be_over() {
             if let Some(latency) = self.through_all(round, "propose", deadline).await {
                 self.latency = Some(match self.latency {
                     Some(earlier) if self.plan.operations.start_nodes() => earlier,

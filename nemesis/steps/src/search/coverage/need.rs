@@ -37,6 +37,8 @@ pub(crate) enum Need {
     Datagrams,
     LastingConnections,
     QuorumReads,
+    /// Either reads or the timers of learners ask the acceptors.
+    AskingReaders,
     /// A running node proposes the value of a call.
     ClientProposals,
 }
@@ -121,7 +123,9 @@ impl Need {
             Need::Reads => Gap::not_applicable("it needs reads"),
             Need::Datagrams => Gap::not_applicable("it needs UDP"),
             Need::LastingConnections => Gap::not_applicable("it needs lasting connections"),
-            Need::QuorumReads => Gap::not_applicable("it needs reads that ask the acceptors"),
+            Need::QuorumReads | Need::AskingReaders => {
+                Gap::not_applicable("it needs reads that ask the acceptors")
+            }
         }
     }
 }

@@ -93,7 +93,7 @@ impl Agenda {
             return Theme::Plan(open);
         }
         let is_lease_due = match self.has_leases {
-            None => self.lease_rounds == 0 && !options.readers.is_empty() && !profile.reads_locally,
+            None => self.lease_rounds == 0 && !options.readers.is_empty() && !profile.reads_locally(),
             Some(has) => {
                 has && (self.lease_rounds < FIRST_LEASE_ROUNDS
                     || self.rounds_since_survey.is_multiple_of(ROUNDS_PER_LEASE))

@@ -40,7 +40,7 @@ impl Round<'_> {
         self.read(holder)?;
         self.exchange_within(holder, &grantors)?;
         self.read(holder)?;
-        self.is_reached = self.successes(holder) == 2 && !self.profile.reads_locally;
+        self.is_reached = self.successes(holder) == 2 && !self.profile.reads_locally();
         if !self.is_reached {
             return Ok(());
         }

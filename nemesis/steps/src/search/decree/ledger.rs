@@ -5,9 +5,11 @@
 
 mod entry;
 mod node;
+mod view;
 
 pub(crate) use entry::{Entry, Input};
 pub(crate) use node::{Meaning, Node, Vote};
+pub(crate) use view::View;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +31,8 @@ pub(crate) struct Ledger {
     ballots: BTreeMap<(usize, usize), Ballot>,
     /// For each node, the meaning of its reaction to its last message.
     reactions: Vec<Meaning>,
+    /// By the step in which a read began.
+    reads: BTreeMap<usize, view::Start>,
 }
 
 /// A second phase.
@@ -63,6 +67,9 @@ impl Ledger {
         if let Action::Propose { node, value } = trace.steps[step].action {
             self.nodes[node].proposal = value;
         }
+        if let Action::Read { .. } = trace.steps[step].action {
+            self.reads.insert(step, self.start_of_read(profile));
+        }
         if let Some(index) = trace
             .delivered(step)
             .filter(|&it| self.meanings[it] != Meaning::Other)
@@ -86,6 +93,19 @@ impl Ledger {
         for index in self.meanings.len()..traffic.roles.len() {
             let meaning = self.interpret(trace, index, traffic, profile);
             self.meanings.push(meaning);
+        }
+        for call in trace
+            .calls
+            .iter()
+            .filter(|it| it.ended == Some(step) && it.is_ok())
+        {
+            if let Some(view) = self
+                .reads
+                .get(&call.started)
+                .and_then(|it| it.view(call, trace, profile))
+            {
+                self.note(call.node, Input::Read(view), profile);
+            }
         }
         if let Some(node) = trace.actor(step).filter(|_| trace.is_restart(step)) {
             self.note(node, Input::Restart, profile);

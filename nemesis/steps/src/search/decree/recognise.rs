@@ -12,6 +12,7 @@ mod stages;
 mod survey;
 mod traffic;
 mod unasked;
+mod votes;
 
 pub(crate) use profile::{ACCEPT, POLL_MS_MAX, PREPARE, Profile};
 pub(crate) use traffic::{Broadcast, Role, Traffic};

@@ -165,20 +165,6 @@ impl<'a> Round<'a> {
         self.await_own_proposal(node).map(|()| true)
     }
 
-    /// Starts a read. Returns false if the node serves no reads.
-    pub(crate) fn read(&mut self, node: usize) -> Played<bool> {
-        if !self.options.readers.contains(&node) {
-            return Ok(false);
-        }
-        self.perform(Action::Read { node })?;
-        // A node needs no quorum in any design if it knows the decision, or has got a lease in an earlier call.
-        let is_first = self.trace().calls.iter().filter(|call| call.node == node).count() == 1;
-        if is_first && !self.knows_result(node) {
-            self.profile.reads_locally = !self.has_pending_call(node);
-        }
-        Ok(true)
-    }
-
     /// Crashes a node, and lets the nodes connect again. Returns false if no crash is allowed.
     pub(crate) fn crash(&mut self, node: usize) -> Played<bool> {
         let Some(kind) = self.take_crash(node) else {
@@ -196,7 +182,11 @@ impl<'a> Round<'a> {
             ref crashable,
             ..
         } = *self.options;
-        if !(may_kill || may_cut_power) || self.crashes_left == 0 || !crashable.contains(&node) {
+        if !(may_kill || may_cut_power)
+            || self.crashes_left == 0
+            || !crashable.contains(&node)
+            || self.trace().has_finished(node)
+        {
             return None;
         }
         self.crashes_left -= 1;

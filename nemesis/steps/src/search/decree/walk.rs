@@ -6,11 +6,12 @@
 //! 1. While the decree is *open*, different quorums would adopt different values. A node that decides now is wrong.
 //! 2. Then a bare quorum chooses a value. A proposer that asks for another value now is wrong.
 //!
-//! `exploit` turns such a mistake into two results.
+//! `exploit` turns such a mistake into two results. Both parts end with reads, and `reading` chooses their quorums.
 
 mod delivery;
 mod duel;
 mod exploit;
+mod reading;
 
 use std::collections::HashMap;
 
@@ -31,6 +32,8 @@ const STEPS_MAX: usize = 80;
 const CHOICE_STEPS: usize = 15;
 /// The most crashes in the second part.
 const LATER_CRASHES: usize = 2;
+/// If reads ask the acceptors, one in this many walks has such reads. They may settle the decree, which the others avoid.
+const WALKS_PER_READING: usize = 2;
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -104,12 +107,27 @@ impl Round<'_> {
                 .try_for_each(|&node| self.propose(node).map(drop))?;
         }
         self.take_moves(&mut walk, open_steps)?;
-        self.ask_learners(|node| !node.heard.is_empty())?;
+        let is_reading = self.profile.has_asking_readers()
+            && earlier % WALKS_PER_READING == 1
+            && self.options.uses("reading");
+        let mut interrupted = None;
+        if is_reading && self.rng.random() {
+            interrupted = self.interrupt_read()?;
+        } else if is_reading {
+            self.inspect()?;
+        } else {
+            self.ask_learners(|node| !node.heard.is_empty())?;
+        }
         self.is_reached = self.ledger.polls.len() > 1;
         self.choose_value(&mut walk)?;
+        interrupted.map_or(Ok(()), |read| self.resume_read(read))?;
+        if is_reading && !self.has_mistake() {
+            self.inspect()?;
+        }
         walk.proposers.clone_from(&self.options.proposers);
         self.take_moves(&mut walk, steps - open_steps)?;
-        self.exploit()
+        self.exploit()?;
+        self.tell_dissenters()
     }
 
     fn draw_walk(&mut self) -> Walk {
@@ -212,6 +230,8 @@ impl Round<'_> {
             self.time_out(walk)?;
         } else if self.deliver_any(walk, &|_, role| role == Role::Response(broadcast))?
             || self.deliver_any(walk, &|_, role| role == Role::Request(broadcast))?
+            || self.open_read(proposer).is_some()
+                && self.deliver_any(walk, &|_, role| role == Role::Query(proposer))?
             || self.release_requests(proposer, &self.profile.acceptors.clone())?
         {
             walk.has_asked = true;

@@ -11,7 +11,7 @@ pub(super) struct DecreeRule {
 }
 
 /// The rules for common mistakes come first.
-pub(super) static RULES: [DecreeRule; 20] = [
+pub(super) static RULES: [DecreeRule; 25] = [
     DecreeRule {
         rule: Rule {
             name: "handover",
@@ -210,6 +210,56 @@ pub(super) static RULES: [DecreeRule; 20] = [
             enough: 20,
         },
         situation: Situation::SecondRecall,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "bare-decision-read",
+            text: "a read after a decision by a bare majority",
+            needs: &[Need::QuorumReads],
+            enough: 20,
+        },
+        situation: Situation::ReadOfBareDecision,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "minority-read",
+            text: "a read of a vote that is not chosen",
+            needs: &[Need::QuorumReads],
+            enough: 20,
+        },
+        situation: Situation::ReadOfOpenVote,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "outvoted-read",
+            text: "a read of votes for different values",
+            needs: &[Need::QuorumReads],
+            enough: 20,
+        },
+        situation: Situation::ReadOfDifferentValues,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "split-read",
+            text: "a read of votes from different ballots",
+            needs: &[Need::QuorumReads, Need::SecondAttempts],
+            enough: 20,
+        },
+        situation: Situation::ReadOfSplitBallots,
+        crux: None,
+    },
+    DecreeRule {
+        rule: Rule {
+            name: "overlapping-reads",
+            text: "responses to an earlier read",
+            needs: &[Need::QuorumReads],
+            enough: 20,
+        },
+        situation: Situation::ResponseToEarlierRead,
         crux: None,
     },
 ];

@@ -1,7 +1,7 @@
 //! Finds the situations of Paxos in the calls of a round, and in the inputs of each node.
 
 use crate::search::decree::{Entry, Input, Meaning};
-use crate::trace::{Action, Call, Crash, Outcome, Trace};
+use crate::trace::{Action, Call, Crash, Fate, Message, Outcome, Trace};
 
 /// An acceptor *recalls* its vote when it reports the vote in a promise. A request for a vote is *outbid* if the acceptor
 /// has promised a higher ballot.
@@ -16,6 +16,14 @@ pub(super) enum Situation {
     DecisionDuringRead,
     /// Both reads are at one node.
     DecisionBetweenReads,
+    /// A read begins after the decision, and its node then gets a message that an earlier read has caused before it.
+    ResponseToEarlierRead,
+
+    /// The fields of the ledger's `View` say what these reads have met.
+    ReadOfBareDecision,
+    ReadOfOpenVote,
+    ReadOfDifferentValues,
+    ReadOfSplitBallots,
 
     OutbidRequest,
     /// An acceptor has to refuse a promise.
@@ -89,6 +97,8 @@ pub(super) fn moments(trace: &Trace, journal: &[Entry]) -> Vec<Moment> {
                 entry.is_settled,
             );
             add(of_proposer(entry, &own[..index]), entry.step, entry.is_settled);
+            // A read itself may have settled the decree.
+            add(of_reader(entry), entry.step, false);
         }
     }
     moments
@@ -105,11 +115,24 @@ fn of_call(trace: &Trace, call: &Call, earlier: &[Call]) -> Candidates {
         let has_read = earlier
             .iter()
             .any(|it| is_read(it) && it.node == call.node && it.started < decision);
+        let is_old_response = |it: &Message| {
+            let start = trace.lineage(it.sent).last().map(|step| trace.steps[step].action);
+            it.to == call.node
+                && it.sent < decision
+                && matches!(it.fate, Fate::Delivered(step) if call.started < step && Some(step) <= call.ended)
+                && start == Some(Action::Read { node: call.node })
+        };
+        // A read that never returns shows nothing.
+        let is_repeated = call.is_ok() && has_read && decision < call.started;
         vec![
-            (Situation::DecisionDuringRead, is_open(call, decision)),
             (
-                Situation::DecisionBetweenReads,
-                has_read && decision < call.started,
+                Situation::DecisionDuringRead,
+                call.is_ok() && is_open(call, decision),
+            ),
+            (Situation::DecisionBetweenReads, is_repeated),
+            (
+                Situation::ResponseToEarlierRead,
+                is_repeated && trace.messages.iter().any(is_old_response),
             ),
         ]
     } else {
@@ -208,6 +231,18 @@ fn of_acceptor(trace: &Trace, entry: &Entry, earlier: &[&Entry]) -> Candidates {
         ],
         _ => Vec::new(),
     }
+}
+
+fn of_reader(entry: &Entry) -> Candidates {
+    let Input::Read(view) = entry.input else {
+        return Vec::new();
+    };
+    vec![
+        (Situation::ReadOfBareDecision, view.lacks_chosen_vote),
+        (Situation::ReadOfOpenVote, view.has_open_vote),
+        (Situation::ReadOfDifferentValues, view.has_different_values),
+        (Situation::ReadOfSplitBallots, view.has_split_ballots),
+    ]
 }
 
 fn of_proposer(entry: &Entry, earlier: &[&Entry]) -> Candidates {

@@ -38,6 +38,8 @@ impl Round<'_> {
                 self.successes(proposer) > 0 && (0..=self.broadcast(proposer).attempt).any(has_reached_voter)
             }
             Move::Retry(proposer, _) => self.broadcast(proposer).attempt > broadcasts[proposer].attempt,
+            Move::BeginRead(reader, _) => self.open_read(reader).is_some() || has_succeeded(reader),
+            Move::FinishReads(reader, _) => self.open_read(reader).is_none(),
             // These moves vary a situation, and no plan depends on their effect.
             Move::Starve(..)
             | Move::Propose(_)
@@ -50,6 +52,9 @@ impl Round<'_> {
             | Move::Crash(_)
             | Move::CutPowerAtNextMessage(_)
             | Move::StartRead(_)
+            | Move::StarveReads(..)
+            | Move::Read(_)
+            | Move::ReadWithoutVotes(..)
             | Move::Probe(..) => true,
         })
     }

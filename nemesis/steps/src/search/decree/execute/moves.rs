@@ -56,6 +56,16 @@ pub(crate) enum Move {
     CutPowerAtNextMessage(usize),
     /// A client reads from the proposer.
     StartRead(usize),
+    /// The same, and the first requests of the read arrive. The responses stay held.
+    BeginRead(usize, Vec<usize>),
+    /// The open reads of the node reach only these acceptors, while timeouts and retransmissions go by.
+    StarveReads(usize, Vec<usize>),
+    /// The open reads of the node end.
+    FinishReads(usize, Vec<usize>),
+    /// Some node completes a read through this quorum.
+    Read(Vec<usize>),
+    /// The same, but a second phase of the read reaches only the second list, while timeouts go by.
+    ReadWithoutVotes(Vec<usize>, Vec<usize>),
     /// Some node that knows no result yet proposes, with one quorum for each phase.
     Probe(Vec<usize>, Vec<usize>),
 }
@@ -76,6 +86,11 @@ impl Round<'_> {
             Move::Choose(proposer, ref nodes) => self.choose(proposer, nodes),
             Move::Forget(proposer) => self.lose_responses(proposer),
             Move::StartRead(proposer) => self.read(proposer).map(drop),
+            Move::BeginRead(reader, ref nodes) => self.begin_read(reader, nodes),
+            Move::StarveReads(reader, ref nodes) => self.starve_reads(reader, nodes),
+            Move::FinishReads(reader, ref nodes) => self.finish_reads(reader, nodes),
+            Move::ReadWithoutVotes(ref quorum, ref minority) => self.read_without_votes(quorum, minority),
+            Move::Read(ref quorum) => self.read_through(quorum),
             Move::Starve(proposer, ref nodes) => self.starve(proposer, nodes),
             Move::Retry(proposer, ref nodes) => {
                 self.retry(proposer, nodes)?;

@@ -120,7 +120,7 @@ impl Round<'_> {
     }
 
     /// Whether the connection of a message may also carry the responses to the requests of its receiver.
-    fn carries_responses(&self, message: &Message) -> bool {
+    pub(super) fn carries_responses(&self, message: &Message) -> bool {
         let mut messages = self.trace().messages.iter().zip(&self.traffic.roles);
         !self.profile.responds_in_place
             || messages.any(|(other, role)| {

@@ -71,7 +71,7 @@ impl Round<'_> {
     }
 
     /// The members of `nodes` that can use `quorum` alone, in random order. An acceptor always hears itself.
-    fn members(&mut self, nodes: &[usize], quorum: &[usize]) -> Vec<usize> {
+    pub(super) fn members(&mut self, nodes: &[usize], quorum: &[usize]) -> Vec<usize> {
         let is_member = |node: &usize| quorum.contains(node) || !self.profile.acceptors.contains(node);
         let mut members: Vec<usize> = nodes.iter().copied().filter(is_member).collect();
         members.shuffle(self.rng);
@@ -97,10 +97,14 @@ impl Round<'_> {
     /// Ends a round: asks the nodes for the result before and after the network heals.
     pub(crate) fn reveal(&mut self) -> Played {
         self.cuts_power_at = None;
+        self.examine_readers()?;
         // Learners may draw a wrong conclusion from the votes that they have not heard yet.
         self.flush(|role| role == Role::Relay)?;
         if self.profile.has_quorums() {
-            if let Some(&reader) = self.options.readers.choose(self.rng) {
+            if self.profile.has_asking_readers() {
+                let quorum = self.misleading_quorum();
+                self.read_through(&quorum)?;
+            } else if let Some(&reader) = self.options.readers.choose(self.rng) {
                 self.read(reader)?;
             }
             let quorum = self.random_quorum();

@@ -1,5 +1,6 @@
 //! The ledger's journal: what the steps of a round mean in Paxos. `coverage` judges it after the round.
 
+use super::View;
 use super::node::{Ballot, Meaning, Node};
 
 /// One input of a node.
@@ -21,4 +22,6 @@ pub(crate) enum Input {
     /// A timer makes the node send or respond, while its first phase lacks a quorum.
     Timeout,
     Restart,
+    /// A read returns, after it has heard a quorum.
+    Read(View),
 }

@@ -143,6 +143,17 @@ impl<'a> Assignment<'a> {
         nodes
     }
 
+    /// The readers on the sides of `a` and `b`: these proposers themselves, if they serve reads.
+    pub(crate) fn readers(&self) -> (usize, usize) {
+        let reader = |proposer: usize, side: &[usize]| {
+            let readers = self.options.readers.iter().copied();
+            let distance =
+                |node: &usize| (*node != proposer, !side.contains(node), self.all().contains(node));
+            readers.min_by_key(distance).unwrap_or(proposer)
+        };
+        (reader(self.a, &self.left), reader(self.b, &self.right))
+    }
+
     pub(crate) fn all(&self) -> Vec<usize> {
         [&self.left[..], &self.pivot, &self.right].concat()
     }

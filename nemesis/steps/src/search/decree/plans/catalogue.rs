@@ -4,12 +4,13 @@ use super::assignment::{Assignment, Position};
 use super::{Moves, SearchPlan};
 use crate::search::coverage::Need;
 use crate::search::decree::execute::Move::{
-    self, Accept, Ask, Choose, Crash, CutPowerAtNextMessage, Exchange, Forget, Interleave, LateRequests,
-    LateResponses, Lose, Prepare, Probe, Propose, Reserve, Resume, Retry, StartRead, Starve, Suspend,
+    self, Accept, Ask, BeginRead, Choose, Crash, CutPowerAtNextMessage, Exchange, FinishReads, Forget,
+    Interleave, LateRequests, LateResponses, Lose, Prepare, Probe, Propose, Read, ReadWithoutVotes, Reserve,
+    Resume, Retry, StartRead, Starve, StarveReads, Suspend,
 };
 use crate::search::decree::recognise::{ACCEPT, PREPARE};
 
-pub(crate) static PLANS: [SearchPlan; 20] = [
+pub(crate) static PLANS: [SearchPlan; 25] = [
     SearchPlan::new("handover", handover).with_duplicates(),
     SearchPlan::new("race", race),
     SearchPlan::new("minority-vote", minority_vote).showing_ranks(),
@@ -41,6 +42,15 @@ pub(crate) static PLANS: [SearchPlan; 20] = [
     ]),
     SearchPlan::new("stored-ballot", stored_ballot).needing(&[Need::Crashes]),
     SearchPlan::new("second-promise", second_promise),
+    SearchPlan::new("bare-decision-read", bare_decision_read)
+        .with_duplicates()
+        .needing(&[Need::QuorumReads]),
+    SearchPlan::new("minority-read", minority_read).needing(&[Need::AskingReaders]),
+    SearchPlan::new("outvoted-read", outvoted_read).needing(&[Need::AskingReaders]),
+    SearchPlan::new("split-read", split_read)
+        .at(Position::PivotOfThreePeers)
+        .needing(&[Need::AskingReaders]),
+    SearchPlan::new("overlapping-reads", overlapping_reads).needing(&[Need::QuorumReads]),
 ];
 
 impl SearchPlan {
@@ -187,15 +197,19 @@ fn underbid(it: &Assignment<'_>) -> Moves {
     }
 }
 
-/// An old vote of a minority meets the chosen value. Exposes a wrong choice among the reported votes.
+/// An old vote of a minority meets the chosen value. Exposes a wrong choice among the reported votes, and a node
+/// that takes its own vote for the decision.
 fn minority_vote(it: &Assignment<'_>) -> Moves {
+    // A read that asks nobody changes nothing.
+    let readers = it.left.iter().filter(|_| it.profile.reads_locally());
+    let reads = Vec::from_iter(readers.map(|&node| StartRead(node)));
     let old_requests = vec![
         LateRequests(it.a, ACCEPT, it.pivot.clone()),
         Ask(it.a, ACCEPT, it.pivot.clone()),
     ];
     Moves {
         situation: [vote_of(it, &it.left), choose_right(it)].concat(),
-        consequence: [old_requests, probe_left(it)].concat(),
+        consequence: [reads, old_requests, probe_left(it)].concat(),
     }
 }
 
@@ -422,29 +436,97 @@ fn overlapping_calls(it: &Assignment<'_>) -> Moves {
 
 /// A value is chosen while a read is under way. Exposes a lease that begins with the response, not the request.
 fn slow_read(it: &Assignment<'_>) -> Moves {
-    let a = it.a;
+    let (reader, _) = it.readers();
     Moves {
-        situation: [
-            vec![StartRead(a), Ask(a, PREPARE, it.left_quorum())],
-            choose_right(it),
-        ]
-        .concat(),
-        consequence: vec![Exchange(a, PREPARE, it.left_quorum()), StartRead(a)],
+        situation: [vec![BeginRead(reader, it.left_quorum())], choose_right(it)].concat(),
+        consequence: vec![FinishReads(reader, it.left_quorum()), StartRead(reader)],
     }
 }
 
-/// The pivot crashes after a read, a value is chosen, and the read is repeated. Exposes a forgotten lease.
+/// The pivot crashes after a read, a value is chosen, and the read is repeated. Exposes a forgotten lease, and a reader
+/// that remembers that it found no value.
 fn repeated_read(it: &Assignment<'_>) -> Moves {
-    let a = it.a;
+    let (reader, _) = it.readers();
     let read = vec![
-        StartRead(a),
-        Exchange(a, PREPARE, it.left_quorum()),
+        BeginRead(reader, it.left_quorum()),
+        FinishReads(reader, it.left_quorum()),
         Crash(it.pivot.clone()),
     ];
     Moves {
         situation: [read, choose_right(it)].concat(),
-        consequence: vec![StartRead(a)],
+        consequence: vec![StartRead(reader), FinishReads(reader, it.left_quorum())],
     }
+}
+
+/// Only the pivot can tell a read of the chosen value. Exposes a read that wants equal votes, or is content with a minority.
+fn bare_decision_read(it: &Assignment<'_>) -> Moves {
+    let (_, reader) = it.readers();
+    Moves {
+        situation: [vec![Ask(it.a, PREPARE, it.all())], choose_left(it)].concat(),
+        consequence: vec![
+            StartRead(reader),
+            StarveReads(reader, it.right.clone()),
+            FinishReads(reader, it.right_quorum()),
+            Read(it.right_quorum()),
+            Read(reversed(it.right_quorum())),
+        ],
+    }
+}
+
+/// A read meets the vote of a minority, and later calls do not. Exposes a read that returns a vote before it is chosen.
+fn minority_read(it: &Assignment<'_>) -> Moves {
+    let reads = vec![
+        ReadWithoutVotes(reversed(it.left_quorum()), it.left.clone()),
+        Read(it.right_quorum()),
+        Read(it.left_quorum()),
+        Read(it.right_quorum()),
+    ];
+    Moves {
+        situation: vote_of(it, &it.left),
+        consequence: [reads, choose_right(it)].concat(),
+    }
+}
+
+/// A read meets an old vote of a minority beside the chosen value. Exposes a wrong choice among the votes.
+fn outvoted_read(it: &Assignment<'_>) -> Moves {
+    Moves {
+        situation: [vote_of(it, &it.left), choose_right(it)].concat(),
+        consequence: vec![Read(reversed(it.left_quorum())), Read(it.left_quorum())],
+    }
+}
+
+/// A read meets the votes of `split_votes`. Exposes a read that compares values, but not ballots.
+fn split_read(it: &Assignment<'_>) -> Moves {
+    let Moves {
+        situation,
+        mut consequence,
+    } = split_votes(it);
+    // Only the last probe stays, because the late votes would end the call of `a`.
+    consequence.splice(..consequence.len() - 1, [Read(it.left_quorum())]);
+    Moves {
+        situation,
+        consequence,
+    }
+}
+
+/// A read begins after the decision, while the responses to earlier reads are under way. Exposes responses that are not
+/// matched with their read, and a read that joins an open read.
+fn overlapping_reads(it: &Assignment<'_>) -> Moves {
+    let (_, reader) = it.readers();
+    let reads = vec![
+        BeginRead(reader, it.all()),
+        FinishReads(reader, [&it.right[..], &it.left, &it.pivot[1..]].concat()),
+        BeginRead(reader, it.right_quorum()),
+    ];
+    Moves {
+        situation: [reads, choose_left(it)].concat(),
+        consequence: vec![StartRead(reader), FinishReads(reader, it.right_quorum())],
+    }
+}
+
+fn reversed(mut nodes: Vec<usize>) -> Vec<usize> {
+    nodes.reverse();
+    nodes
 }
 
 fn choose_left(it: &Assignment<'_>) -> Vec<Move> {

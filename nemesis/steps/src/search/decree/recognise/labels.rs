@@ -1,12 +1,14 @@
-//! Names the phases of the binary messages in a finished round, for its story.
+//! Names the phases of the binary messages in a finished round, and finds its votes, for its story.
 
 use super::Recognition;
 use super::profile::{ACCEPT, PREPARE, Profile};
 use super::traffic::{Broadcast, Role, Traffic};
+use super::votes::Votes;
+use crate::search::decree::ledger::Ledger;
 use crate::trace::{MessagePhase, Trace};
 
 impl Recognition {
-    /// Fills [`Trace::phases`]. A wrong label would mislead, so guessed phases and encrypted messages get none.
+    /// Fills [`Trace::phases`] and [`Trace::votes`]. A wrong label would mislead, so guessed phases and encrypted messages get none.
     pub(crate) fn label_phases(&self, profile: &Profile, trace: &mut Trace) {
         if !self.is_confirmed || profile.stages.is_opaque {
             return;
@@ -15,9 +17,18 @@ impl Recognition {
             Traffic::new(trace.nodes.len(), profile.own_value.is_some()),
             profile.clone(),
         );
+        let mut ledger = Ledger::new(trace.nodes.len());
         for step in 0..trace.steps.len() {
-            traffic.observe(trace, step, false, &mut profile);
+            traffic.observe(trace, step, profile.response_ms.is_some(), &mut profile);
+            ledger.observe(trace, step, &traffic, &mut profile);
         }
+        let votes = Votes {
+            trace,
+            traffic: &traffic,
+            ledger: &ledger,
+            profile: &profile,
+        };
+        trace.votes = votes.all();
         for (index, role) in traffic.roles.iter().enumerate() {
             let cause = trace.delivered(trace.first_sent(index));
             let phase = match role {

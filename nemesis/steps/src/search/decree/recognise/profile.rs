@@ -70,8 +70,14 @@ pub(crate) struct Profile {
     pub(crate) has_restless_proposers: bool,
     /// The value that nodes which propose unasked have decided in the survey, as a [token](Content::token_ids).
     pub(super) own_value: Option<i64>,
-    /// A node responds to a read without asking other nodes.
-    pub(crate) reads_locally: bool,
+    /// Whether a read has had to wait for other nodes. `None` until a node has got a read as its first call.
+    pub(crate) reads_ask: Option<bool>,
+    /// A read has sent a request that no proposal sends.
+    pub(crate) has_queries: bool,
+    /// Nodes respond to background messages.
+    pub(crate) has_heartbeat_responses: bool,
+    /// Such a response has had a proposed value, so the message is a learner's request for votes.
+    pub(crate) learners_ask: bool,
 }
 
 impl Profile {
@@ -82,9 +88,30 @@ impl Profile {
             Need::SecondAttempts => !self.retries,
             Need::Datagrams => !self.uses_datagrams,
             Need::LastingConnections => !self.reuses_connections,
-            Need::QuorumReads => options.readers.is_empty() || self.reads_locally,
+            Need::QuorumReads => options.readers.is_empty() || self.reads_locally(),
+            Need::AskingReaders => self.lacks(Need::QuorumReads, options) && !self.learners_ask,
             need => need.is_denied_by(options),
         }
+    }
+
+    /// Whether nodes respond to reads without asking other nodes.
+    pub(crate) fn reads_locally(&self) -> bool {
+        self.reads_ask == Some(false)
+    }
+
+    /// Whether reads or learners are known to ask the acceptors.
+    pub(crate) fn has_asking_readers(&self) -> bool {
+        self.reads_ask == Some(true) || self.learners_ask
+    }
+
+    /// Whether the first message of a read belongs to no phase of a proposal.
+    pub(super) fn is_query(&self, content: &Content) -> bool {
+        let is_request = if content.is_binary() {
+            self.stages.nearest(content).is_some_and(|it| it.resembles)
+        } else {
+            self.stages.has_shape(content) || self.stages.is_extended_by(content)
+        };
+        self.stages.has_guess() && !self.is_opaque() && !is_request && !self.is_heartbeat(content)
     }
 
     /// Whether proposals look like two phases with several acceptors, so that plans make sense.

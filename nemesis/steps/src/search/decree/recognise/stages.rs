@@ -217,6 +217,11 @@ impl Stages {
         self.examples().any(|(_, known)| known.has_shape_of(content))
     }
 
+    /// Whether a text is a known request with further fields.
+    pub(super) fn is_extended_by(&self, content: &Content) -> bool {
+        self.examples().any(|(_, known)| content.extends(known))
+    }
+
     /// The position of a token in the request for votes. The number of a node can be both the sender and, later, the value.
     pub(super) fn position_in_vote(&self, token: i64) -> Option<usize> {
         self.stages()[self.guess?[ACCEPT]]
@@ -228,6 +233,12 @@ impl Stages {
 
     pub(super) fn answer(&self, phase: usize) -> Option<&Content> {
         self.stages()[*self.guess?.get(phase)?].answer.as_ref()
+    }
+
+    /// The request for a vote in the survey, and the vote.
+    pub(super) fn vote_exchange(&self) -> Option<(&Content, &Content)> {
+        let stage = &self.stages()[self.guess?[ACCEPT]];
+        Some((&stage.content, stage.answer.as_ref()?))
     }
 
     /// Whether a content is a vote, as far as the words of a vote set it apart from the other messages of the two phases.

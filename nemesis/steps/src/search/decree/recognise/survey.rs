@@ -48,6 +48,8 @@ impl Round<'_> {
                 self.deliver_background(start)?;
             }
         }
+        let trace = self.trace();
+        self.profile.has_heartbeat_responses = (0..trace.messages.len()).any(|it| trace.is_reply(it));
         let contents: Vec<Content> = self.trace().messages.iter().map(Content::of).collect();
         contents
             .into_iter()

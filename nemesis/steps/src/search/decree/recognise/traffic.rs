@@ -17,6 +17,8 @@ pub(crate) enum Role {
     /// This node sent the message besides its phases, or gets it as the response to such a message: a look-up, a
     /// receipt, a check that a majority is reachable.
     Auxiliary(usize),
+    /// This node sent the message for a read, outside the phases of a proposal, or gets it as the response.
+    Query(usize),
     /// The message belongs to no call: a heartbeat or a greeting. Also a node's message to itself.
     Background,
 }
@@ -136,7 +138,7 @@ impl Traffic {
                 self.last_input = Some((self.roles[message], to));
                 let response = match self.roles[message] {
                     Role::Request(broadcast) => Some(Role::Response(broadcast)),
-                    role @ Role::Auxiliary(owner) if owner == from => Some(role),
+                    role @ (Role::Auxiliary(owner) | Role::Query(owner)) if owner == from => Some(role),
                     _ => None,
                 };
                 is_request = response.is_some();
@@ -183,11 +185,39 @@ impl Traffic {
                 _ if handshake::is_tls_control(message) => Role::Auxiliary(message.from),
                 _ if message.from == message.to || profile.is_greeting(&content) => Role::Background,
                 _ if is_late_vote[at] => Role::Relay,
+                _ if self.is_query(trace, message, &content, cause, profile) => Role::Query(message.from),
                 _ => self.classify(trace, message, &content, (action, cause), profile),
             };
+            profile.has_queries |= matches!(role, Role::Query(_));
             self.roles.push(role);
             self.contents.push(content);
         }
+    }
+
+    /// Whether a message is a request of an open read that no proposal sends: the first request, a repetition, or a
+    /// reaction to the response.
+    fn is_query(
+        &self,
+        trace: &Trace,
+        message: &Message,
+        content: &Content,
+        cause: Option<Role>,
+        profile: &Profile,
+    ) -> bool {
+        let (role, step) = (Role::Query(message.from), message.sent);
+        let read = trace.calls.iter().rfind(|call| {
+            call.node == message.from
+                && call.argument.is_none()
+                && call.started <= step
+                && call.ended.is_none_or(|end| end > step)
+        });
+        read.is_some_and(|read| {
+            let is_repetition = self.example(role).is_some_and(|it| it.has_shape_of(content));
+            profile.is_query(content)
+                && (read.started == step
+                    || is_repetition
+                    || cause == Some(role) && profile.is_unknown(content))
+        })
     }
 
     fn classify(
@@ -201,7 +231,8 @@ impl Traffic {
         let sender = message.from;
         let is_proposal =
             !self.is_unasked && matches!(action, Action::Propose { node, .. } if node == sender);
-        let is_answered = matches!(cause, Some(Role::Response(_))) || cause == Some(Role::Auxiliary(sender));
+        let is_answered = matches!(cause, Some(Role::Response(_)))
+            || matches!(cause, Some(Role::Auxiliary(owner) | Role::Query(owner)) if owner == sender);
         let is_expected = is_proposal || is_answered;
         let is_reaction = matches!(cause, Some(Role::Request(_) | Role::Relay));
         let has_call = trace.calls.iter().any(|call| {

@@ -3,6 +3,7 @@
 //! Random deliveries seldom arrange that, because further requests reach the other acceptors too.
 
 use rand::RngExt;
+use rand::seq::IndexedRandom;
 
 use crate::search::Played;
 use crate::search::decree::execute::Move::{Accept, Exchange, Prepare, Suspend};
@@ -86,7 +87,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Tests the memory of an acceptor: with requests for promises that it has to refuse, with time, or with a restart.
+    /// Tests the memory of an acceptor: with requests for promises that it has to refuse, with a read, with time, or with a restart.
     pub(super) fn disturb(&mut self, node: usize) -> Played {
         let promised = self.ledger.nodes[node].promised;
         if let Some(late) = self.find_held(|index, it, _| {
@@ -94,6 +95,13 @@ impl Round<'_> {
                 && matches!(self.ledger.meanings[index], Meaning::Prepare(ballot) if Some(ballot) < promised)
         }) {
             self.deliver(late)?;
+        }
+        // A read that runs a ballot would outbid both proposers.
+        if self.profile.has_queries
+            && self.rng.random()
+            && let Some(&reader) = self.options.readers.choose(self.rng)
+        {
+            self.begin_read(reader, &[node])?;
         }
         if self.rng.random_bool(0.3) {
             let limit_ms = TIMEOUT_MS >> self.rng.random_range(0..4);

@@ -1,0 +1,64 @@
+//! The votes among the main events of a Paxos.
+
+use super::Story;
+use super::values::Span;
+use crate::text::listed;
+use steps::{Vote, VoteEvidence};
+
+impl Story<'_> {
+    /// The votes in their order, without those that repeat their acceptor's last vote.
+    pub(super) fn votes(&self) -> Vec<Vote> {
+        let all = match &self.trace.votes {
+            _ if self.trace.has_keys() => Vec::new(),
+            votes if votes.is_empty() => self.trace.named_votes(),
+            votes => votes.clone(),
+        };
+        let mut votes: Vec<Vote> = Vec::new();
+        for vote in all {
+            let is_repetition = |last: &Vote| {
+                let is_copy = self.trace.delivered(vote.step).is_some_and(|request| {
+                    self.trace
+                        .delivered(last.step)
+                        .is_some_and(|it| self.labels.texts[it] == self.labels.texts[request])
+                });
+                let has_restarted = (last.step..vote.step)
+                    .any(|step| self.trace.is_restart(step) && self.trace.actor(step) == Some(vote.node));
+                (last.value, last.evidence) == (vote.value, vote.evidence) && is_copy && !has_restarted
+            };
+            if !votes
+                .iter()
+                .rfind(|it| it.node == vote.node)
+                .is_some_and(is_repetition)
+            {
+                votes.push(vote);
+            }
+        }
+        votes
+    }
+
+    /// `n1 and n2 vote for 117`. The votes have one value and one kind of evidence.
+    pub(super) fn vote_event(&self, votes: &[Vote]) -> Vec<Span> {
+        let nodes = listed(&Vec::from_iter(votes.iter().map(|it| self.node(it.node))), "and");
+        let (verb, remark) = match (votes[0].evidence, votes.len()) {
+            (VoteEvidence::Consent, 1) => ("votes", ""),
+            (VoteEvidence::Consent, _) => ("vote", ""),
+            (VoteEvidence::UnclearReply, 1) => ("is asked to vote", ", and may refuse"),
+            (VoteEvidence::UnclearReply, _) => ("are asked to vote", ", and may refuse"),
+            (VoteEvidence::OwnRequest, _) => ("asks for votes", ", and may vote itself"),
+        };
+        let mut spans = vec![Span::plain(format!("{nodes} {verb}"))];
+        if let Some(value) = votes[0].value {
+            spans.extend([Span::plain(" for "), self.values.span(&value.into())]);
+        }
+        spans.push(Span::plain(remark));
+        spans
+    }
+}
+
+/// Whether a vote can share the line of the votes before it.
+pub(super) fn continues(line: &[Vote], vote: &Vote) -> bool {
+    vote.evidence != VoteEvidence::OwnRequest
+        && line
+            .iter()
+            .all(|it| it.node != vote.node && (it.value, it.evidence) == (vote.value, vote.evidence))
+}
