@@ -9,7 +9,8 @@
 //! fault.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
-//! and `private_files` for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
+//! and `private_files` for rounds; `named_paths` for the user's files in `/tmp`;
+//! `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
 //! where a node runs.
 
 mod database;
@@ -19,6 +20,7 @@ mod hooks;
 mod idle;
 mod lifecycle;
 mod member;
+mod named_paths;
 mod node;
 mod open_files;
 mod outcome;
@@ -55,7 +57,8 @@ use crate::threads::lock;
 use crate::tracer::Tracer;
 use descriptor::{NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
-use node::Node;
+use named_paths::NamedPaths;
+use node::{Node, SharedFiles};
 
 use crate::machine::{NodeClock, NodeDisk};
 use crate::site::Site;
@@ -121,6 +124,7 @@ struct Shared {
     /// Whether [`Cluster::finish_setup`] has succeeded.
     is_setup_finished: AtomicBool,
     private_files: Mutex<Option<private_files::PrivateFiles>>,
+    named_paths: NamedPaths,
     node_files: Arc<NodeFiles>,
     /// Translates the addresses of client programs, probes and hooks outside a private view.
     translator: Option<Tracer>,
@@ -149,23 +153,30 @@ impl Cluster {
             spec.site
                 .start_network(&spec.system, &layout, spec.addressing, spec.seed)?,
         );
+        let copies = named_paths::create_copies(&network)?;
+        let files = SharedFiles {
+            run_dir: &dir,
+            copies: copies.as_ref(),
+        };
         let nodes: Vec<Node> = (1..)
             .zip(access::create(&spec.system, &layout, &network, &dir)?)
             .map(|(number, access)| {
-                Node::new(&spec, &dir, &network, &layout, number, access, &create_machine)
+                Node::new(&spec, files, &network, &layout, number, access, &create_machine)
             })
             .collect::<Result<_, _>>()?;
         drop(create_machine);
-        let node_files = Arc::new(NodeFiles::new(nodes.iter().map(|node| node.dir.join("data"))));
+        let named_paths = NamedPaths::new(&spec, &dir, &nodes, copies)?;
+        let data = nodes.iter().map(|node| node.dir.join("data"));
+        let node_files = Arc::new(NodeFiles::new(
+            data,
+            named_paths.copies().map(|it| it.root().to_owned()),
+        ));
         let (exit_sender, exits) = unbounded_channel();
-        let translator = Some(translations::of_clients(&network, &nodes))
+        let translator = Some(translations::of_clients(&network, &nodes, &named_paths))
             .filter(|it| it.is_needed())
             .map(Tracer::start_translator)
             .transpose()
             .context("cannot trace the clients")?;
-        for node in &nodes {
-            *lock(&node.access.tracing) = translator.as_ref().map(|tracer| tracer.tracing.clone());
-        }
         let shared = Arc::new(Shared {
             spec,
             network,
@@ -178,6 +189,7 @@ impl Cluster {
             is_set_up: AtomicBool::new(false),
             is_setup_finished: AtomicBool::new(false),
             private_files: Mutex::default(),
+            named_paths,
             node_files,
             translator,
             starts: Arc::default(),
@@ -185,6 +197,11 @@ impl Cluster {
             next_probe: tokio::sync::Notify::new(),
         });
         shared.reset_hooks();
+        if shared.named_paths.needs_mounts() {
+            shared.show_view()?;
+        } else {
+            shared.trace_clients(None, None);
+        }
         Ok(Cluster {
             shared,
             exits: Mutex::new(Some(exits)),
@@ -620,6 +637,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.shared.kill_all();
+        self.shared.named_paths.close();
     }
 }
 

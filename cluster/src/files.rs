@@ -8,7 +8,7 @@ use ring::digest::{Context, SHA256};
 use std::fs::{File, Metadata, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 /// Replaces a symbolic link that a program has put in the place of one of the run's directories. Emptying the directory
@@ -24,13 +24,20 @@ pub fn ensure_dir(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Deletes a file, or a directory with its content. Follows no symbolic link.
+/// Deletes a file, or a directory with its content, even if a program has made it read-only. Follows no symbolic link.
 pub fn remove(path: &Path) -> io::Result<()> {
-    if path.symlink_metadata()?.is_dir() {
-        std::fs::remove_dir_all(path)
-    } else {
-        std::fs::remove_file(path)
+    if !path.symlink_metadata()?.is_dir() {
+        return std::fs::remove_file(path);
     }
+    std::fs::remove_dir_all(path).or_else(|_| {
+        // The second attempt reports the error.
+        let open_up = |dir: &Path| drop(std::fs::set_permissions(dir, Permissions::from_mode(0o700)));
+        open_up(path);
+        walk(path)
+            .filter(|(_, it)| it.is_dir())
+            .for_each(|(dir, _)| open_up(&path.join(dir)));
+        std::fs::remove_dir_all(path)
+    })
 }
 
 /// Deletes everything in a directory. On a simulated disk, the deletion survives a power failure.
@@ -67,10 +74,17 @@ pub fn walk(dir: &Path) -> impl Iterator<Item = (PathBuf, Metadata)> + use<> {
 }
 
 /// Copies a file to a new path, and creates the directories for it. Keeps the holes of core dumps and logs.
-pub fn copy_sparse(mut from: File, to: &Path) -> io::Result<()> {
+pub fn copy_sparse(from: File, to: &Path) -> io::Result<()> {
     to.parent().map(std::fs::create_dir_all).transpose()?;
-    let (metadata, mut copy, mut end) = (from.metadata()?, File::create_new(to)?, 0);
-    copy.set_permissions(Permissions::from_mode(metadata.mode() & 0o777 | 0o600))?;
+    let copy = File::create_new(to)?;
+    copy.set_permissions(Permissions::from_mode(from.metadata()?.mode() & 0o777 | 0o600))?;
+    copy_content(from, &copy)
+}
+
+/// Copies a file into an empty file, and keeps its holes.
+pub fn copy_content(mut from: File, mut copy: &File) -> io::Result<()> {
+    let metadata = from.metadata()?;
+    let mut end = 0;
     // Seeking fails if only a hole remains.
     while (end as u64) < metadata.len()
         && let Ok(start) = lseek(&from, end, Whence::SeekData)
@@ -81,6 +95,13 @@ pub fn copy_sparse(mut from: File, to: &Path) -> io::Result<()> {
         io::copy(&mut (&from).take((end - start) as u64), &mut copy)?;
     }
     copy.set_len(metadata.len())
+}
+
+/// Also copies the owner, if possible.
+pub fn copy_permissions(model: &Metadata, to: &Path) -> io::Result<()> {
+    // Fails for an ordinary user, and if the owner has no ID in the sandbox.
+    let _ = chown(to, Some(model.uid()), Some(model.gid()));
+    std::fs::set_permissions(to, model.permissions())
 }
 
 /// A path that leads to an open file.

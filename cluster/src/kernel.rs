@@ -272,8 +272,8 @@ pub fn attach_mount(copy: &OwnedFd, path: &CStr) -> Result<(), Errno> {
     Errno::result(result).map(drop)
 }
 
-/// Recursively makes the mount at the working directory read-only.
-pub fn make_read_only() -> Result<(), Errno> {
+/// Recursively makes the mount at a path read-only.
+pub fn make_read_only(path: &CStr) -> Result<(), Errno> {
     /// `struct mount_attr` from linux/mount.h; missing in the libc crate.
     #[repr(C)]
     struct MountAttributes {
@@ -294,7 +294,7 @@ pub fn make_read_only() -> Result<(), Errno> {
         libc::syscall(
             libc::SYS_mount_setattr,
             libc::AT_FDCWD,
-            c".".as_ptr(),
+            path.as_ptr(),
             libc::AT_RECURSIVE,
             &raw const attributes,
             size_of::<MountAttributes>(),

@@ -4,6 +4,10 @@
 
 use std::fmt;
 
+/// For a program whose memory the kernel hides from the harness.
+pub(crate) const CHANGED_USER_REMEDY: &str = "if the program changes its user, start the container with --cap-add \
+    SYS_PTRACE, or with --user, so that the program need not change it";
+
 /// What a node has done. The text can follow the node's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Limit {
@@ -46,7 +50,10 @@ const LIMITS: [(Limit, &str); 13] = [
         "has a path that is too long for its private /tmp",
     ),
     (Limit::ForeignProgram, "starts a 32-bit program"),
-    (Limit::Inaccessible, "hides its memory from the tracer"),
+    (
+        Limit::Inaccessible,
+        "hides its memory from the tracer, or changes its user in a container without --cap-add SYS_PTRACE",
+    ),
     (Limit::Resources, "needs a socket that the proxy could not open"),
     (
         Limit::SharedFile,

@@ -14,6 +14,8 @@ use crate::clock::{ClockScope, Mechanism};
 use crate::error::Error;
 use crate::files::utf8;
 use crate::process::{OnExit, Process, ProcessSpec};
+use crate::sandbox::Needs;
+use crate::tracer::paths::Copies;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, System};
 use disk::DiskSpec;
 use std::fmt::Debug;
@@ -77,13 +79,17 @@ pub(crate) trait Machine: Debug + Send + Sync {
     /// Starts a process of the node. Must be called within a runtime.
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process>;
 
-    /// Empties the node's `/tmp` and shared memory, as a power failure does. The node must be down. `next` is
-    /// the command of its next start.
-    fn lose_memory(&self, next: &CommandLine) -> io::Result<()>;
+    /// Empties the node's `/tmp` and shared memory, as a power failure does. The node must be down.
+    fn lose_memory(&self) -> io::Result<()>;
 
     /// Returns a hint for the user if the last output of an exited node points to a limitation of this
     /// machine.
     fn explain_exit(&self, _output: &[String]) -> Option<String> {
+        None
+    }
+
+    /// What the node sees of the machine's `/tmp` and `/dev/shm`. `None` if it sees all, or runs elsewhere.
+    fn needs(&self) -> Option<&Needs> {
         None
     }
 
@@ -136,11 +142,14 @@ pub(crate) struct MachineSpec<'a> {
     /// Position among the nodes, starting at 1.
     pub number: usize,
     pub node_count: usize,
+    pub run_dir: &'a Path,
     /// The node's directory in the run, with an empty `data` in it.
     pub dir: &'a Path,
     /// Path of the harness executable.
     pub harness: &'a Path,
     pub disk: Option<DiskSpec>,
+    /// The cluster's copies of named paths, if a tracer translates the paths of the node.
+    pub copies: Option<&'a Arc<Copies>>,
 }
 
 impl MachineSpec<'_> {

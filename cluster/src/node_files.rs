@@ -26,6 +26,8 @@ const READ_PATHS_MAX: usize = 100_000;
 pub struct NodeFiles {
     nodes: Mutex<Vec<Node>>,
     shared_file: Mutex<Option<PathBuf>>,
+    /// The directory in which a tracer keeps the copies of named paths, below their absolute paths.
+    copies: Option<PathBuf>,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +63,7 @@ fn stamp(file: &Metadata) -> Option<Stamp> {
 }
 
 impl NodeFiles {
-    pub(crate) fn new(data: impl Iterator<Item = PathBuf>) -> NodeFiles {
+    pub(crate) fn new(data: impl Iterator<Item = PathBuf>, copies: Option<PathBuf>) -> NodeFiles {
         NodeFiles {
             nodes: Mutex::new(
                 data.map(|data| Node {
@@ -71,6 +73,7 @@ impl NodeFiles {
                 .collect(),
             ),
             shared_file: Mutex::default(),
+            copies,
         }
     }
 
@@ -142,7 +145,8 @@ impl NodeFiles {
                 .filter(|(path, it)| it.has_changed && nodes.iter().any(|reader| reader.read.contains(*path)))
         });
         if let Some((path, _)) = state.find(|(path, written)| !seen.insert((*path, written.device))) {
-            self.note_shared_file(path.clone());
+            let original = self.copies.as_ref().and_then(|root| path.strip_prefix(root).ok());
+            self.note_shared_file(Path::new("/").join(original.unwrap_or(path)));
         }
     }
 
@@ -247,7 +251,7 @@ mod tests {
             ("node.pid", &[Effect::Read, REWRITE], true, (false, false)),
         ] {
             let dir = tempfile::tempdir().unwrap();
-            let files = NodeFiles::new(["n1", "n2"].map(|node| dir.path().join(node)).into_iter());
+            let files = NodeFiles::new(["n1", "n2"].map(|node| dir.path().join(node)).into_iter(), None);
             let path = dir.path().join(name);
             if is_working {
                 files.begin_work();

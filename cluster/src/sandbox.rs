@@ -17,6 +17,7 @@ mod diagnosis;
 mod host_name;
 mod identity;
 mod namespaces;
+mod needs;
 mod outside;
 mod private;
 mod root;
@@ -28,10 +29,8 @@ pub(crate) use host_name::{HostName, refuses_host_names};
 pub use identity::Ids;
 pub(crate) use identity::{Identity, has_other_users, maps_of_user};
 pub(crate) use namespaces::{Files, Namespaces};
-pub(crate) use private::{
-    Needs, SHARED_MEMORY, bind, hidden_path, is_copied, mount_memory, mount_own_shared_memory,
-    private_directories,
-};
+pub(crate) use needs::{Needs, SHARED_MEMORY, TEMPORARY, is_shared};
+pub(crate) use private::{bind, copy_entry, mount_memory, mount_own_shared_memory, private_directories};
 pub use root::path_in_image;
 pub(crate) use root::{Root, write_in};
 

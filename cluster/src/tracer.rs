@@ -3,7 +3,7 @@
 //! The tracer cannot be a thread: any thread of the harness that waits for a node would also receive the
 //! node's ptrace stops. It is cloned from a multi-threaded process, so it neither allocates nor locks.
 //!
-//! The node must not notice the tracer. Signals are passed on, SIGSTOP holds until SIGCONT, and the kernel
+//! The node must not notice the tracer. Signals are passed on unless they are `ignored_signals`, SIGSTOP holds until SIGCONT, and the kernel
 //! gives an exit status to the real parent once the tracer has seen it. The tracer is not a process of the node,
 //! so pauses and kills do not reach it. It exits with the harness, and the kernel then kills its tracees.
 //!
@@ -22,6 +22,7 @@ pub mod emulation;
 pub mod file_calls;
 mod filters;
 mod handler;
+mod ignored_signals;
 mod links;
 mod new_programs;
 pub mod page;
@@ -76,6 +77,7 @@ const INPUT_SIGNAL: Signal = Signal::SIGUSR1;
 const USE_PAGE: u8 = u8::MAX;
 const USE_REPORTS: u8 = u8::MAX - 1;
 const USE_ROUTER: u8 = u8::MAX - 2;
+const USE_COPIES: u8 = u8::MAX - 3;
 
 /// A new address that needs no directory.
 pub fn abstract_socket() -> io::Result<SocketAddr> {
@@ -154,6 +156,7 @@ impl Tracer {
     ) -> io::Result<Tracer> {
         let stops = [&translation.calls(), calls].concat();
         let router = translation.router.clone();
+        let copies = translation.paths.copies.clone();
         let tracing = Tracing {
             traps_counter: emulation.is_some(),
             ..Tracing::new(Watcher::Tracer(socket.clone()), seccomp::filter(&stops))
@@ -188,6 +191,9 @@ impl Tracer {
         tracer.read_response()?;
         if let Some(socket) = router.map(addresses::serve).transpose()? {
             tracer.send(USE_ROUTER, &[ControlMessage::ScmRights(&[socket.as_raw_fd()])])?;
+        }
+        if let Some(socket) = copies.as_ref().map(paths::Copies::serve).transpose()? {
+            tracer.send(USE_COPIES, &[ControlMessage::ScmRights(&[socket.as_raw_fd()])])?;
         }
         Ok(tracer)
     }
@@ -283,6 +289,8 @@ fn run<'a>(
                 handler.reports = file.map(UnixStream::from);
             } else if let (USE_ROUTER, Some(addresses)) = (byte, &mut handler.addresses) {
                 addresses.harness = file.map(UnixStream::from);
+            } else if let (USE_COPIES, Some(paths)) = (byte, &mut handler.paths) {
+                paths.harness = file.map(UnixStream::from);
             } else if let (Some(page), Some(redirection)) = (file, redirection) {
                 let page = PageReader::new(page.into())?;
                 if let Some(clock) = &mut handler.clock {

@@ -8,16 +8,19 @@
 //! a root for that file. A call that an overlay would treat differently is held too, and ends the use of the view.
 //!
 //! Read next: `layout` for the roots, `layer` for the mounts, `storage` for the place of the layers, `limits` for the
-//! differences from real files, `inputs` for changes by other programs, `appends` for large logs.
+//! differences from real files, `inputs` for changes by other programs, `appends` for large logs. `named_overlays` uses the
+//! same mounts for the named paths in `/tmp`, in all phases of a run.
 
 mod appends;
 mod inputs;
 mod layer;
 mod layout;
 mod limits;
+mod named_overlays;
 mod storage;
 
 pub use layout::ViewLayout;
+pub(crate) use named_overlays::NamedOverlays;
 
 use crate::file_kinds::{is_log_name, is_runtime_file, remedy_for_write};
 use crate::files::remove;
@@ -116,7 +119,7 @@ impl View {
         let mut state = State {
             layout: inherited.unwrap_or_else(|| ViewLayout::new(project, run)),
             layer: Err(String::new()),
-            storage: Storage::create(run, memory_bytes).map_err(|error| error.to_string()),
+            storage: Storage::create(run, ".layers", memory_bytes).map_err(|error| error.to_string()),
             is_stale: false,
             strays: BTreeSet::new(),
             inputs: Inputs::default(),
@@ -341,6 +344,14 @@ impl View {
                 content,
             })
             .collect()
+    }
+
+    /// Whether an overlay of the view takes the changes of a path.
+    fn covers(&self, path: &Path) -> bool {
+        lock(&self.state)
+            .layer
+            .as_ref()
+            .is_ok_and(|layer| layer.covers(path))
     }
 
     pub(crate) fn is_layer(&self, device: u64) -> bool {

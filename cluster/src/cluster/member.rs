@@ -188,7 +188,7 @@ impl Shared {
     }
 
     /// The identity under which other nodes know a node. One address suffices, because membership changes are
-    /// not available with proxies, where each node sees a different address.
+    /// not available with untraced proxies, where each node sees a different address.
     fn identity(&self, index: usize) -> NodeIdentity<'_> {
         let node = &self.nodes[index];
         NodeIdentity {

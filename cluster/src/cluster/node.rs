@@ -16,6 +16,7 @@ use crate::network::Network;
 use crate::process::{End, Exit, Process, ProcessSpec, Program, ProgramSpec, describe_status};
 use crate::site::MachineFactory;
 use crate::threads::lock;
+use crate::tracer::paths::{Copies, PROBE_TAG};
 use descriptor::{CommandLine, NodeInfo, NodeRecipe, PrimaryProbe, TLS_DIRECTORY};
 use std::collections::BTreeMap;
 use std::io;
@@ -51,6 +52,13 @@ pub struct Node {
     pub lifecycle: Arc<Mutex<Lifecycle>>,
 }
 
+/// The files that the nodes of a cluster have in common.
+#[derive(Clone, Copy)]
+pub struct SharedFiles<'a> {
+    pub run_dir: &'a Path,
+    pub copies: Option<&'a Arc<Copies>>,
+}
+
 /// The mutable state of a node: its phase, its process, and data that persists between starts.
 #[derive(Debug, Default)]
 pub struct Lifecycle {
@@ -62,6 +70,8 @@ pub struct Lifecycle {
     pub has_new_version: bool,
     /// The name and exit of the first companion that has exited since the last start.
     pub companion_exit: Option<(String, Exit)>,
+    /// Whether a failed start has mentioned a file that the private `/tmp` hides.
+    pub has_missed_hidden_entry: bool,
     /// How often the node has been started.
     pub starts: u64,
     /// How often the node has joined as a new member.
@@ -151,7 +161,7 @@ impl Node {
     /// Creates the machine, files and commands of a node. `number` starts at 1.
     pub fn new(
         spec: &ClusterSpec,
-        run_dir: &Path,
+        shared: SharedFiles<'_>,
         network: &Network,
         layout: &[NodeInfo],
         number: usize,
@@ -160,7 +170,7 @@ impl Node {
     ) -> Result<Node, Error> {
         let info = &layout[number - 1];
         let (name, recipe) = (&info.name, spec.system.node.of(info));
-        let dir = run_dir.join("nodes").join(name);
+        let dir = shared.run_dir.join("nodes").join(name);
         let data = dir.join("data");
         std::fs::create_dir_all(&data).map_err(Error::directory(&data))?;
         let machine_spec = MachineSpec {
@@ -169,6 +179,8 @@ impl Node {
             node: name,
             number,
             node_count: spec.nodes.len(),
+            run_dir: shared.run_dir,
+            copies: shared.copies,
             dir: &dir,
             harness: &spec.harness,
             disk: spec.disks.map(|disks| disks.for_node(number)),
@@ -230,12 +242,6 @@ impl Node {
     /// The error for a node that exited before it was ready.
     pub fn exit_error(&self, exit: &Exit, after: Duration) -> StartError {
         let (companion, exit) = self.lock().cause_of(exit);
-        let mut output = exit.output.clone();
-        output.extend(
-            self.machine
-                .explain_exit(&exit.stderr)
-                .map(|hint| format!("[harness] {hint}")),
-        );
         StartError::Exited {
             node: self.name.clone(),
             companion,
@@ -244,8 +250,35 @@ impl Node {
                 _ => exit.ending().to_string(),
             },
             after,
-            output,
+            output: self.explained_output(&exit),
         }
+    }
+
+    /// The last output of a start that has failed, followed by the remedy if the cause is known.
+    pub fn explained_output(&self, exit: &Exit) -> Vec<String> {
+        let hint = self.explain_hidden_entry(&[&exit.stderr[..], &exit.output[..]].concat());
+        let hint = hint.or_else(|| self.machine.explain_exit(&exit.stderr));
+        Vec::from_iter(
+            exit.output
+                .iter()
+                .cloned()
+                .chain(hint.map(|hint| format!("[harness] {hint}"))),
+        )
+    }
+
+    /// The remedy, if the output of a failed start mentions a file in `/tmp` or `/dev/shm` that the node cannot see.
+    fn explain_hidden_entry(&self, output: &[String]) -> Option<String> {
+        let has_private_tmp =
+            self.machine.init().is_some() || self.machine.devices()?.translation.router.is_some();
+        let needs = self.machine.needs().filter(|_| has_private_tmp)?;
+        let entry = needs.hidden_entry(output)?;
+        self.lock().has_missed_hidden_entry = true;
+        Some(format!(
+            "{} exists on this machine, but each node has its own {}; to let the nodes read it, name it in `command` or \
+             `env` of the descriptor",
+            entry.display(),
+            entry.parent()?.display()
+        ))
     }
 
     pub fn version(&self) -> usize {
@@ -302,9 +335,7 @@ impl Node {
     ) -> Result<(), Error> {
         self.restore_data(spec, network, &joined)?;
         let command = self.joining_command(spec, network, &joined)?;
-        self.machine
-            .lose_memory(&command)
-            .map_err(Error::directory(&self.dir))?;
+        self.machine.lose_memory().map_err(Error::directory(&self.dir))?;
         let mut lifecycle = self.lock();
         lifecycle.join_command = Some(command);
         lifecycle.joined = Some(joined);
@@ -373,7 +404,7 @@ impl Node {
                 log: &self.dir.join(format!("{question}.log")),
                 epoch,
                 name: &format!("{} {question}?", self.name),
-                tracing: self.access.tracing(),
+                tracing: self.access.tracing().map(|it| it.tagged(PROBE_TAG)),
             },
         )
         .map_err(|error| failure!("{}: {error}", argv[0]))?;

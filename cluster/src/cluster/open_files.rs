@@ -10,7 +10,10 @@ impl Cluster {
     /// A file outside the run's directory that a node on this machine has open for reading and writing.
     pub fn open_real_file(&self) -> Option<PathBuf> {
         self.shared.nodes.iter().find_map(|node| {
-            let own = [Some(self.directory()), node.machine.temporary_dir()];
+            let own = [
+                Some(self.directory()),
+                node.machine.temporary_dir().and_then(Path::parent),
+            ];
             let own = Vec::from_iter(own.into_iter().filter_map(|dir| dir?.canonicalize().ok()));
             let process = node.lock().process.clone()?;
             let tables = process

@@ -15,10 +15,12 @@ use crate::kernel::trace::Tracing;
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use crate::tracer::Tracer;
+use crate::tracer::paths::Copies;
 use crate::view::{View, ViewError, ViewLayout};
 use file_reports::FileReports;
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom};
+use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -56,6 +58,7 @@ impl Cluster {
         let emptied = nodes
             .iter()
             .flat_map(|node| [Some(node.dir.as_path()), node.machine.temporary_dir()]);
+        let emptied = emptied.chain([self.shared.named_paths.copies().map(Copies::root)]);
         let emptied = emptied.filter_map(|dir| dir?.canonicalize().ok()).collect();
         let view = View::new(
             &run,
@@ -70,7 +73,11 @@ impl Cluster {
         let translations = translations::of_nodes(nodes)
             .filter(|it| it.is_needed())
             .cloned()
-            .chain([translations::of_clients(self.network(), nodes)]);
+            .chain([translations::of_clients(
+                self.network(),
+                nodes,
+                &self.shared.named_paths,
+            )]);
         let observers =
             translations.map(|translation| Tracer::start_observer(&reports.serve(None)?, translation));
         let observers = observers
@@ -97,8 +104,9 @@ impl Cluster {
         }
     }
 
-    /// Deletes the changes in the private view. Call this when no program will run again.
+    /// Deletes the changes in the private view and in the named paths. Call this when no program will run again.
     pub fn close_private_view(&self) {
+        self.shared.named_paths.close();
         if let Some(view) = self.shared.view() {
             view.close();
         }
@@ -188,24 +196,29 @@ impl Shared {
         )
     }
 
+    /// Chooses the tracer and the mounts of later client programs, probes and hooks. The tag tells the tracer their node.
+    pub(super) fn trace_clients(&self, observer: Option<&Tracing>, mounts: Option<&Arc<OwnedFd>>) {
+        let tracer = observer.or(self.translator.as_ref().map(|it| &it.tracing));
+        let tracing = tracer.cloned().or_else(|| self.named_paths.untraced_clients());
+        for node in &self.nodes {
+            *lock(&node.access.tracing) = tracing.clone().map(|tracing| Tracing {
+                mounts: mounts.cloned(),
+                ..tracing.tagged(node.number as u16)
+            });
+        }
+    }
+
     /// Makes later programs start in the current mounts of the view, or on the real files if there is no view.
     pub(super) fn show_view(&self) -> Result<(), Error> {
-        let mounts = self.view().and_then(|view| view.mounts());
+        let mounts = self.named_paths.mount(self.view().as_deref())?;
         let observers = Vec::from_iter(
             lock(&self.private_files)
                 .iter()
                 .flat_map(|it| &it.observers)
                 .map(|it| it.tracing.clone()),
         );
-        let tracing = observers
-            .last()
-            .or(self.translator.as_ref().map(|it| &it.tracing))
-            .cloned();
+        self.trace_clients(observers.last(), mounts.as_ref());
         for node in &self.nodes {
-            *lock(&node.access.tracing) = tracing.clone().map(|tracing| Tracing {
-                mounts: mounts.clone(),
-                ..tracing
-            });
             if let (Some(devices), None) = (node.machine.devices(), &node.recipe(&self.spec).image) {
                 *lock(&devices.observer) = observers.get(node.number - 1).or(observers.last()).cloned();
                 node.machine.use_view(mounts.clone())?;

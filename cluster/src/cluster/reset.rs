@@ -50,9 +50,16 @@ impl Cluster {
         self.shared.network.flush();
         self.shared.node_files.forget_round();
         let (has_view, shared) = (view.is_some(), Arc::clone(&self.shared));
-        if let Some(view) = view {
-            run_blocking(move || if view.reset() { shared.show_view() } else { Ok(()) }).await?;
-        }
+        run_blocking(move || {
+            let has_new_view = view.is_some_and(|view| view.reset());
+            let needs_new_mounts = shared.named_paths.reset()?;
+            if has_new_view || needs_new_mounts {
+                shared.show_view()
+            } else {
+                Ok(())
+            }
+        })
+        .await?;
         let resets = (0..self.nodes().len()).map(|index| {
             let shared = Arc::clone(&self.shared);
             run_blocking(move || {
@@ -70,7 +77,7 @@ impl Cluster {
                 }
                 let cleared = program_files(&node.dir)
                     .and_then(|paths| paths.iter().try_for_each(|path| remove(path)))
-                    .and_then(|()| shared.lose_memory(index));
+                    .and_then(|()| node.machine.lose_memory());
                 node.lock().has_been_ready = false;
                 node.lock().proposal = None;
                 node.lock().reset_ns =

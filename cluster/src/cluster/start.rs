@@ -210,7 +210,7 @@ impl Shared {
                 probe: failed_hook.unwrap_or_else(|| probe.to_string()),
                 last_try: Box::new(last_try),
                 listening: Box::new(listening),
-                output: exit.output,
+                output: node.explained_output(&exit),
             });
         }
         let took = begin.elapsed();

@@ -7,7 +7,6 @@ use crate::process::{self, Process};
 use crate::threads::run_blocking;
 use disk::LossPolicy;
 use nix::sys::signal::Signal;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,7 +42,7 @@ impl Shared {
         let lost = run_blocking(move || shared.nodes[index].disk()?.lose_power(policy)).await;
         let lost = lost.context(format_args!("cannot cut the power of {}", node.name))?;
         let shared = Arc::clone(self);
-        let emptied = run_blocking(move || shared.lose_memory(index)).await;
+        let emptied = run_blocking(move || shared.nodes[index].machine.lose_memory()).await;
         emptied.map_err(|source| {
             failure!(
                 "cannot empty /tmp and /dev/shm of {} after a power failure: {source}",
@@ -59,13 +58,6 @@ impl Shared {
             killed: killed.map_err(not_killed)?,
             lost,
         })
-    }
-
-    pub(super) fn lose_memory(&self, index: usize) -> io::Result<()> {
-        let node = &self.nodes[index];
-        let join_command = node.lock().join_command.clone();
-        let command = join_command.as_ref().unwrap_or(&node.programs().command);
-        node.machine.lose_memory(command)
     }
 
     /// Sends SIGKILL to a node that is up or paused. Returns its process and the time of the

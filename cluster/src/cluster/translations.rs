@@ -1,11 +1,12 @@
 //! What stands in for namespaces in a cluster, and where that has not sufficed.
 
 use super::Cluster;
+use super::named_paths::NamedPaths;
 use super::node::Node;
 use crate::error::Error;
 use crate::network::{CLIENT, Network};
 use crate::tracer::Translation;
-use crate::tracer::paths::PathMap;
+use crate::tracer::paths::{NodeSockets, PathMap};
 
 pub(super) fn of_nodes(nodes: &[Node]) -> impl Iterator<Item = &Translation> {
     nodes
@@ -13,16 +14,33 @@ pub(super) fn of_nodes(nodes: &[Node]) -> impl Iterator<Item = &Translation> {
         .filter_map(|node| Some(&node.machine.devices()?.translation))
 }
 
-/// Client programs, probes and hooks have the machine's files, and also find the Unix sockets of the nodes.
-pub(super) fn of_clients(network: &Network, nodes: &[Node]) -> Translation {
-    let socket_places = of_nodes(nodes)
-        .flat_map(|it| it.paths.replacements.clone())
-        .collect();
+/// Client programs, probes and hooks have the machine's files, the cluster's copies of named paths, and the Unix sockets of
+/// the nodes.
+pub(super) fn of_clients(network: &Network, nodes: &[Node], named_paths: &NamedPaths) -> Translation {
+    let sockets = |node: &Node| NodeSockets {
+        places: Vec::from_iter(
+            node.machine
+                .devices()
+                .into_iter()
+                .flat_map(|it| it.translation.paths.replacements.clone()),
+        ),
+        texts: node
+            .machine
+            .needs()
+            .map(|it| it.texts.clone())
+            .unwrap_or_default(),
+    };
     Translation {
         router: network.router(CLIENT),
         paths: PathMap {
-            socket_places,
-            ..PathMap::default()
+            nodes: nodes.iter().map(sockets).collect(),
+            kept: nodes
+                .iter()
+                .take(1)
+                .filter_map(|node| node.machine.needs())
+                .flat_map(|it| it.kept.clone())
+                .collect(),
+            ..named_paths.client_paths().cloned().unwrap_or_default()
         },
         host_name: None,
     }
@@ -37,11 +55,20 @@ impl Cluster {
             .or_else(|| self.shared.nodes.iter().find_map(of_guard))
     }
 
-    /// Checks that no node without a private `/tmp` has wanted to change the user's files there.
+    /// Whether a node has failed to start because its private `/tmp` hides a file. The error of that start has the remedy.
+    pub fn has_missed_hidden_file(&self) -> bool {
+        self.shared
+            .nodes
+            .iter()
+            .any(|node| node.lock().has_missed_hidden_entry)
+    }
+
+    /// Checks that no program had to be stopped because it would have changed the user's files in `/tmp`.
     ///
     /// # Errors
     /// Names the file and the remedy. The node's call has failed, so the run can have no verdict.
     pub fn check_guards(&self) -> Result<(), Error> {
+        self.shared.named_paths.check()?;
         self.shared
             .nodes
             .iter()

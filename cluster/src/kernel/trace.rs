@@ -70,11 +70,20 @@ impl Tracee {
 
     /// The thread or process that this thread has created, while it is stopped at that event.
     pub fn new_child(self) -> Result<Tracee, Errno> {
+        Ok(Tracee(Pid::from_raw(self.event_message()? as i32)))
+    }
+
+    /// The bits from [`Tracing::tagged`], while the thread is stopped at the start of a call.
+    pub fn tag(self) -> Result<u16, Errno> {
+        Ok(self.event_message()? as u16)
+    }
+
+    fn event_message(self) -> Result<u64, Errno> {
         let (request, mut id) = (libc::PTRACE_GETEVENTMSG as c_long, 0_u64);
         let pid = c_long::from(self.0.as_raw());
         // SAFETY: the call stores one word at the pointer, which is to a live word.
         Errno::result(unsafe { libc::syscall(libc::SYS_ptrace, request, pid, 0, &raw mut id) })?;
-        Ok(Tracee(Pid::from_raw(id as i32)))
+        Ok(id)
     }
 
     /// Continues the thread, and delivers `signal` unless it is 0.

@@ -41,6 +41,8 @@ pub enum Watcher {
     Tracer(SocketAddr),
     /// The channel that takes the [`Listener`] of each process.
     Guard(Arc<UnixStream>),
+    /// The process only enters the mounts.
+    Nobody,
 }
 
 impl Tracing {
@@ -54,6 +56,25 @@ impl Tracing {
             descriptor: None,
             mounts: None,
         }
+    }
+
+    pub fn unwatched() -> Tracing {
+        Tracing::new(Watcher::Nobody, Vec::new())
+    }
+
+    /// Adds bits to the number that the tracer can [ask for](super::trace::Tracee::tag) at each call of the program and of
+    /// its descendants.
+    pub fn tagged(mut self, bits: u16) -> Tracing {
+        let add = |mut it: libc::sock_filter| {
+            if u32::from(it.code) == libc::BPF_RET
+                && it.k & libc::SECCOMP_RET_ACTION_FULL == libc::SECCOMP_RET_TRACE
+            {
+                it.k |= u32::from(bits);
+            }
+            it
+        };
+        self.filter = self.filter.iter().copied().map(add).collect();
+        self
     }
 
     /// Makes the command's process a tracee. Call it before [`super::isolate`], because the socket is not
@@ -80,6 +101,7 @@ impl Tracing {
     fn enter(&self) -> io::Result<()> {
         let socket = match &self.watcher {
             Watcher::Tracer(socket) => socket,
+            Watcher::Nobody => return Ok(()),
             Watcher::Guard(channel) => return Ok(Listener::of_new_filter(&self.filter)?.pass_to(channel)?),
         };
         // With Yama, only an ancestor may trace this process otherwise.

@@ -159,7 +159,7 @@ impl Machine for Container {
         self.devices.spawn(spec, &self.current().0, None, on_exit)
     }
 
-    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
+    fn lose_memory(&self) -> io::Result<()> {
         let (namespaces, root) = self.current();
         namespaces.lose_memory(&Files::Image(root))
     }

@@ -17,7 +17,7 @@ use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
 use crate::probe::{self, Capability};
 use crate::process::{self, OnExit, Process, ProcessSpec};
-use crate::sandbox::{self, Files, HostName, Namespaces, Needs, SandboxError};
+use crate::sandbox::{self, Files, HostName, Namespaces, Needs, SandboxError, TEMPORARY};
 use crate::threads::lock;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, host_files};
 use std::cell::OnceCell;
@@ -25,9 +25,6 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-
-/// The temporary directory of nodes in the sandbox.
-const TMP: &str = "/tmp";
 
 /// A node in the sandbox.
 #[derive(Debug)]
@@ -114,18 +111,16 @@ impl Machine for Local {
 
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
         // The node uses its own /tmp instead of the TMPDIR of the harness.
-        let temporary = std::env::var_os("TMPDIR").map(|_| Path::new(TMP));
+        let temporary = std::env::var_os("TMPDIR").map(|_| Path::new(TEMPORARY));
         self.devices.spawn(spec, &self.namespaces(), temporary, on_exit)
     }
 
-    fn lose_memory(&self, next: &CommandLine) -> io::Result<()> {
-        let mut needs = self.needs.clone();
-        needs.texts.extend(words(next));
-        self.namespaces().lose_memory(&Files::Machine(needs))
+    fn lose_memory(&self) -> io::Result<()> {
+        self.namespaces().lose_memory(&Files::Machine(self.needs.clone()))
     }
 
-    fn explain_exit(&self, output: &[String]) -> Option<String> {
-        explain_hidden_path(output, &self.needs)
+    fn needs(&self) -> Option<&Needs> {
+        Some(&self.needs)
     }
 
     fn disk(&self) -> Option<&dyn NodeDisk> {
@@ -146,15 +141,14 @@ impl Machine for Local {
 }
 
 fn initial_needs(spec: &MachineSpec<'_>, paths: &Paths) -> Needs {
-    let mut texts = vec![spec.dir.to_string_lossy().into_owned(), paths.harness.clone()];
-    texts.extend(Some(paths.descriptor.clone()).filter(|dir| !dir.is_empty()));
-    Needs {
-        texts,
-        directory: PathBuf::from(&paths.descriptor),
+    let mut needs = Needs {
         has_user: spec.recipe.user.is_some(),
-        host_name: None,
-        view: None,
-    }
+        ..Needs::default()
+    };
+    needs.keep(spec.run_dir);
+    needs.keep(Path::new(&paths.descriptor));
+    needs.name([paths.harness.clone()]);
+    needs
 }
 
 fn complete_needs(
@@ -168,23 +162,8 @@ fn complete_needs(
         files: host_files(&name, variables.hosts, &recipe.aliases),
         name,
     });
-    needs
-        .texts
-        .extend(commands.iter().flat_map(|command| words(command)));
-}
-
-fn explain_hidden_path(output: &[String], needs: &Needs) -> Option<String> {
-    let path = sandbox::hidden_path(output, needs)?;
-    let dir = if path.starts_with(TMP) {
-        TMP
-    } else {
-        sandbox::SHARED_MEMORY
-    };
-    Some(format!(
-        "{} exists on this machine, but each node has its own {dir}; to share the file, name it in `command` or \
-             `env` of the descriptor",
-        path.display()
-    ))
+    needs.name(commands.iter().flat_map(|command| words(command)));
+    needs.name(words(&recipe.joining_command_line(variables)));
 }
 
 fn write_files(paths: &Paths, files: &[(PathBuf, String)]) -> Result<(), Error> {

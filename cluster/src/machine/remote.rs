@@ -137,7 +137,7 @@ impl Machine for Remote {
     }
 
     /// Nothing to do: the agent empties the temporary directory when the disk loses power.
-    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
+    fn lose_memory(&self) -> io::Result<()> {
         Ok(())
     }
 

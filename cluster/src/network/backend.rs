@@ -90,7 +90,7 @@ impl Capabilities for BackendInfo {
 pub(super) fn obstacle_without_sandbox(need: Need) -> Option<&'static str> {
     match need {
         Need::Disk => Some("disk faults need a file system that is mounted in the sandbox"),
-        Need::Clock => Some("clock faults need a private /dev/shm, which only the sandbox has"),
+        Need::Clock => Some("clock faults need the mounts of the sandbox"),
         _ => None,
     }
 }

@@ -15,6 +15,7 @@
 //! A process escapes only if it has left its session, been orphaned and overwritten its environment.
 
 use crate::error::{Error, failure};
+use crate::files::remove;
 use crate::kernel;
 use crate::process::{ProcessId, marked};
 use crate::sandbox::{SandboxError, refuse_threads};
@@ -136,7 +137,7 @@ pub(crate) fn kill_run(run: &str) -> usize {
     let killed = kill_all(run, &BTreeSet::new());
     // The name comes from a file, so guard against path traversal.
     if run.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') {
-        let _ = fs::remove_dir_all(temporary_root(run));
+        let _ = remove(&temporary_root(run));
     }
     killed
 }
@@ -201,7 +202,7 @@ pub(crate) struct TemporaryDirectory(pub PathBuf);
 
 impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
+        let _ = remove(&self.0);
         // Fails while other nodes still have directories in it.
         let _ = self.0.parent().map(fs::remove_dir);
     }
@@ -222,7 +223,7 @@ fn run_reaper(reader: PipeReader, run: &str, temporary_root: &Path) {
     }
     kill_all(run, &sessions);
     // Most runs have no such directory.
-    let _ = fs::remove_dir_all(temporary_root);
+    let _ = remove(temporary_root);
 }
 
 /// Kills every process of a run. Returns their number.

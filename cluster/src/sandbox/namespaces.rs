@@ -12,7 +12,8 @@
 
 use super::NONE;
 use super::diagnosis::diagnose_namespaces;
-use super::private::{self, Needs};
+use super::needs::Needs;
+use super::private;
 use super::root::{self, Root};
 use crate::error::Missing;
 use crate::kernel::{self, NamespaceEntry, UserMaps};

@@ -5,7 +5,8 @@
 //! up outside of it.
 
 use super::NONE;
-use super::private::{SHARED_MEMORY, mount_memory};
+use super::needs::SHARED_MEMORY;
+use super::private::mount_memory;
 use crate::kernel;
 use descriptor::SharedDirectory;
 use nix::errno::Errno;
@@ -224,7 +225,7 @@ fn share(root: &OwnedFd, shared: &SharedDirectory) -> io::Result<()> {
     mount(Some(&shared.machine), ".", NONE, bind, NONE)?;
     if shared.read_only {
         fchdir(directory(root, &shared.image)?)?;
-        kernel::make_read_only()?;
+        kernel::make_read_only(c".")?;
     }
     Ok(())
 }

@@ -154,6 +154,11 @@ impl Emulation {
         }
     }
 
+    /// `is_repeated` is true if the tracer repeats the call that the signal has interrupted.
+    pub fn note_signal(&mut self, thread: Tracee, is_repeated: bool) {
+        self.timeouts.note_signal(thread, is_repeated);
+    }
+
     /// `None` if the call is unchanged.
     pub fn begin_call(
         &mut self,

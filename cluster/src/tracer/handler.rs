@@ -4,6 +4,7 @@ use super::addresses::Addresses;
 use super::clock_calls::ClockCalls;
 use super::emulation::{Emulation, Handled};
 use super::file_calls::{self, Decision};
+use super::ignored_signals::{Continuation, IgnoredSignals};
 use super::page::PageReader;
 use super::paths::{self, Paths};
 use super::sources::TimeSource;
@@ -25,8 +26,9 @@ pub struct StopHandler<'a> {
     /// Leads to the private view.
     pub reports: Option<UnixStream>,
     pub addresses: Option<Addresses>,
-    paths: Option<Paths>,
+    pub paths: Option<Paths>,
     host_name: Option<String>,
+    ignored_signals: IgnoredSignals,
     in_call: Vec<OpenCall>,
 }
 
@@ -64,6 +66,7 @@ impl StopHandler<'_> {
                 .then(|| Paths::new(translation.paths)),
             addresses: translation.router.map(Addresses::new),
             host_name: translation.host_name,
+            ignored_signals: IgnoredSignals::new(),
             in_call: table(),
         }
     }
@@ -71,6 +74,11 @@ impl StopHandler<'_> {
     /// Handles a wait status, and lets the thread continue.
     pub fn handle(&mut self, tracee: Tracee, status: i32) -> Result<(), Errno> {
         let call = take(&mut self.in_call, |call| call.thread == tracee);
+        match self.hide_ignored_signal(tracee, status) {
+            Some(Continuation::Freely) => return tracee.resume(0),
+            Some(Continuation::UntilNextCall) => return tracee.finish_call(),
+            None => {}
+        }
         if !libc::WIFSTOPPED(status) {
             self.emulate(|emulation, _| emulation.forget(tracee));
             self.addresses.iter_mut().for_each(|it| it.forget(tracee));
@@ -135,6 +143,20 @@ impl StopHandler<'_> {
                 self.emulate(|_, page| page.report_unserved(source));
                 Ok(())
             }
+        }
+    }
+
+    /// `None` unless the event belongs to a call that an ignored signal has interrupted.
+    fn hide_ignored_signal(&mut self, tracee: Tracee, status: i32) -> Option<Continuation> {
+        if !libc::WIFSTOPPED(status) || status >> 16 != 0 {
+            self.ignored_signals.forget(tracee);
+            None
+        } else if libc::WSTOPSIG(status) == CALL_ENDED {
+            self.ignored_signals.follow_call(tracee)
+        } else {
+            let continuation = self.ignored_signals.intercept(tracee, libc::WSTOPSIG(status));
+            self.emulate(|emulation, _| emulation.note_signal(tracee, continuation.is_some()));
+            continuation
         }
     }
 
@@ -253,7 +275,10 @@ impl StopHandler<'_> {
     /// Returns the registers with which the call will run. `None` if another call has replaced it.
     fn translate_paths(&mut self, call: &mut OpenCall) -> Result<Option<Registers>, Errno> {
         let OpenCall { thread, original, .. } = *call;
-        let (Some(paths), true) = (&mut self.paths, syscalls::has_class(original.call as u32, PATHS)) else {
+        let (Some(paths), true) = (
+            &mut self.paths,
+            syscalls::has_class(original.call as u32, PATHS | FILES),
+        ) else {
             return Ok(Some(original));
         };
         let needs_change = paths.examine(thread, &original);

@@ -3,21 +3,32 @@
 //! Reads are translated too, and from the first call on. Otherwise a node would begin with the state of the user's own
 //! cluster. The kernel gets a copy of each new path, because the program's path may be constant or shared.
 //!
-//! Read next: `arguments` for the calls, `map` for the new paths.
+//! Read next: `arguments` for the calls, `map` for the new paths, `copies` for the entries that a node names, `sockets` for
+//! the Unix sockets of clients.
 
 mod arguments;
+mod copies;
 mod map;
+mod sockets;
 
-pub use arguments::{calls, reads_library};
+pub use arguments::{calls, descriptor_calls, reads_library};
+pub use copies::Copies;
 pub use map::{PathMap, Replacement};
+pub use sockets::{NodeSockets, PROBE_TAG};
 
 use super::addresses::HEADER_BYTES;
 use super::buffer::{self, Buffer};
 use super::table::{insert, table, take};
 use crate::kernel::trace::{Registers, Tracee};
 use crate::syscalls::sys;
+use arguments::PathArgument;
+use copies::Use;
+use map::Lookup;
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::stat::stat;
+use sockets::SocketOwners;
+use std::os::unix::net::UnixStream;
 
 /// Go keeps only about 800 bytes free below its stack pointer. Longer copies go to a mapping.
 const STACK_BYTES_MAX: usize = 320;
@@ -29,6 +40,9 @@ pub const PRIVATE_INTERPRETER: Errno = Errno::ELIBACC;
 
 pub struct Paths {
     map: PathMap,
+    /// Leads to [`Copies::serve`].
+    pub harness: Option<UnixStream>,
+    socket_owners: SocketOwners,
     /// The mapping of each thread that has had a long path.
     mappings: Vec<(Tracee, u64)>,
     /// The new arguments of the current call, one after another.
@@ -42,6 +56,8 @@ impl Paths {
     pub fn new(map: PathMap) -> Paths {
         Paths {
             map,
+            harness: None,
+            socket_owners: SocketOwners::new(),
             mappings: table(),
             copies: Buffer::EMPTY,
             places: [None; 2],
@@ -70,24 +86,42 @@ impl Paths {
                 let [name, length] = [0, 1].map(|field| u64::from_ne_bytes(header.as_chunks().0[field]));
                 return self.examine_socket(thread, number, name, length);
             }
-            _ if self.map.replacements.is_empty() => return Ok(false),
+            _ if !self.map.changes_paths() => return Ok(false),
+            _ if arguments::changes_descriptor(number, &arguments) => {
+                let lookup = lookup(thread, arguments[0] as i32, Use::Change, self.harness.as_ref());
+                let mut no_path = Buffer::EMPTY;
+                return self.map.translate(lookup, &mut no_path);
+            }
             _ => {}
         }
         for (argument, place) in arguments::of_call(thread, number, &arguments)
             .iter()
             .zip(&mut self.places)
         {
-            let Some(argument) = argument.filter(|it| arguments[it.index] != 0) else {
+            let Some(argument) = *argument else {
                 continue;
             };
             let mut path = Buffer::EMPTY;
-            path.read_string(thread, arguments[argument.index], buffer::CAPACITY)?;
+            if arguments[argument.index] != 0 {
+                path.read_string(thread, arguments[argument.index], buffer::CAPACITY)?;
+            }
+            if path.is_empty() && argument.directory == libc::AT_FDCWD {
+                continue;
+            }
+            let program = (number == sys::execve && self.map.copies.is_some())
+                .then(|| identity(&path))
+                .flatten();
             // Older C libraries use this directory only if it is in memory.
             let asks_for_memory = number == sys::statfs && matches!(&*path, b"/dev/shm" | b"/dev/shm/");
+            let lookup = Lookup {
+                thread,
+                argument,
+                harness: self.harness.as_ref(),
+            };
             let is_new = !asks_for_memory
-                && self
-                    .map
-                    .translate(thread, argument.directory, &mut path, argument.follows_link)?;
+                && self.map.translate(lookup, &mut path)?
+                // A script can tell under which name it has been started.
+                && (program.is_none() || program != identity(&path));
             match number {
                 // As for a mount point. Programs remove the empty parents of their directories.
                 sys::rmdir | sys::unlink | sys::unlinkat | sys::rename | sys::renameat | sys::renameat2
@@ -125,9 +159,17 @@ impl Paths {
             pointer + FAMILY.len() as u64,
             path_bytes.min(SOCKET_PATH_BYTES),
         )?;
+        let purpose = if number == sys::bind {
+            Use::Entry
+        } else {
+            Use::Read
+        };
+        let lookup = lookup(thread, libc::AT_FDCWD, purpose, self.harness.as_ref());
         let is_new = match number {
-            sys::bind => self.map.translate(thread, libc::AT_FDCWD, &mut path, false)?,
-            _ => self.map.find_socket(thread, &mut path)?,
+            // An abstract socket.
+            _ if path.is_empty() => false,
+            sys::bind => self.map.translate(lookup, &mut path)?,
+            _ => self.map.find_socket(lookup, &mut self.socket_owners, &mut path)?,
         };
         if is_new && path.len() > SOCKET_PATH_BYTES {
             return Err(Errno::ENAMETOOLONG);
@@ -198,4 +240,25 @@ impl Paths {
         original.repeat_call();
         thread.set_registers(original)
     }
+}
+
+/// The look-up for a path that is not an argument itself.
+fn lookup(thread: Tracee, directory: i32, purpose: Use, harness: Option<&UnixStream>) -> Lookup<'_> {
+    let argument = PathArgument {
+        index: 0,
+        directory,
+        follows_link: purpose != Use::Entry,
+        purpose,
+    };
+    Lookup {
+        thread,
+        argument,
+        harness,
+    }
+}
+
+/// The device and the inode of the machine's file at an absolute path.
+fn identity(path: &Buffer) -> Option<(u64, u64)> {
+    let file = stat(path.as_c_str()).ok().filter(|_| path.starts_with(b"/"))?;
+    Some((file.st_dev, file.st_ino))
 }

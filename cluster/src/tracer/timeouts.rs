@@ -65,6 +65,11 @@ impl Timeouts {
         self.posix.forget(process);
     }
 
+    /// See [`Waits::note_signal`].
+    pub fn note_signal(&mut self, thread: Tracee, is_repeated: bool) {
+        self.waits.note_signal(thread, is_repeated);
+    }
+
     pub fn forget_thread(&mut self, thread: Tracee) {
         self.waits.forget(thread);
     }

@@ -41,8 +41,11 @@ impl Translation {
         if self.router.is_some() {
             calls.extend(addresses::calls());
         }
-        if !self.paths.replacements.is_empty() {
+        if self.paths.changes_paths() {
             calls.extend(paths::calls());
+        }
+        if self.paths.copies.is_some() {
+            calls.extend(paths::descriptor_calls());
         }
         if self.host_name.is_some() {
             calls.push(Call::work(sys::uname, &[]));

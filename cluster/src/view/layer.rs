@@ -5,7 +5,7 @@
 
 use super::storage::{Features, Storage, discard};
 use super::{ViewLayout, shown};
-use crate::files::{path_of, walk};
+use crate::files::{copy_permissions, path_of, walk};
 use crate::sandbox::{NONE, bind};
 use crate::threads::on_new_thread;
 use nix::fcntl::{OFlag, open};
@@ -16,7 +16,7 @@ use nix::unistd::chdir;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -117,6 +117,11 @@ impl Layer {
         })
     }
 
+    /// Whether an overlay takes the changes of a path.
+    pub fn covers(&self, path: &Path) -> bool {
+        self.overlay_of(path).is_some_and(|it| it.device.is_ok())
+    }
+
     /// The roots on which the kernel has mounted an overlay.
     pub fn mounted_roots(&self) -> Vec<PathBuf> {
         let mounted = self.overlays.iter().filter(|it| it.device.is_ok());
@@ -214,11 +219,4 @@ pub fn mount_overlay(root: &Path, index: usize, real: &impl AsRawFd) -> io::Resu
         fs::set_permissions(work.join(entry), Permissions::from_mode(0o700))?;
     }
     Ok(root.metadata()?.dev())
-}
-
-/// Also copies the owner, if possible.
-fn copy_permissions(model: &Metadata, to: &Path) -> io::Result<()> {
-    // Fails if the owner has no ID in the sandbox.
-    let _ = chown(to, Some(model.uid()), Some(model.gid()));
-    fs::set_permissions(to, model.permissions())
 }

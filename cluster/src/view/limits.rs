@@ -152,7 +152,7 @@ pub fn is_channel(target: &Target) -> bool {
 }
 
 /// The owner of the socket does not notice this test, because a datagram socket connects without a message.
-fn is_bound(socket: &Path) -> Option<bool> {
+pub fn is_bound(socket: &Path) -> Option<bool> {
     // The path may be too long for an address.
     let socket = open(socket, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
     let error = UnixDatagram::unbound().ok()?.connect(path_of(&socket)).err();

@@ -16,8 +16,6 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// The directory of the layers in the run's directory.
-const LAYERS: &str = ".layers";
 /// With less free space, a write of a program may have failed.
 const FREE_BYTES_MIN: u64 = 4 << 20;
 
@@ -38,12 +36,12 @@ pub struct Features {
 }
 
 impl Storage {
-    /// Layers in memory may take half of `memory_bytes`, or else half of the machine's memory.
-    pub fn create(run: &Path, memory_bytes: Option<u64>) -> io::Result<Storage> {
+    /// `name` is the new directory in the run's directory. Layers in memory may take half of `memory_bytes`, or else half of the machine's memory.
+    pub fn create(run: &Path, name: &str, memory_bytes: Option<u64>) -> io::Result<Storage> {
         if !has_own_mounts() {
             return Err(io::Error::other("this machine allows no mount namespace"));
         }
-        let dir = run.join(LAYERS);
+        let dir = run.join(name);
         fs::DirBuilder::new().mode(0o700).create(&dir)?;
         let mut storage = Storage {
             dir,
@@ -122,7 +120,7 @@ impl Drop for Storage {
 
 /// Deletes layers. No overlay is mounted in the namespace of the harness, so this cannot reach a real file.
 pub fn discard(dir: &Path) {
-    if let Err(error) = fs::remove_dir_all(dir) {
+    if let Err(error) = crate::files::remove(dir) {
         tracing::debug!("cannot discard a layer: {error}");
     }
 }

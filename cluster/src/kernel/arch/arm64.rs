@@ -10,6 +10,9 @@ use std::mem::offset_of;
 pub const SYSCALL_COLUMN: usize = 1;
 pub const AUDIT_ARCH: u32 = 0xc000_00b7;
 
+/// The result has replaced the first argument.
+pub const KEEPS_INTERRUPTED_CALL: bool = false;
+
 /// The ABI has none, but Go saves its frame pointer below the stack pointer.
 pub(super) const RED_ZONE: u64 = 16;
 

@@ -11,6 +11,9 @@ pub const AUDIT_ARCH: u32 = 0xc000_003e;
 /// The bytes below the stack pointer that a program may use.
 pub(super) const RED_ZONE: u64 = 128;
 
+/// Whether the registers at a signal still have the number and all arguments of the call that the signal has interrupted.
+pub const KEEPS_INTERRUPTED_CALL: bool = true;
+
 /// The distance of the saved signal mask from the stack pointer during `rt_sigreturn`.
 pub const SAVED_MASK: u64 = 296;
 

@@ -1,17 +1,17 @@
 //! Protects the user's files in `/tmp` and `/dev/shm` from a node that has neither namespaces nor a tracer.
 //!
 //! The kernel notifies a thread of each call that may change a file. A notification cannot change a path, so the node uses the
-//! machine's directories. It may create entries there. A call that would change any other entry fails, and so does the run.
+//! machine's directories. It may create entries there, which a reset removes. A call that would change any other entry fails,
+//! and so does the run.
 
 use crate::error::{Error, failure};
 use crate::file_kinds::is_runtime_file;
 use crate::kernel::notification::{self, Listener};
 use crate::kernel::trace::{self, Tracing, Watcher};
-use crate::limit::Limit;
+use crate::limit::{CHANGED_USER_REMEDY, Limit};
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
 use crate::tracer::file_calls::{Effect, Report, Request};
-use crate::tracer::paths::Replacement;
 use crate::tracer::seccomp;
 use history::text::visible;
 use nix::errno::Errno;
@@ -19,9 +19,8 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::AsFd;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The paths that the nodes of this process have created, each with its node.
@@ -34,26 +33,37 @@ pub struct Guard {
     state: Arc<State>,
 }
 
+/// The paths that a guard protects, with all that is below them.
+#[derive(Debug)]
+pub enum Protected {
+    /// Programs may create further entries in these directories.
+    Directories(Vec<PathBuf>),
+    Entries(Vec<PathBuf>),
+}
+
 #[derive(Debug)]
 struct State {
     node: String,
-    directories: Vec<Replacement>,
+    protected: Protected,
+    /// The directories that programs may change nevertheless.
+    kept: Vec<PathBuf>,
     has_own_numbers: bool,
-    /// The first file that the node was not allowed to change.
+    /// What the node was first not allowed to change, with the reason and the remedy.
     refused: OnceLock<String>,
     limit: OnceLock<Limit>,
 }
 
 impl Guard {
     /// `None` if the kernel has no notifications; see [`crate::probe::has_guard`].
-    pub fn start(node: &str, directories: Vec<Replacement>) -> io::Result<Option<Guard>> {
+    pub fn start(node: &str, protected: Protected, kept: Vec<PathBuf>) -> io::Result<Option<Guard>> {
         if !notification::is_available() {
             return Ok(None);
         }
         let (channel, program_end) = trace::request_channel()?;
         let state = Arc::new(State {
             node: node.to_owned(),
-            directories,
+            protected,
+            kept,
             has_own_numbers: crate::procfs::has_own_numbers(),
             refused: OnceLock::new(),
             limit: OnceLock::new(),
@@ -67,13 +77,20 @@ impl Guard {
     }
 
     pub fn check(&self) -> Result<(), Error> {
-        self.state.refused.get().map_or(Ok(()), |file| {
-            Err(failure!(
-                "{} wanted to change {file}, and was stopped: without namespaces and a tracer, nodes have no private /tmp \
-                 and /dev/shm; let the program write to {{data}} or $TMPDIR, or move your files away",
-                self.state.node
-            ))
+        let refused = self.state.refused.get();
+        refused.map_or(Ok(()), |what| {
+            Err(failure!("{} wanted to change {what}", self.state.node))
         })
+    }
+
+    /// Removes the entries that the node has created in the machine's directories. The node must be down.
+    pub fn remove_new_entries(&self) {
+        let mut created = lock(&CREATED);
+        let own = Vec::from_iter(created.extract_if(.., |_, node| *node == self.state.node));
+        for (path, _) in own.iter().rev() {
+            // A directory stays if another program has put a file into it.
+            let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir(path));
+        }
     }
 
     pub fn limit(&self) -> Option<Limit> {
@@ -81,7 +98,17 @@ impl Guard {
     }
 }
 
+impl Drop for Guard {
+    fn drop(&mut self) {
+        self.remove_new_entries();
+    }
+}
+
 impl State {
+    fn is_open_directory(&self, path: &Path) -> bool {
+        matches!(&self.protected, Protected::Directories(all) if all.iter().any(|it| it == path))
+    }
+
     /// Each new program sends its listener through the channel. Once the listeners are closed, all guarded calls fail.
     fn serve(&self, channel: &UnixStream) -> Result<(), Errno> {
         let mut listeners: Vec<Listener> = Vec::new();
@@ -123,10 +150,16 @@ impl State {
             // A runtime does without a file that it cannot write.
             Ok(Some(path)) if is_runtime_file(&path) => return false,
             // Programs remove the empty parents of their directories, until that fails.
-            Ok(Some(path)) if self.directories.iter().any(|it| it.shown == path) => return false,
-            Ok(Some(path)) => visible(&path.to_string_lossy(), 160),
+            Ok(Some(path)) if self.is_open_directory(&path) => return false,
+            Ok(Some(path)) => format!(
+                "{}, and was stopped: without namespaces and a tracer, nodes have no private /tmp and /dev/shm; let the \
+                 program write to {{data}} or $TMPDIR, or move your files away",
+                visible(&path.to_string_lossy(), 160)
+            ),
             Err(_) if report.thread.is_gone() => return false,
-            Err(error) => format!("an unknown file ({error})"),
+            Err(error) => format!(
+                "a file whose name the harness cannot read ({error}), and was stopped; {CHANGED_USER_REMEDY}"
+            ),
         };
         self.refused.get_or_init(|| refused);
         false
@@ -154,15 +187,14 @@ impl State {
 
     fn admit(&self, target: &Target) -> bool {
         let path = &target.path;
-        let Some(directory) = self
-            .directories
-            .iter()
-            .find(|it| it.covers(path.as_os_str().as_bytes()).is_some())
-        else {
+        let (Protected::Directories(protected) | Protected::Entries(protected)) = &self.protected;
+        let is_below = |all: &[PathBuf]| all.iter().any(|it| path.starts_with(it));
+        if !is_below(protected) || is_below(&self.kept) {
             return true;
-        };
+        }
         let mut created = lock(&CREATED);
-        let is_new_entry = target.file.is_none() && path.parent() == Some(&directory.shown);
+        let is_new_entry =
+            target.file.is_none() && path.parent().is_some_and(|it| self.is_open_directory(it));
         if !is_new_entry && !path.ancestors().any(|it| created.contains_key(it)) {
             return false;
         }

@@ -6,8 +6,8 @@
 
 use super::super::devices::Devices;
 use super::super::{Machine, MachineSpec, Paths};
-use super::guard::Guard;
-use super::{clear_data, complete_needs, explain_hidden_path, initial_needs, write_files};
+use super::guard::{Guard, Protected};
+use super::{clear_data, complete_needs, initial_needs, write_files};
 use crate::error::{Context, Error, failure};
 use crate::files::clear_dir;
 use crate::network::{Backend, Network};
@@ -15,7 +15,7 @@ use crate::process::reaper::{self, TemporaryDirectory};
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::{self, Needs};
 use crate::threads::lock;
-use crate::tracer::paths::Replacement;
+use crate::tracer::paths::{Copies, PathMap, Replacement};
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use nix::unistd::geteuid;
 use std::collections::BTreeSet;
@@ -39,8 +39,9 @@ pub struct Unsandboxed {
     temporary: TemporaryDirectory,
     /// The directories in `temporary` that a reset empties.
     private: BTreeSet<PathBuf>,
-    /// The files of the machine with which those directories begin, and the places of their copies.
-    copies: Vec<(PathBuf, PathBuf)>,
+    /// The entries of the machine with which those directories begin, and the places of their copies.
+    own_copies: Vec<(PathBuf, PathBuf)>,
+    copies: Option<Arc<Copies>>,
     guard: Option<Guard>,
     view: Mutex<Option<Arc<OwnedFd>>>,
 }
@@ -69,7 +70,8 @@ impl Unsandboxed {
             scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
             needs: (network.backend() == Backend::Proxy).then(|| initial_needs(spec, &paths)),
             private: BTreeSet::from([temporary.0.join(TMP)]),
-            copies: Vec::new(),
+            own_copies: Vec::new(),
+            copies: spec.copies.cloned(),
             guard: None,
             view: Mutex::default(),
             paths,
@@ -80,24 +82,21 @@ impl Unsandboxed {
 
     fn isolate(&mut self, node: &str, needs: &Needs) -> io::Result<()> {
         let real_place = |shown: &Path| self.temporary.0.join(shown.file_name().unwrap_or_default());
-        let mut replacements = Vec::new();
-        for (shown, entries) in sandbox::private_directories(needs) {
-            let real = real_place(&shown);
-            let (copied, shared): (Vec<_>, Vec<_>) = entries.into_iter().partition(|name| {
-                shown
-                    .join(name)
-                    .symlink_metadata()
-                    .is_ok_and(|it| sandbox::is_copied(&it))
-            });
-            self.copies
-                .extend(copied.iter().map(|name| (shown.join(name), real.join(name))));
-            self.private.insert(real.clone());
-            replacements.push(Replacement { shown, real, shared });
-        }
-        let translation = &mut self.devices.translation;
-        if translation.router.is_none() {
-            self.guard = Guard::start(node, replacements)?;
+        let directories = sandbox::private_directories(needs);
+        let Some(copies) = &self.copies else {
+            self.guard = Guard::start(node, Protected::Directories(directories), needs.kept.clone())?;
             return Ok(());
+        };
+        let mut replacements = Vec::new();
+        for shown in directories {
+            let real = real_place(&shown);
+            let own = needs
+                .entries_in(&shown, &real)
+                .filter(|(entry, _)| !sandbox::is_shared(entry));
+            self.own_copies
+                .extend(own.map(|(entry, place)| (entry.to_owned(), place)));
+            self.private.insert(real.clone());
+            replacements.push(Replacement { shown, real });
         }
         // The machine's name servers stay reachable.
         let files = needs
@@ -111,10 +110,21 @@ impl Unsandboxed {
             replacements.push(Replacement {
                 shown: shown.to_owned(),
                 real,
-                shared: Vec::new(),
             });
         }
-        translation.paths.replacements = replacements;
+        let (shared, own): (Vec<_>, Vec<_>) = needs
+            .protected_entries()
+            .cloned()
+            .partition(|it| sandbox::is_shared(it));
+        let translation = &mut self.devices.translation;
+        translation.paths = PathMap {
+            kept: needs.kept.clone(),
+            copies: (!shared.is_empty()).then(|| Arc::clone(copies)),
+            copied: shared,
+            replacements,
+            named_sockets: own,
+            ..PathMap::default()
+        };
         translation.host_name = Some(node.to_owned());
         Ok(())
     }
@@ -126,19 +136,10 @@ impl Unsandboxed {
                 Err(_) => clear_dir(dir)?,
             }
         }
-        self.copies
+        self.guard.iter().for_each(Guard::remove_new_entries);
+        self.own_copies
             .iter()
-            .try_for_each(|(from, to)| match fs::copy(from, to) {
-                Err(error)
-                    if matches!(
-                        error.kind(),
-                        io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied
-                    ) =>
-                {
-                    Ok(())
-                }
-                copied => copied.map(drop),
-            })
+            .try_for_each(|(from, to)| sandbox::copy_entry(from, to))
     }
 }
 
@@ -164,7 +165,7 @@ impl Machine for Unsandboxed {
         let node = &variables.node.name;
         if let Some(mut needs) = self.needs.take() {
             complete_needs(&mut needs, recipe, variables, commands);
-            needs.texts.push(self.temporary.0.to_string_lossy().into_owned());
+            needs.keep(self.temporary.0.parent().unwrap_or(&self.temporary.0));
             self.isolate(node, &needs)
                 .context(format_args!("cannot isolate {node}"))?;
             self.needs = Some(needs);
@@ -190,9 +191,8 @@ impl Machine for Unsandboxed {
         )
     }
 
-    fn explain_exit(&self, output: &[String]) -> Option<String> {
-        self.devices.translation.router.as_ref()?;
-        explain_hidden_path(output, self.needs.as_ref()?)
+    fn needs(&self) -> Option<&Needs> {
+        self.needs.as_ref()
     }
 
     fn devices(&self) -> Option<&Devices> {
@@ -212,7 +212,7 @@ impl Machine for Unsandboxed {
         Some(&self.temporary.0)
     }
 
-    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
+    fn lose_memory(&self) -> io::Result<()> {
         self.renew_private_directories()
     }
 }

@@ -29,10 +29,6 @@ pub static INFO: BackendInfo = BackendInfo {
 fn obstacle(need: Need) -> Option<&'static str> {
     match need {
         Need::PacketEffect(effect) => effect_obstacle(effect),
-        Need::Membership => Some(
-            "all nodes must know a new member by the same address, but without a tracer each reaches it through another proxy",
-        ),
-
         _ => obstacle_without_sandbox(need),
     }
 }

@@ -1,9 +1,10 @@
 //! Where the system calls of the class [`PATHS`] have their paths.
 
 use super::super::calls::Call;
-use super::super::file_calls::{Effect, WRITING_FLAGS};
+use super::super::file_calls::{CHANGING_IOCTLS, Effect, WRITING_FLAGS};
+use super::copies::Use;
 use crate::kernel::trace::{Registers, Tracee};
-use crate::syscalls::{self, NETWORK, PATHS, sys};
+use crate::syscalls::{self, FILES, NETWORK, PATHS, sys};
 use nix::libc;
 
 #[derive(Clone, Copy)]
@@ -13,6 +14,47 @@ pub struct PathArgument {
     pub directory: i32,
     /// Whether the call follows a symbolic link at the end of the path.
     pub follows_link: bool,
+    pub purpose: Use,
+}
+
+/// The calls that change a file through a descriptor in their first argument, even one that is only for reading.
+const DESCRIPTOR_CHANGES: [u32; 4] = [sys::fchmod, sys::fchown, sys::fsetxattr, sys::fremovexattr];
+
+pub fn descriptor_calls() -> impl Iterator<Item = Call> {
+    let ioctls = CHANGING_IOCTLS.map(|request| Call::work(sys::ioctl, &[(1, u32::MAX, request)]));
+    DESCRIPTOR_CHANGES
+        .map(|number| Call::work(number, &[]))
+        .into_iter()
+        .chain(ioctls)
+}
+
+/// Whether a call is one of [`descriptor_calls`].
+pub fn changes_descriptor(number: u32, arguments: &[u64; 6]) -> bool {
+    DESCRIPTOR_CHANGES.contains(&number)
+        || number == sys::ioctl && CHANGING_IOCTLS.contains(&(arguments[1] as u32))
+}
+
+/// What a call does with its first and its second path.
+fn purposes(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Use; 2] {
+    let open = |flags: u64| match Effect::Open(flags as i32) {
+        _ if flags as i32 & WRITING_FLAGS == 0 => Use::Read,
+        effect if effect.opens_with(libc::O_CREAT | libc::O_EXCL) => Use::Entry,
+        effect if effect.opens_with(libc::O_TRUNC) => Use::Overwrite,
+        _ => Use::Change,
+    };
+    let first = match number {
+        sys::renameat2 if arguments[4] as u32 & libc::RENAME_EXCHANGE != 0 => return [Use::Move; 2],
+        sys::rename | sys::renameat | sys::renameat2 => Use::Move,
+        sys::open => open(arguments[1]),
+        sys::openat => open(arguments[2]),
+        sys::openat2 => open(thread.read(arguments[2]).unwrap_or(libc::O_RDWR as u64)),
+        sys::creat => Use::Overwrite,
+        sys::mkdir | sys::mkdirat | sys::mknod | sys::mknodat | sys::symlink | sys::symlinkat => Use::Entry,
+        sys::rmdir | sys::unlink | sys::unlinkat => Use::Entry,
+        _ if syscalls::has_class(number, FILES) => Use::Change,
+        _ => Use::Read,
+    };
+    [first, Use::Entry]
 }
 
 /// The calls that stop only for their paths. `fstat` is a `newfstatat` or a `statx` without a path, and does not stop.
@@ -44,11 +86,24 @@ pub fn reads_library(thread: Tracee, registers: &Registers) -> bool {
 
 /// The paths of a call, except in the addresses of sockets.
 pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
+    let mut paths = places(thread, number, arguments);
+    for (path, purpose) in paths
+        .iter_mut()
+        .flatten()
+        .zip(purposes(thread, number, arguments))
+    {
+        path.purpose = purpose;
+    }
+    paths
+}
+
+fn places(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
     let plain = |index, follows_link| {
         Some(PathArgument {
             index,
             directory: libc::AT_FDCWD,
             follows_link,
+            purpose: Use::Read,
         })
     };
     let at = |index: usize, follows_link| {
@@ -56,6 +111,7 @@ pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<Pat
             index,
             directory: arguments[index - 1] as i32,
             follows_link,
+            purpose: Use::Read,
         })
     };
     let has = |index: usize, flag: i32| arguments[index] as i32 & flag != 0;

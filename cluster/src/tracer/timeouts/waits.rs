@@ -38,6 +38,7 @@ struct Wait {
     format: Format,
     meaning: Meaning,
     kind: Kind,
+    length_ns: i128,
     deadline_ns: i128,
     is_short: bool,
     phase: Phase,
@@ -68,6 +69,8 @@ enum Phase {
     Interrupted {
         left_ns: i128,
     },
+    /// The call has failed with `EINTR`. The tracer repeats it if the program ignores the signal.
+    Failed,
     /// The socket's timeout has passed in true time, and the thread is about to repeat the call. The node may
     /// have been idle a moment ago, so the harness can end the wait in this phase too.
     Repeating {
@@ -117,6 +120,22 @@ impl Waits {
 
     pub fn forget(&mut self, thread: Tracee) {
         take(&mut self.waits, |wait| wait.thread == thread);
+    }
+
+    /// Lets a wait keep its deadline if the tracer repeats it after a signal.
+    pub fn note_signal(&mut self, thread: Tracee, is_repeated: bool) {
+        let failed = take(&mut self.waits, |wait| {
+            wait.thread == thread && wait.phase == Phase::Failed
+        });
+        if let Some(mut wait) = failed.filter(|_| is_repeated) {
+            wait.phase = match wait.kind {
+                Kind::Receive => Phase::Restarting,
+                _ => Phase::Interrupted {
+                    left_ns: wait.length_ns,
+                },
+            };
+            insert(&mut self.waits, wait);
+        }
     }
 
     /// `None` if the call does not wait, because its time is zero, invalid or in the past.
@@ -194,6 +213,7 @@ impl Waits {
         let mut wait = take(&mut self.waits, |wait| {
             wait.thread == thread
                 && !wait.is_in_call()
+                && wait.phase != Phase::Failed
                 && wait.original.instruction == registers.instruction
                 && wait.original.stack == registers.stack
                 && wait.original.arguments() == registers.arguments()
@@ -286,6 +306,7 @@ impl Wait {
             format: call.format,
             meaning: call.meaning,
             kind,
+            length_ns,
             deadline_ns: now_ns + length_ns,
             is_short: length_ns <= SHORT_NS,
             phase: Phase::Blocked,
@@ -312,7 +333,7 @@ impl Wait {
                 let _ = self.thread.interrupt();
             }
             Phase::Repeating { .. } => self.phase = Phase::Repeating { has_expired: true },
-            Phase::Expired | Phase::Restarting | Phase::Interrupted { .. } => {}
+            Phase::Expired | Phase::Restarting | Phase::Failed | Phase::Interrupted { .. } => {}
         }
     }
 
@@ -356,6 +377,10 @@ impl Wait {
                 self.phase = Phase::Restarting;
                 self.store_remainder(page);
                 -ERESTART_RESTARTBLOCK
+            }
+            _ if result == error(Errno::EINTR) => {
+                self.phase = Phase::Failed;
+                result
             }
             _ => result,
         } as u64;
