@@ -22,6 +22,7 @@ mod layers;
 mod maelstrom;
 mod paxos_node;
 mod print_config;
+mod repeated_nemesis;
 mod replay;
 mod report;
 mod run;
@@ -239,6 +240,11 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
     let mut cli = Cli::from_arg_matches(&layered.matches)
         .map_err(|error| ParseError(error.format(&mut Cli::command())))?;
     cli.global.notes.clone_from(&layered.notes);
+    if !matches!(cli.command, Command::Campaign(_))
+        && let Some(warning) = repeated_nemesis::warning(&args)
+    {
+        eprintln!("{}", crate::ui::wrapped(&format!("warning: {warning}"), 2));
+    }
     if let Command::Campaign(options) = &mut cli.command {
         options.config_file.clone_from(&cli.global.config);
         if cli.global.quiet {

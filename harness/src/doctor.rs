@@ -236,9 +236,10 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     };
     if let Some(error) = failure {
         report.begin_again();
-        report.note(&format!(
-            "the checks begin again on your real files, because {error}"
-        ));
+        report.warn(
+            &format!("the checks begin again on your real files, because {error}"),
+            &Evidence::default(),
+        );
         Box::pin(check_once(target, report, &dir.join("real-files"), site)).await?;
     }
     target.views.report_real_changes(report);
@@ -284,6 +285,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
             missing_rules.extend(&session.missing_rules);
             if target.system.node.member.is_some()
                 && site.backend().info().obstacle(Need::Membership).is_none()
+                && (site.backend() != cluster::Backend::Proxy || target.addressing.get() != Addressing::Real)
             {
                 members::check(&mut testbed, report).await;
             }

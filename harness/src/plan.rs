@@ -106,10 +106,14 @@ impl Plan {
         let plan = requested::plan(config, backend)?;
         // The status line about the network already lists its limits, so they need no note.
         let (notes, had_steps) = (plan.notes.clone(), plan.stepping.is_some());
-        let mut plan = Plan {
-            notes,
-            ..plan.restricted_to(backend.info())?
-        };
+        let requested_faults = plan.config.nemesis.clone();
+        let mut plan = plan.restricted_to(backend.info())?;
+        let has_faults_only_in_steps = plan.config.nemesis != requested_faults
+            && plan.config.nemesis.text == requested_faults.text
+            && !requested_faults.has_plain_packet();
+        if !has_faults_only_in_steps {
+            plan.notes = notes;
+        }
         if had_steps {
             plan.notes
                 .extend(plan.unstepped.clone().map(stepping::Unstepped::note));
@@ -118,6 +122,7 @@ impl Plan {
         plan.addressing = plan
             .placement
             .addressing(&plan.system, &plan.layout, plan.operations.use_udp())?;
+        let plan = plan.restricted_to_addressing()?;
         match plan.placement.known_limits() {
             Some(limits) => plan.restricted_to(limits),
             None => Ok(plan),

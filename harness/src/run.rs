@@ -91,8 +91,8 @@ async fn record(
         testbed.recover(plan).await;
         // 9. Read every object through every node.
         testbed.run_final_ops(plan).await;
-        testbed.check_guards()?;
     }
+    testbed.check_guards()?;
     // 10. Look for gaps in the descriptor while the nodes still run.
     let (server_messages, observations) = (testbed.server_messages(), testbed.observe(plan).await);
     // 11. Stop the nodes, unless the user wants to inspect them.

@@ -97,6 +97,7 @@ kinds! {
     COVERAGE: Vec<Coverage> = Coverage::NOTE;
     EXIT: ExitRecord = ExitRecord::NOTE;
     FAILOVER: u64 = "measured_failover_ns";
+    FALLBACK: crate::Fallback = crate::Fallback::NOTE;
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
     MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;

@@ -36,7 +36,10 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
                 report.note(&super::hints::grpc::for_missing_proto(&target.system.dir));
             }
         }
-        Err(obstacle) => report.note(&fallback(&visible(&format!("{obstacle:#}"), 300))),
+        Err(obstacle) => report.warn(
+            &fallback(&visible(&format!("{obstacle:#}"), 300)),
+            &Evidence::default(),
+        ),
     }
     if let Some(path) = testbed.cluster.node_files().shared_file() {
         report.warn(

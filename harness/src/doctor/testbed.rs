@@ -56,7 +56,7 @@ pub async fn choose_addressing(
     dir: &std::path::Path,
     site: &Site,
 ) -> Result<()> {
-    let starts = async |addressing: Addressing| {
+    let start_error = async |addressing: Addressing| {
         target.addressing.set(addressing);
         let testbed = Testbed::new(
             &target.system,
@@ -67,17 +67,22 @@ pub async fn choose_addressing(
         )?;
         let started = testbed.cluster.start_all().await;
         testbed.cluster.stop_all().await;
-        // The checks will name the file that a guard has protected.
-        anyhow::Ok(started.is_ok() || testbed.cluster.check_guards().is_err())
+        let is_explained =
+            testbed.cluster.check_guards().is_err() || testbed.cluster.has_missed_hidden_file();
+        // The checks will name a known cause.
+        anyhow::Ok(started.err().filter(|_| !is_explained))
     };
-    if target.addressing.get() == Addressing::Real
-        || target.needs_translation
-        || starts(Addressing::Translated).await?
-    {
+    if target.addressing.get() == Addressing::Real || target.needs_translation {
         return Ok(());
     }
-    if starts(Addressing::Real).await.unwrap_or(false) {
-        report.note("the nodes start only without the tracer");
+    let Some(error) = start_error(Addressing::Translated).await? else {
+        return Ok(());
+    };
+    if matches!(start_error(Addressing::Real).await, Ok(None)) {
+        report.warn(
+            "the nodes start only without the tracer, so a test has no stepped rounds and no private /tmp",
+            &Evidence::default().text("error", &error.to_string()),
+        );
     } else {
         target.addressing.set(Addressing::Translated);
     }

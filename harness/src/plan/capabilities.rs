@@ -5,7 +5,7 @@ use super::{Mode, Plan, schedule, stepping};
 use crate::process;
 use anyhow::{Context, Result};
 use cluster::network::Addressing;
-use cluster::{Capabilities, Need, Placement, Site};
+use cluster::{Backend, Capabilities, Need, Placement, Site};
 use descriptor::{CommandLine, NodeVariables};
 use nemesis::availability::{self, Unsupported};
 use std::collections::BTreeMap;
@@ -14,12 +14,20 @@ use std::net::Ipv4Addr;
 /// Workloads whose objects have fixed names, or that involve all data of a cluster.
 const NEEDS_NEW_CLUSTER: [&str; 3] = ["bank", "guarded", "watch"];
 
-/// The limits of nodes without a tracer.
-struct Untraced;
+/// The limits of nodes on the proxy network that have no tracer. `has_failed` is false if the machine has none.
+struct Untraced {
+    has_failed: bool,
+}
 
 impl Capabilities for Untraced {
     fn obstacle(&self, need: Need) -> Option<String> {
-        (need == Need::StoppedClocks).then(|| "the nodes start only without the tracer".to_owned())
+        match need {
+            Need::StoppedClocks if self.has_failed => Some("the nodes start only without the tracer".to_owned()),
+            Need::Membership => Some(
+                "all nodes must know a new member by the same address, but each reaches it through another proxy".to_owned(),
+            ),
+            _ => None,
+        }
     }
 
     fn scope(&self) -> &'static str {
@@ -48,15 +56,27 @@ impl Plan {
             addressing: Addressing::Real,
             ..self.clone()
         }
-        .restricted_to(&Untraced)
+        .restricted_to(&Untraced { has_failed: true })
         .ok()
+    }
+
+    /// The plan without the faults that its addresses do not allow.
+    pub(super) fn restricted_to_addressing(self) -> Result<Plan> {
+        if self.placement.backend() == Backend::Proxy && self.addressing == Addressing::Real {
+            self.restricted_to(&Untraced { has_failed: false })
+        } else {
+            Ok(self)
+        }
     }
 
     pub(super) fn restricted_to(self, capabilities: &dyn Capabilities) -> Result<Plan> {
         let (mut config, mut notes) = (self.config.clone(), self.notes.clone());
-        let note = self.fault_choice.restrict(&mut config.nemesis, capabilities)?;
         let mut stepping = self.stepping.clone();
         let obstacle = stepping.as_ref().and_then(|it| it.obstacle(capabilities));
+        let usable_steps = stepping.as_mut().filter(|_| obstacle.is_none());
+        let note = self
+            .fault_choice
+            .restrict(&mut config.nemesis, capabilities, usable_steps)?;
         if let Some(reason) = &obstacle {
             if stepping.take().is_some_and(|stepping| stepping.is_requested) {
                 let remedy = "use timed faults, without --steps or a step file";

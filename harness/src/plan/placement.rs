@@ -1,6 +1,7 @@
 //! Where the nodes of a run are placed, and which of the requested faults are available there.
 
 use super::config::{Nemesis, RunConfig};
+use super::stepping::Stepping;
 use anyhow::{Context, Result};
 use cluster::{Backend, Capabilities, HostList, Placement};
 use descriptor::System;
@@ -10,6 +11,9 @@ use results::text::visible;
 use std::path::Path;
 
 const HOSTS_FILE_BYTES_MAX: u64 = 1 << 20;
+
+/// The packet faults that stepped rounds have on every network.
+const STEPPED_PACKET_FAULTS: [&str; 3] = ["packet:loss", "packet:reorder", "packet:duplicate"];
 
 /// Reads the value of `--hosts`: a file, `pods:` and a label selector, or names separated by commas.
 pub fn load_hosts(option: &str) -> Result<HostList> {
@@ -65,25 +69,46 @@ impl FaultChoice {
         }
     }
 
-    /// Removes the unavailable faults from the list. Returns a note about them for the user.
+    /// Removes the unavailable faults from the list. Returns a note about them for the user. A run whose stepped rounds
+    /// have to inject a requested fault can no longer do without them.
     ///
     /// # Errors
-    /// If the user explicitly requested an unavailable fault. Upgrades always count as requested, because
+    /// If the user explicitly requested a fault that no phase can inject. Upgrades always count as requested, because
     /// they are in the list only if the user named a version.
     pub fn restrict(
         self,
         nemesis: &mut Nemesis,
         capabilities: &dyn Capabilities,
+        stepping: Option<&mut Stepping>,
     ) -> Result<Option<String>, Unsupported> {
         let selection = availability::select(&nemesis.packages, capabilities);
         let takes_any_form = nemesis.has_plain_packet() && selection.has("packet");
-        selection.check(capabilities, |fault| {
+        let may_omit = |fault: &str| {
             self != FaultChoice::Named && fault != "upgrade" || takes_any_form && fault.starts_with("packet:")
-        })?;
+        };
+        let is_stepped = |fault: &str| stepping.is_some() && STEPPED_PACKET_FAULTS.contains(&fault);
+        selection.check(capabilities, |fault| may_omit(fault) || is_stepped(fault))?;
         if selection.unavailable.is_empty() {
             return Ok(None);
         }
         let omitted = selection.describe_unavailable();
+        if let Some(stepping) =
+            stepping.filter(|_| selection.unavailable.iter().any(|(fault, _)| !may_omit(fault)))
+        {
+            stepping.is_requested = true;
+            // The text stays, because a repetition of the run needs these faults too.
+            nemesis.packages = selection.available;
+            let duplicates = selection
+                .unavailable
+                .iter()
+                .any(|(fault, _)| fault == "packet:duplicate");
+            let limit = if duplicates {
+                "; they duplicate only UDP datagrams"
+            } else {
+                ""
+            };
+            return Ok(Some(format!("only the stepped rounds inject {omitted}{limit}")));
+        }
         *nemesis = nemesis.with_packages(selection.available);
         Ok(match self {
             FaultChoice::Default => Some(format!("the default faults leave out {omitted}")),

@@ -111,7 +111,8 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
             mode.note()
                 .map(str::to_owned)
                 .into_iter()
-                .chain(surprise.map(Unstepped::note)),
+                .chain(surprise.map(Unstepped::note))
+                .chain(systems::note_about_built_in(&config.system).filter(|_| config.maelstrom.is_none())),
         ),
         fault_choice,
         nodes,

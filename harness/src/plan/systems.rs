@@ -3,12 +3,13 @@
 //! The crate `descriptor` parses descriptors. Read next: `built_in` for the built-in systems, `image` for
 //! container images, `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for
 //! the schedules that come with built-in systems, `installed` for the check that their files exist, `build`
-//! for the command that builds them.
+//! for the command that builds them, `own_files` for names that lead to none of these.
 
 pub mod build;
 pub mod built_in;
 pub mod image;
 mod installed;
+mod own_files;
 pub mod scenarios;
 mod snapshot;
 pub mod versions;
@@ -19,6 +20,7 @@ pub use built_in::BUILT_IN;
 use descriptor::suggest;
 use descriptor::{Operations, Settings, System};
 pub use installed::require_installed;
+pub use own_files::note_about_built_in;
 use protocols::maelstrom;
 pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
 use std::ffi::OsStr;
@@ -43,17 +45,23 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
         return Ok(system);
     }
     let path = Path::new(name);
-    if path.extension().is_some_and(|extension| extension == "toml") || name.contains('/') {
-        let text =
-            std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
-        let directory = path.parent().unwrap_or(Path::new(""));
-        let directory = std::path::absolute(directory.join("."))
-            .with_context(|| format!("cannot find the directory of {name}"))?;
-        let dir = directory
-            .to_str()
-            .with_context(|| format!("the path of {name} must be UTF-8, because of {{dir}}"))?
-            .trim_end_matches('/');
-        return Ok(System::parse_in(dir, &text, name, settings)?);
+    let is_toml = path.extension().is_some_and(|extension| extension == "toml");
+    let as_program = || {
+        own_files::explain_program(name)
+            .filter(|_| !is_toml)
+            .map(|text| anyhow!(text))
+    };
+    if is_toml || name.contains('/') {
+        return read_descriptor(name, settings).map_err(|error| as_program().unwrap_or(error));
+    }
+    if let Some(error) = as_program() {
+        return Err(error);
+    } else if path.is_file() {
+        bail!("unknown system `{name}`: did you mean the file `./{name}`?");
+    } else if path.extension().is_some() {
+        bail!(
+            "unknown system `{name}`, and no such file; a descriptor ends in .toml, and `harness init` writes one"
+        );
     }
     if Path::new(&format!("{name}.toml")).is_file() {
         bail!("unknown system `{name}`: did you mean the file `{name}.toml`?");
@@ -68,6 +76,19 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
     }
     let unknown = suggest::unknown("system", name, BUILT_IN.iter().map(|known| known.name));
     bail!("{unknown}, or a descriptor file such as ./{name}.toml");
+}
+
+fn read_descriptor(name: &str, settings: &Settings) -> Result<System> {
+    let path = Path::new(name);
+    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let directory = std::path::absolute(directory.join("."))
+        .with_context(|| format!("cannot find the directory of {name}"))?;
+    let dir = directory
+        .to_str()
+        .with_context(|| format!("the path of {name} must be UTF-8, because of {{dir}}"))?
+        .trim_end_matches('/');
+    Ok(System::parse_in(dir, &text, name, settings)?)
 }
 
 /// Finds the system that a run tests, and reads its secrets.

@@ -50,6 +50,7 @@ use crate::ui::progress::Progress;
 use anyhow::{Result, ensure};
 use budget::Budget;
 use cluster::Cluster;
+use evidence::Fallback;
 use findings::Kept;
 use history::{Note, StopReason};
 use interruption::Interruption;
@@ -327,6 +328,12 @@ pub fn fall_back(recorder: &Recorder, obstacle: &str, has_begun: bool) {
     } else {
         recorder.note_extension(UNSTEPPED_NOTE, &gap);
     }
+    let lacks = if has_begun {
+        "fewer stepped rounds than planned"
+    } else {
+        "no stepped rounds"
+    };
+    recorder.note_extension(Fallback::NOTE, &Fallback::new(lacks, None));
     log::println(&format!(
         "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
     ));

@@ -1,9 +1,10 @@
 //! The running parts of a test (nodes, network, clients, recorder, display), and one method for each phase of
-//! the run. The two longest phases are in `stepped_phase` and `main_phase`.
+//! the run. The longest are in `first_start`, `stepped_phase` and `main_phase`.
 //!
 //! Read next: `clients`, `stepped`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
 //! `fail_fast` for `--fail-fast`.
 
+mod first_start;
 mod main_phase;
 mod stepped_phase;
 
@@ -81,54 +82,9 @@ struct Controls {
 }
 
 impl Testbed {
-    /// Creates the network and the clients, starts the nodes and waits until all are ready. Also returns a changed plan, if
-    /// the nodes start only without translated addresses.
-    pub async fn set_up(
-        plan: &Plan,
-        files: &RunFiles,
-        context: &RunContext<'_>,
-    ) -> Result<(Testbed, Option<Plan>)> {
-        let mut testbed = Testbed::create(plan, files, context)?;
-        let started = testbed.start(plan).await;
-        testbed.check_guards()?;
-        let Err(mut error) = started else {
-            return Ok((testbed, None));
-        };
-        if let Some(limit) = testbed.cluster.limit() {
-            error = error.context(format!("{limit}, which works only with namespaces"));
-        }
-        let Some(fallback) = plan
-            .with_real_addresses()
-            .filter(|_| !context.interrupt.is_requested())
-        else {
-            return Err(error);
-        };
-        testbed.discard(&files.directory).await?;
-        let Ok(mut testbed) = Testbed::create(&fallback, files, context) else {
-            return Err(error);
-        };
-        let started = testbed.start(&fallback).await;
-        testbed.check_guards()?;
-        started.map_err(|_| error)?;
-        log::println(
-            "note: the nodes start only without the tracer, so they share the machine's /tmp and host name",
-        );
-        Ok((testbed, Some(fallback)))
-    }
-
     /// See [`Cluster::check_guards`].
     pub fn check_guards(&self) -> Result<()> {
         Ok(self.cluster.check_guards()?)
-    }
-
-    /// Removes all that a failed start has left, except for the logs.
-    async fn discard(self, directory: &RunDir) -> Result<()> {
-        self.tasks.iter().for_each(JoinHandle::abort);
-        self.cluster.end_private_view().await?;
-        let capture = self.capture.is_some().then_some("capture.pcapng");
-        self.finish().0.end().await;
-        let mut names = capture.into_iter().chain(["history.jsonl"]);
-        Ok(names.try_for_each(|name| std::fs::remove_file(directory.file(name)))?)
     }
 
     fn create(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Testbed> {

@@ -7,6 +7,7 @@ mod config;
 mod conformance;
 mod init;
 mod manual;
+mod own_files;
 mod refusals;
 mod replay;
 mod scorecard;

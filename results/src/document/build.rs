@@ -131,9 +131,25 @@ impl Results {
         results.advice = AdviceRow::all(&results, history, coverage, &failed);
         results.failure = results.failure_of(&failed);
         results.apply_machine_limit(history);
+        results.add_fallback(history);
         results.files.extend(proof.iter().map(named_file));
         results.redact(redaction);
         results
+    }
+
+    /// Says in the headline what a run has done without. A finding stands without it.
+    fn add_fallback(&mut self, history: &History) {
+        let Some(fallback) = evidence::Fallback::of(history) else {
+            return;
+        };
+        if self.verdict != Outcome::Invalid && !self.is_finding() {
+            self.reason.sentence += &format!(" The run had {}.", text::visible(&fallback.lacks, 80));
+        }
+        self.remarks.extend(
+            fallback
+                .cause
+                .map(|cause| format!("Warning: {}", text::visible(&cause, 800))),
+        );
     }
 
     /// Builds the results of a run without a verdict. The history may be incomplete or empty.

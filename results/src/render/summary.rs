@@ -204,7 +204,13 @@ pub fn system(results: &Results) -> Option<String> {
     let version = results.system.as_ref().and_then(|system| system.version.as_ref());
     let version = version.map_or(String::new(), |version| format!(" ({})", visible(version, 60)));
     let (system, workload) = (visible(&run.system, 60), visible(&run.workload, 60));
-    Some(format!("{system}{version}, workload {workload}"))
+    let is_own_paxos = run.command.get(1).is_some_and(|word| word == "paxos-node");
+    let origin = if is_own_paxos {
+        ", the harness's built-in Paxos"
+    } else {
+        ""
+    };
+    Some(format!("{system}{version}{origin}, workload {workload}"))
 }
 
 /// `4,211 in 5.0 s: 4,000 ok, 200 failed, 11 unknown`

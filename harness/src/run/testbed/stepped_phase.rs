@@ -1,6 +1,7 @@
 //! The part of a run that has a private view of the files: the first start of the nodes, and the stepped rounds.
 
 use super::Testbed;
+use super::first_start::summary;
 use crate::plan::{Plan, TimedPart};
 use crate::process::{error_text, resources};
 use crate::run::setup::clients;
@@ -19,7 +20,7 @@ impl Testbed {
             return Ok(());
         };
         let is_limit = self.cluster.check_view().is_err();
-        if !plan.has_main_phase() {
+        if !plan.has_main_phase() || !is_limit && self.cluster.has_missed_hidden_file() {
             return Err(if is_limit {
                 error.context("cannot step the nodes")
             } else {
@@ -30,17 +31,15 @@ impl Testbed {
         self.cluster.end_private_view().await?;
         self.start_and_monitor(plan).await?;
         self.open_clients(plan).await?;
-        let reason = error_text(&error);
-        let prefix = if is_limit {
-            ""
+        let reason = if is_limit {
+            error_text(&error).lines().next().unwrap_or_default().to_owned()
         } else {
-            "they start only without the tracer and the private view of the files: "
+            format!(
+                "they start only without the tracer and the private view of the files: {}",
+                summary(&error)
+            )
         };
-        stepped::fall_back(
-            &self.recorder,
-            &format!("{prefix}{}", reason.lines().next().unwrap_or_default()),
-            false,
-        );
+        stepped::fall_back(&self.recorder, &reason, false);
         Ok(())
     }
 

@@ -174,10 +174,7 @@ fn nodes_that_need_ptrace_or_another_service_keep_their_timed_faults() {
     let paxos = include_str!("../../../../cluster/systems/paxos.toml");
     let port = service.local_addr().unwrap().port();
     for (script, reason) in [
-        (
-            "strace -o /dev/null true".to_owned(),
-            "the nodes start only without the tracer",
-        ),
+        ("strace -o /dev/null true".to_owned(), "The run had no tracer"),
         (
             format!("python3 -S {{dir}}/probe.py service {port}"),
             "which is no node",
@@ -193,6 +190,16 @@ fn nodes_that_need_ptrace_or_another_service_keep_their_timed_faults() {
         let options = format!("--network proxy --node-count 3 --steps {steps} --op-limit 20 --evidence off");
         let text = place.expect_words(0, &format!("test {system} {options}"));
         assert!(text.contains(reason), "{text}");
+        let headline = place.results()["reason"]["sentence"].to_string();
+        assert!(headline.contains("The run had "), "{headline}");
+        if script.starts_with("strace") {
+            assert!(text.contains("The first start failed: n"), "{text}");
+            let text = place.expect_words(0, &format!("doctor {system} --network proxy"));
+            assert!(
+                text.contains("! the nodes start only without the tracer"),
+                "{text}"
+            );
+        }
     }
 }
 

@@ -137,7 +137,7 @@ fn default_faults_are_limited_to_proxy_capabilities() {
     );
     refused(
         &Place::new(),
-        &["--nemesis", "partition,kill,pause,packet:loss"],
+        &["--nemesis", "partition,kill,pause,packet:loss", "--steps", "off"],
         &["packet:loss"],
     );
 }
@@ -157,6 +157,22 @@ fn nemesis_all_is_limited_to_proxy_capabilities() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
+fn a_fault_that_only_stepped_rounds_have_is_not_refused() {
+    test_support::require(&[test_support::NAMESPACES]);
+    let place = Place::new();
+    let test =
+        "test --network proxy --node-count 3 --nemesis partition,packet:loss --steps only --round-limit 1";
+    let text = place.expect_words(0, &format!("{test} --time-limit 5m --evidence off"));
+    assert!(
+        text.contains("only the stepped rounds inject packet:loss"),
+        "{text}"
+    );
+    assert!(text.contains("the harness's built-in Paxos"), "{text}");
+    assert!(place.read("options.json").contains("partition,packet:loss"));
+}
+
+#[test]
 fn unsupported_faults_are_refused_with_the_supported_ones() {
     let place = Place::new();
     let rest = "--nemesis kill,packet:delay+rate+stutter+hold+reset, or use --network switch";
@@ -167,7 +183,7 @@ fn unsupported_faults_are_refused_with_the_supported_ones() {
     );
     refused(
         &place,
-        &["--nemesis", "packet:duplicate"],
+        &["--nemesis", "packet:duplicate", "--steps", "off"],
         &["packet:duplicate", "nothing arrives twice"],
     );
     refused(

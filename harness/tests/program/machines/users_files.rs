@@ -76,6 +76,9 @@ fn without_a_tracer_a_node_is_stopped_before_it_changes_an_older_file_in_tmp() {
     let machine = "no-tun,no-namespaces,no-ptrace";
     place.write("script", "file=$(mktemp -p /tmp); echo new >$file; rm $file");
     expect(&place, machine, 0, &format!("./harness {test} {TIMED}"));
+    place.write("script", "echo new >/tmp/$(cat name).new");
+    expect(&place, machine, 0, "./harness doctor system.toml");
+    shell(&place, "test ! -e /tmp/$(cat name).new");
     place.write("script", "echo new >/tmp/$(cat name)/state || true");
     for command in [format!("{test} {TIMED}"), "doctor system.toml".to_owned()] {
         let text = expect(&place, machine, 255, &format!("./harness {command}"));
