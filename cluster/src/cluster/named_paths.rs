@@ -3,8 +3,8 @@
 //! Nodes, hooks and client programs read those entries, and share one copy of what they change. A reset discards that copy.
 //! [`crate::sandbox::Needs`] decides which entries are named.
 
-use super::ClusterSpec;
 use super::node::Node;
+use super::{Cluster, ClusterSpec};
 use crate::error::{Context, Error};
 use crate::kernel::trace::Tracing;
 use crate::machine::local::guard::{Guard, Protected};
@@ -14,6 +14,8 @@ use crate::threads::lock;
 use crate::tracer::paths::{Copies, PathMap};
 use crate::view::{NamedOverlays, View};
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -142,4 +144,47 @@ impl NamedPaths {
             lock(overlays).close();
         }
     }
+}
+
+impl Cluster {
+    /// A small named file of which several running nodes have changed their own copies. They may have wanted to share it.
+    pub fn separately_changed_file(&self) -> Option<PathBuf> {
+        let mut changed = self.shared.nodes.iter().flat_map(|node| {
+            let entries = node.machine.needs().into_iter().flat_map(|it| &it.entries);
+            let own = entries
+                .filter(|entry| entry.is_file() && !entry.is_symlink() && !crate::sandbox::is_shared(entry));
+            own.filter(move |entry| {
+                let copy = own_copy(node, entry).filter(|copy| copy.is_file());
+                copy.is_some_and(|copy| first_bytes(&copy) != first_bytes(entry))
+            })
+        });
+        let mut seen = BTreeSet::new();
+        changed.find(|entry| !seen.insert(*entry)).cloned()
+    }
+}
+
+/// The path by which the harness reaches an entry of a node's private directory.
+fn own_copy(node: &Node, entry: &Path) -> Option<PathBuf> {
+    let replacements = &node.machine.devices()?.translation.paths.replacements;
+    let translated = replacements
+        .iter()
+        .find_map(|it| Some(it.real.join(entry.strip_prefix(&it.shown).ok()?)));
+    translated.or_else(|| {
+        let process = node.lock().process.clone()?;
+        Some(
+            process
+                .members()
+                .first()?
+                .join("root")
+                .join(entry.strip_prefix("/").ok()?),
+        )
+    })
+}
+
+/// Enough bytes to compare a file with a small one.
+fn first_bytes(file: &Path) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    // An unreadable file counts as empty.
+    let _ = File::open(file).and_then(|file| file.take(2 << 20).read_to_end(&mut bytes));
+    bytes
 }

@@ -60,8 +60,15 @@ fn decode(call: &Report) -> Result<Request, Errno> {
         sys::unlinkat => Access(call.at(0)?, Remove),
         sys::rename => Rename(call.plain(0)?, call.plain(1)?),
         sys::renameat | sys::renameat2 => Rename(call.at(0)?, call.at(2)?),
-        sys::link => Link(call.plain(0)?, call.plain(1)?),
-        sys::linkat => Link(call.at(0)?, call.at(2)?),
+        sys::link => Link(call.plain(0)?, ModifyEntry, call.plain(1)?),
+        sys::linkat => {
+            let follows = call.arguments[4] as i32 & libc::AT_SYMLINK_FOLLOW != 0;
+            Link(
+                call.at(0)?,
+                if follows { Modify } else { ModifyEntry },
+                call.at(2)?,
+            )
+        }
         sys::symlink => Symlink(call.plain(0)?.path, call.plain(1)?),
         sys::symlinkat => Symlink(call.plain(0)?.path, call.at(1)?),
         sys::truncate
@@ -183,7 +190,8 @@ pub struct Name {
 
 pub enum Request {
     Access(Name, Effect),
-    Link(Name, Name),
+    /// The old path, the effect on it, and the new path.
+    Link(Name, Effect, Name),
     Symlink(PathBuf, Name),
     Rename(Name, Name),
     /// The program wants to trace another program, which cannot have a second tracer.
@@ -201,7 +209,7 @@ impl Request {
     pub fn names(&self) -> Vec<(&Name, Effect)> {
         match self {
             Request::Access(name, effect) => vec![(name, *effect)],
-            Request::Link(old, new) => vec![(old, Effect::Modify), (new, Effect::Create)],
+            Request::Link(old, effect, new) => vec![(old, *effect), (new, Effect::Create)],
             Request::Rename(old, new) => vec![(old, Effect::Remove), (new, Effect::Replace)],
             Request::Symlink(_, new) => vec![(new, Effect::Create)],
             Request::Trace | Request::Unsupported(_) | Request::Ring | Request::Unreadable(_) => Vec::new(),

@@ -71,7 +71,8 @@ pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
 
 /// Checks that the layer has room for an older file, because its first change copies the file.
 pub fn check_copy(target: &Target, storage: &Storage) -> Result<(), String> {
-    let is_copied = target.effect.follows_link() && !target.effect.opens_with(libc::O_TRUNC);
+    let is_copied = (target.effect.follows_link() || target.effect.modifies())
+        && !target.effect.opens_with(libc::O_TRUNC);
     let bytes = target.file.as_ref().map_or(0, |file| file.blocks() * 512);
     if is_copied && bytes > 0 && bytes > storage.free_bytes() / 2 {
         return Err(format!(

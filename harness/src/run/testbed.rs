@@ -309,6 +309,12 @@ impl Testbed {
 
     /// Looks for gaps in the descriptor that kept faults from taking effect.
     pub async fn observe(&self, plan: &Plan) -> Observations {
+        if let Some(file) = self.cluster.separately_changed_file() {
+            log::println_always(&format!(
+                "note: several nodes have changed {}, but each has its own copy; to share the file, keep it in a directory",
+                results::text::visible(&file.to_string_lossy(), 160)
+            ));
+        }
         let has_had_primary = self
             .primary
             .as_ref()

@@ -167,3 +167,22 @@ fn a_hidden_file_is_named_and_causes_no_second_start() {
         assert!(text.contains(&format!("{file} exists on this machine")), "{text}");
     }
 }
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_small_file_is_private_to_each_node_and_the_run_says_so() {
+    let place = prepared();
+    let entries = Entries::new(&place);
+    let file = format!("/tmp/{}-file", entries.0);
+    expect(&place, "open", 0, &format!("sh -c 'echo mine >{file}'"));
+    for (script, has_note) in [
+        ("echo $NODE >>$NAMED; [ $(wc -l <$NAMED) = 2 ]", true),
+        ("cat $NAMED", false),
+    ] {
+        let test = naming(&place, &file, script, "");
+        for machine in ["open", "docker"] {
+            let text = expect(&place, machine, 0, &format!("{test} {TIMED}"));
+            assert_eq!(text.contains("each has its own copy"), has_note, "{text}");
+        }
+    }
+}

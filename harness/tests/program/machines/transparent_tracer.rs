@@ -62,7 +62,7 @@ print('right' if node.recv(9).decode() == sys.argv[1] else 'wrong')",
             node = {{ command = ["python3", "-S", "{{dir}}/server.py", "{{node}}"], ports = [7000], ready.log = "listening" }}
             [workload.register.write]
             {call}={{value}}"]
-            answers = [{{ match = "right", outcome = "fail" }}]
+            answers = [{{ match = "right", outcome = "fail" }}, {{ match = "never", outcome = "ok" }}]
             [workload.register.read]
             {call}"]
             answers = [{{ match = "right", outcome = "ok", empty = true }}]"#

@@ -6,7 +6,6 @@
 """
 
 import contextlib
-import hashlib
 import mmap
 import os
 import shutil
@@ -108,19 +107,19 @@ def entries() -> Iterator[tuple[Path, str, str, str]]:
                 yield Path(top, f"{NAME}-directory", f"{kind}-{change}"), "inside", kind, change
 
 
+def read_start(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return file.read(4)
+
+
 def describe(path: Path) -> None:
     found = path.lstat()
     is_file = stat.S_ISREG(found.st_mode)
-    content = hashlib.sha1(path.read_bytes()[:8]).hexdigest() if is_file else ""
+    content = read_start(path) if is_file else b""
     print(path, found.st_ino, found.st_mode, found.st_size, found.st_ctime_ns, content)
     if stat.S_ISDIR(found.st_mode):
         for entry in sorted(path.iterdir()):
             describe(entry)
-
-
-def read_start(path: Path) -> bytes:
-    with path.open("rb") as file:
-        return file.read(4)
 
 
 def change_entry(path: Path, place: str, kind: str, change: str) -> None:
