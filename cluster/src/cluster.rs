@@ -13,11 +13,13 @@
 //! `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
 //! where a node runs.
 
+mod busy_machine;
 mod database;
 mod errors;
 mod finishing;
 mod hooks;
 mod idle;
+mod launchers;
 mod lifecycle;
 mod member;
 mod named_paths;
@@ -41,6 +43,7 @@ mod versions;
 
 pub use errors::{ReadinessError, StartError};
 pub use idle::Tick;
+pub use launchers::RunningProgram;
 pub use lifecycle::NodeState;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
@@ -125,6 +128,8 @@ struct Shared {
     is_setup_finished: AtomicBool,
     private_files: Mutex<Option<private_files::PrivateFiles>>,
     named_paths: NamedPaths,
+    shims: crate::process::Shims,
+    skips_shims: AtomicBool,
     node_files: Arc<NodeFiles>,
     /// Translates the addresses of client programs, probes and hooks outside a private view.
     translator: Option<Tracer>,
@@ -178,6 +183,8 @@ impl Cluster {
             .transpose()
             .context("cannot trace the clients")?;
         let shared = Arc::new(Shared {
+            shims: launchers::learn_shims(&nodes, &network, spec.epoch),
+            skips_shims: AtomicBool::new(true),
             spec,
             network,
             layout,

@@ -16,6 +16,7 @@ mod members;
 pub(crate) mod pause;
 mod program;
 pub mod reaper;
+mod shims;
 pub(crate) mod spawner;
 mod spec;
 mod start;
@@ -32,6 +33,7 @@ pub(crate) use pause::ProcessCount;
 pub use program::{
     CallOutput, ClientCall, LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec,
 };
+pub(crate) use shims::Shims;
 pub(crate) use spec::{ProcessSpec, environment, shell_command, shell_quote};
 pub(crate) use tree::{ProcessId, ProcessScope, ProcessTree};
 

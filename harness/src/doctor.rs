@@ -17,6 +17,7 @@ mod first_hint;
 mod follower;
 mod hints;
 mod lag;
+mod launcher;
 mod members;
 mod missing_rules;
 mod operations;
@@ -486,13 +487,15 @@ async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, sit
 /// ready.
 async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
     for nodes in testbed.cluster.start_groups() {
-        let starts = testbed.cluster.start_together(nodes).await;
+        let mut launch = launcher::Launch::new(&testbed.cluster, &nodes[0]);
+        let starts = launch.watch(testbed.cluster.start_together(nodes)).await;
         for (node, start) in &starts {
             testbed.report_start(report, node, "is ready", start);
         }
         if !starts.iter().all(|(_, start)| start.is_ok()) {
             return false;
         }
+        launch.report(report);
     }
     if let Err(error) = testbed.cluster.finish_setup().await {
         report.fail(&error.to_string(), &Evidence::default());

@@ -66,6 +66,8 @@ pub struct Lifecycle {
     pub process: Option<Arc<Process>>,
     /// Whether the node has ever been ready, including before the last restart.
     pub has_been_ready: bool,
+    /// Like `has_been_ready`, but a reset keeps it.
+    pub has_ever_been_ready: bool,
     /// Whether the node's version has changed since it was last ready.
     pub has_new_version: bool,
     /// The name and exit of the first companion that has exited since the last start.
@@ -288,6 +290,11 @@ impl Node {
     /// The recipe for the node's current version.
     pub fn recipe<'a>(&self, spec: &'a ClusterSpec) -> &'a NodeRecipe {
         recipes(spec)[self.version()].of(&self.info)
+    }
+
+    /// The commands of all versions.
+    pub fn all_commands(&self) -> impl Iterator<Item = &CommandLine> {
+        self.programs.iter().flat_map(Programs::all)
     }
 
     /// The commands for the node's current version.

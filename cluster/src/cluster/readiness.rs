@@ -1,8 +1,9 @@
 //! Waits for a node to become ready, as defined by `[node.ready]` in the descriptor.
 
+use super::busy_machine::TIMEOUT_FACTOR_MAX;
 use super::node::Node;
 use super::rejections::{RETRY_PAUSE, Rejections};
-use super::{ClusterSpec, ReadinessError, Shared};
+use super::{ReadinessError, Shared};
 use crate::network::{EndpointId, MaelstromClient};
 use crate::process::{Exit, describe_status};
 use descriptor::{HttpRequest, Readiness, ReadyProbe};
@@ -48,11 +49,12 @@ impl Probes {
 
 /// Sends Maelstrom's `init` message to a node, then `topology` if the workload needs it. Each message is sent
 /// once, and the node must respond.
-pub async fn initialize(
+pub(super) async fn initialize(
+    shared: &Shared,
     operator: &MaelstromClient,
     node: EndpointId,
-    spec: &ClusterSpec,
 ) -> Result<(), ReadinessError> {
+    let spec = &shared.spec;
     let system = &spec.system;
     let init = maelstrom::init(&spec.nodes[node], &spec.nodes);
     let topology = system
@@ -60,7 +62,14 @@ pub async fn initialize(
         .and_then(|workload| workload.topology_message(&spec.nodes, system.topology));
     for body in [Some(init), topology].into_iter().flatten() {
         let request = body["type"].as_str().unwrap_or_default().to_owned();
-        let response = operator.ask_directly(node, body, system.node.ready.timeout).await;
+        let timeout = system.node.ready.timeout;
+        let response = if shared.nodes[node].lock().has_ever_been_ready {
+            let asking = operator.ask_directly(node, body, timeout * TIMEOUT_FACTOR_MAX);
+            let response = shared.within_start_timeout(&shared.nodes[node], asking).await;
+            response.ok_or_else(|| ReadinessError::Other(format!("`{request}`: no response in time")))?
+        } else {
+            operator.ask_directly(node, body, timeout).await
+        };
         let response = response.map_err(|error| {
             let hint = operator
                 .output_problem(node)
@@ -139,7 +148,7 @@ pub(super) async fn wait(
             tokio::time::sleep(pause).await;
         }
     };
-    let is_ready = tokio::time::timeout(ready.timeout, probing).await == Ok(true);
+    let is_ready = shared.within_start_timeout(node, probing).await == Some(true);
     if is_ready { Ok(()) } else { Err(last_try) }
 }
 

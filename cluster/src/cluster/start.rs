@@ -167,10 +167,10 @@ impl Shared {
                 return Ok(());
             }
             match (self.network.maelstrom_client(OPERATOR), ready_line) {
-                (Some(operator), _) => readiness::initialize(&operator, index, &self.spec).await,
+                (Some(operator), _) => readiness::initialize(self, &operator, index).await,
                 (None, Some(line)) => {
-                    let printed = tokio::time::timeout(ready.timeout, line.matched()).await;
-                    printed.map(drop).map_err(|_| ReadinessError::NotPrinted)
+                    let printed = self.within_start_timeout(node, line.matched()).await;
+                    printed.map(drop).ok_or(ReadinessError::NotPrinted)
                 }
                 (None, None) => {
                     readiness::wait(self, node, &probe, ready).await?;
@@ -193,6 +193,8 @@ impl Shared {
             let after = match probe {
                 ReadyProbe::Init => begin.elapsed(),
                 _ if failed_hook.is_some() => begin.elapsed(),
+                // A busy machine has extended the timeout.
+                _ if begin.elapsed() > ready.timeout + Duration::from_secs(1) => begin.elapsed(),
                 _ => ready.timeout,
             };
             // A rejection that lasts until the timeout was not fatal, for example because `setup` is pending.
@@ -218,6 +220,7 @@ impl Shared {
         let is_up = {
             let mut lifecycle = node.lock();
             (lifecycle.has_been_ready, lifecycle.has_new_version) = (true, false);
+            lifecycle.has_ever_been_ready = true;
             lifecycle.apply(Event::Ready).is_ok()
         };
         if is_up {
@@ -283,6 +286,7 @@ impl Shared {
         let command = lifecycle.join_command.as_ref().or(first_command);
         let mut command = command.unwrap_or(&programs.command).clone();
         command.argv.extend(lifecycle.proposal.iter().flatten().cloned());
+        let command = self.without_shim(node, &command);
         let mut spec = node.process_spec(&command, None, self.spec.epoch);
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
         spec.has_stdin = self.spec.system.uses_node_stdin();
@@ -335,6 +339,7 @@ impl Shared {
     /// killed.
     pub(super) fn spawn_companions(&self, node: &Node, process: &Arc<Process>) -> Result<(), StartError> {
         for (name, command) in &node.programs().companions {
+            let command = &*self.without_shim(node, command);
             let spec = node.process_spec(command, Some(name), self.spec.epoch);
             let (lifecycle, process, name) =
                 (Arc::clone(&node.lifecycle), Arc::downgrade(process), name.clone());

@@ -18,6 +18,21 @@ use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+const OPTIONS: i32 = libc::PTRACE_O_EXITKILL
+    | libc::PTRACE_O_TRACECLONE
+    | libc::PTRACE_O_TRACEFORK
+    | libc::PTRACE_O_TRACEVFORK
+    | libc::PTRACE_O_TRACEEXEC
+    | libc::PTRACE_O_TRACESECCOMP
+    | libc::PTRACE_O_TRACESYSGOOD;
+
+/// Makes the thread that spawns a command its tracer. The process stops before its first instruction.
+pub fn trace_from_exec(command: &mut std::process::Command) {
+    let request = || Ok(Tracee(Pid::from_raw(0)).request(libc::PTRACE_TRACEME as c_long, 0, 0)?);
+    // SAFETY: between fork and exec the closure only makes a system call.
+    unsafe { std::os::unix::process::CommandExt::pre_exec(command, request) };
+}
+
 /// Whether the kernel has refused this process access to a tracee.
 static HAS_REFUSAL: AtomicBool = AtomicBool::new(false);
 
@@ -50,21 +65,33 @@ impl Tracee {
 
     /// Traces a process with all its future threads and children. They are killed when the tracer exits.
     pub fn seize(pid: Pid) -> Result<(), Errno> {
-        let options = libc::PTRACE_O_EXITKILL
-            | libc::PTRACE_O_TRACECLONE
-            | libc::PTRACE_O_TRACEFORK
-            | libc::PTRACE_O_TRACEVFORK
-            | libc::PTRACE_O_TRACEEXEC
-            | libc::PTRACE_O_TRACESECCOMP
-            | libc::PTRACE_O_TRACESYSGOOD;
-        Tracee(pid).request(libc::PTRACE_SEIZE as c_long, 0, options as u64)
+        Tracee(pid).request(libc::PTRACE_SEIZE as c_long, 0, OPTIONS as u64)
+    }
+
+    /// Gives a stopped process from [`trace_from_exec`] the options of [`Tracee::seize`].
+    pub fn follow_descendants(self) -> Result<(), Errno> {
+        self.request(libc::PTRACE_SETOPTIONS as c_long, 0, OPTIONS as u64)
     }
 
     /// A thread that has stopped or exited, with its wait status. Does not block.
     pub fn next_event() -> Option<(Tracee, i32)> {
+        Tracee::event(libc::WNOHANG)
+    }
+
+    /// Like [`Tracee::next_event`], for the children and tracees of the calling thread alone.
+    pub fn next_event_of_thread() -> Option<(Tracee, i32)> {
+        Tracee::event(libc::WNOHANG | libc::__WNOTHREAD)
+    }
+
+    /// Waits for [`Tracee::next_event_of_thread`]. `None` once the calling thread has no children and tracees.
+    pub fn await_event_of_thread() -> Option<(Tracee, i32)> {
+        Tracee::event(libc::__WNOTHREAD)
+    }
+
+    fn event(flags: i32) -> Option<(Tracee, i32)> {
         let mut status = 0;
         // SAFETY: the pointer is to a live integer. The wrapper in nix fails for real-time signals.
-        let pid = unsafe { libc::waitpid(-1, &raw mut status, libc::__WALL | libc::WNOHANG) };
+        let pid = unsafe { libc::waitpid(-1, &raw mut status, libc::__WALL | flags) };
         (pid > 0).then_some((Tracee(Pid::from_raw(pid)), status))
     }
 
@@ -164,20 +191,20 @@ impl Tracee {
 
     /// Also works in a process that is not the tracer.
     pub fn read_bytes<const COUNT: usize>(self, address: u64) -> Result<[u8; COUNT], Errno> {
-        let (mut bytes, remote) = (
-            [0; COUNT],
-            [RemoteIoVec {
-                base: address as usize,
-                len: COUNT,
-            }],
-        );
-        let read =
-            process_vm_readv(self.0, &mut [IoSliceMut::new(&mut bytes)], &remote).inspect_err(note_error)?;
-        if read == COUNT {
-            Ok(bytes)
-        } else {
-            Err(Errno::EFAULT)
-        }
+        let mut bytes = [0; COUNT];
+        self.read_into(address, &mut bytes).map(|()| bytes)
+    }
+
+    /// Like [`Tracee::read_bytes`].
+    pub fn read_into(self, address: u64, bytes: &mut [u8]) -> Result<(), Errno> {
+        let (base, len) = (address as usize, bytes.len());
+        let read = process_vm_readv(
+            self.0,
+            &mut [IoSliceMut::new(bytes)],
+            &[RemoteIoVec { base, len }],
+        )
+        .inspect_err(note_error)?;
+        if read == len { Ok(()) } else { Err(Errno::EFAULT) }
     }
 
     /// Whether the thread has been killed, so that its call will not run. A thread loses its memory before its files.

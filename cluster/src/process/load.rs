@@ -28,6 +28,20 @@ impl ThreadTimes {
         )
     }
 
+    /// The time of the threads that are alive.
+    pub fn total(&self) -> Duration {
+        self.0.values().map(|(time, _)| *time).sum()
+    }
+
+    /// Whether any thread has run since `earlier`, or wants to run.
+    pub fn work_since(&self, earlier: &ThreadTimes) -> bool {
+        self.0 != earlier.0
+            || self
+                .0
+                .values()
+                .any(|(_, state)| !matches!(state, 'S' | 'Z' | 'T'))
+    }
+
     /// Whether the threads have used this much time since `earlier` and still run, although each has had its turn.
     pub fn spin_since(&self, earlier: &ThreadTimes, allowance: Duration) -> bool {
         let used = self.0.iter().map(|(path, &(time, state))| {

@@ -105,10 +105,11 @@ fn move_stack(thread: Tracee, place: u64) -> Option<()> {
     let mut registers = thread.registers().ok()?;
     let bytes = auxiliary_key(thread, &registers, AT_NULL).ok()? + 16 - registers.stack;
     let stack = (registers.stack - bytes) / STACK_ALIGNMENT * STACK_ALIGNMENT - 16 * place;
-    for offset in (0..bytes).step_by(8) {
-        thread
-            .write(stack + offset, thread.read(registers.stack + offset).ok()?)
-            .ok()?;
+    let mut block = [0; 4096];
+    for offset in (0..bytes).step_by(block.len()) {
+        let part = &mut block[..(bytes - offset).min(4096) as usize];
+        thread.read_into(registers.stack + offset, part).ok()?;
+        thread.write_scratch(stack + offset, part).ok()?;
     }
     registers.stack = stack;
     thread.set_registers(registers).ok()

@@ -30,6 +30,8 @@ const START: u64 = 72;
 /// The size of the smallest pages. A vDSO begins at a multiple of it.
 const ALIGNMENT: u64 = 4096;
 
+const STACK_BLOCK_BYTES: usize = 2048;
+
 // Keys of the auxiliary vector.
 pub const AT_NULL: u64 = 0;
 const AT_IGNORE: u64 = 1;
@@ -149,17 +151,42 @@ impl Redirection {
 /// The address of a key on the stack of a new program. The stack holds the number of arguments, the
 /// arguments and the environment, each ending with a null pointer, and then the auxiliary vector.
 pub fn auxiliary_key(tracee: Tracee, registers: &Registers, key: u64) -> Result<u64, Errno> {
-    let mut address = registers.stack + 8 * (tracee.read(registers.stack)? + 2);
-    while tracee.read(address)? != 0 {
+    let mut stack = Stack {
+        tracee,
+        start: None,
+        block: [0; STACK_BLOCK_BYTES],
+    };
+    let mut address = registers.stack + 8 * (stack.word(registers.stack)? + 2);
+    while stack.word(address)? != 0 {
         address += 8;
     }
     address += 8;
     loop {
-        match tracee.read(address)? {
+        match stack.word(address)? {
             found if found == key => return Ok(address),
             AT_NULL => return Err(Errno::ENOENT),
             _ => address += 16,
         }
+    }
+}
+
+/// Reads a stack in aligned blocks, which never reach into an unmapped page. A system call for each word would make up
+/// much of a start.
+struct Stack {
+    tracee: Tracee,
+    start: Option<u64>,
+    block: [u8; STACK_BLOCK_BYTES],
+}
+
+impl Stack {
+    fn word(&mut self, address: u64) -> Result<u64, Errno> {
+        let offset = address as usize % STACK_BLOCK_BYTES;
+        let start = address - offset as u64;
+        if self.start != Some(start) {
+            self.block = self.tracee.read_bytes(start)?;
+            self.start = Some(start);
+        }
+        Ok(u64::from_ne_bytes(self.block.as_chunks().0[offset / 8]))
     }
 }
 

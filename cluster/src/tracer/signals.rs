@@ -115,12 +115,13 @@ impl Signals {
     /// Follows an `rt_sigaction`, `rt_sigprocmask` or `rt_sigreturn` that is about to execute.
     pub fn note_call(&mut self, thread: Tracee, process: Tracee, mut registers: Registers) -> Option<()> {
         let [first, address, _, set_bytes, ..] = registers.arguments();
-        let word = |index: u64| thread.read(address.wrapping_add(8 * index)).ok();
         match registers.call as u32 {
             sys::rt_sigaction | sys::rt_sigprocmask if set_bytes != SET_BYTES => {}
             sys::rt_sigaction => {
                 let (signal, handlers) = (first as i32, self.handlers(process)?);
-                let action @ [handler, flags, _, mask] = [word(0)?, word(1)?, word(2)?, word(3)?];
+                let bytes = thread.read_bytes::<32>(address).ok()?;
+                let action @ [handler, flags, _, mask] =
+                    [0, 1, 2, 3].map(|index| u64::from_ne_bytes(bytes.as_chunks().0[index]));
                 let is_deferred = signal == SIGSEGV && flags as i32 & libc::SA_NODEFER == 0;
                 handlers.blocking &= !bit(signal);
                 if handler > IGNORE && (is_deferred || has_segv(mask)) {
@@ -132,7 +133,7 @@ impl Signals {
                 }
             }
             sys::rt_sigprocmask => {
-                self.thread(thread)?.blocks = match (first as i32, has_segv(word(0)?)) {
+                self.thread(thread)?.blocks = match (first as i32, has_segv(thread.read(address).ok()?)) {
                     (libc::SIG_BLOCK | libc::SIG_SETMASK, true) => true,
                     (libc::SIG_UNBLOCK, true) | (libc::SIG_SETMASK, false) => false,
                     _ => return None,

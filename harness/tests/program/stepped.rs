@@ -9,6 +9,7 @@ mod doubts;
 mod failures;
 mod finished_nodes;
 mod habits;
+mod launchers;
 mod libraries;
 pub mod logs;
 mod node_state;

@@ -96,6 +96,7 @@ impl<'a> Nodes<'a> {
         self.logged_bytes = 0;
         self.wall_time_s = self.clocks.begin_round(seed, conditions.wall_time_s);
         self.clocks.use_one_processor(conditions.one_processor);
+        self.cluster.skip_shims(conditions.skips_shims);
         Ok(())
     }
 

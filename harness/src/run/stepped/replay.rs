@@ -11,7 +11,8 @@ use super::{SteppedRounds, stored};
 use results::text::counted;
 use std::time::{Duration, Instant};
 use steps::{
-    MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Trace, UNRELIABLE_NOTE, WholeTrace, conclude,
+    Conditions, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Trace, UNRELIABLE_NOTE, WholeTrace,
+    conclude,
 };
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
@@ -24,13 +25,49 @@ struct Execution {
     misfit: Option<String>,
 }
 
+/// The result of all executions under the same conditions.
+enum Tried {
+    Failed(Box<Found>),
+    Passed(Vec<Execution>),
+    /// A finding has not recurred.
+    InDoubt,
+}
+
 impl SteppedRounds<'_> {
     /// Returns the round with a finding. Without a finding, stores the round that has followed the file furthest.
     pub(super) fn replay(&self, stepper: &mut ClusterStepper<'_>, script: &Script) -> Stepped<Option<Found>> {
         self.progress.phase("steps", None);
+        let conditions = Conditions {
+            skips_shims: true,
+            ..script.conditions
+        };
+        let mut outcome = self.try_file(stepper, script, conditions)?;
+        // A file without this condition may have been recorded behind a shim, with the random bytes that the shim had left.
+        let may_need_shims =
+            !script.conditions.skips_shims && script.seed().is_some() && self.cluster.has_shims();
+        if may_need_shims && matches!(outcome, Tried::Passed(_)) {
+            match self.try_file(stepper, script, script.conditions) {
+                Ok(found @ Tried::Failed(_)) => outcome = found,
+                Ok(_) => {}
+                Err(obstacle) => tracing::warn!("cannot try the step file with the shims: {obstacle}"),
+            }
+        }
+        match outcome {
+            Tried::Failed(found) => Ok(Some(*found)),
+            Tried::Passed(passes) => self.record_passes(script, passes).map(|()| None),
+            Tried::InDoubt => Ok(None),
+        }
+    }
+
+    fn try_file(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        script: &Script,
+        conditions: Conditions,
+    ) -> Stepped<Tried> {
         let mut rules = Rules {
             starts_cold: script.starts_cold(),
-            conditions: script.conditions,
+            conditions,
             ..Rules::default()
         };
         let mut setbacks = Setbacks::new(rules, false);
@@ -66,7 +103,7 @@ impl SteppedRounds<'_> {
                 };
                 match doubts::settle(suspicion, stepper, Some(self.directory), play) {
                     Settled::Confirmed(again, confirmed) => (execution, round) = (again, *confirmed),
-                    Settled::Explained(_) | Settled::Unconfirmed => return Ok(None),
+                    Settled::Explained(_) | Settled::Unconfirmed => return Ok(Tried::InDoubt),
                 }
             }
             let next = setbacks.after(&round);
@@ -85,7 +122,7 @@ impl SteppedRounds<'_> {
                         found.trace().disagreement.is_some() && !execution.replayed.has_reached_end(script);
                     let later =
                         is_early.then(|| self.find_wrong_response(stepper, script, &found, rounds + 1));
-                    return Ok(Some(later.flatten().unwrap_or(found)));
+                    return Ok(Tried::Failed(Box::new(later.flatten().unwrap_or(found))));
                 }
                 (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
                 (_, _, Err(obstacle)) => {
@@ -96,7 +133,7 @@ impl SteppedRounds<'_> {
                 _ => {}
             }
         }
-        self.record_passes(script, passes).map(|()| None)
+        Ok(Tried::Passed(passes))
     }
 
     /// Plays a file beyond its disagreement, because its further steps may show the damage to a client.

@@ -70,6 +70,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             starts_cold,
             conditions: Conditions {
                 timers_first: true,
+                skips_shims: true,
                 ..Conditions::default()
             },
             excuses_early_exits: starts_cold,

@@ -37,11 +37,14 @@ fn a_client_reaches_the_socket_of_the_node_that_it_addresses() {
     let place = prepared();
     place.write(
         "server.py",
-        "import socket, sys
+        "import select, socket, sys
 servers = [socket.create_server(path, family=socket.AF_UNIX) for path in ('/tmp/node.sock', f'/tmp/{sys.argv[1]}.sock')]
 print('listening')
 while True:
-    servers[0].accept()[0].send(sys.argv[1].encode())",
+    for server in select.select(servers, [], [])[0]:
+        client = server.accept()[0]
+        if server is servers[0]:
+            client.send(sys.argv[1].encode())",
     );
     // Also connects to a socket that only n2 has.
     place.write(
@@ -69,7 +72,7 @@ print('right' if node.recv(9).decode() == sys.argv[1] else 'wrong')",
         ),
     );
     let options =
-        "--steps off --nemesis none --op-limit 12 --concurrency 3 --client-timeout 60s --evidence off";
+        "--steps off --nemesis none --op-limit 12 --concurrency 3 --client-timeout 60s --recovery-time 1s --evidence off";
     super::containers::command(&place, "docker", &format!("./harness test system.toml {options}"))
         .output()
         .unwrap();

@@ -24,6 +24,9 @@ pub struct Conditions {
     /// The Unix time at which the round begins, if the round depends on it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wall_time_s: Option<u32>,
+    /// Whether the nodes start without the shims of version managers, which would draw from their random bytes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skips_shims: bool,
 }
 
 impl Conditions {
