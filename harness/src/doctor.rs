@@ -402,7 +402,10 @@ async fn check_workloads(
         match rating {
             Rating::Passed => working_session = working_session.or(Some(session)),
             Rating::Usable => usable_session = usable_session.or(Some(session)),
-            Rating::Failed => {}
+            Rating::Failed => testbed
+                .socket_hint(&workload.operations)
+                .iter()
+                .for_each(|hint| report.hint(hint)),
         }
     }
     for (workload, reason) in &target.skipped {

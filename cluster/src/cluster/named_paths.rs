@@ -10,6 +10,7 @@ use crate::kernel::trace::Tracing;
 use crate::machine::local::guard::{Guard, Protected};
 use crate::network::{CLIENT, Network};
 use crate::process::reaper;
+use crate::sandbox::{TEMPORARY, is_shared};
 use crate::threads::lock;
 use crate::tracer::paths::{Copies, PathMap};
 use crate::view::{NamedOverlays, View};
@@ -17,6 +18,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -59,9 +61,7 @@ impl NamedPaths {
         // A small file beside a descriptor in `/tmp` follows the rule of the descriptor's directory.
         let descriptor_dir = Path::new(&spec.system.dir).canonicalize().ok();
         entries.retain(|entry| {
-            entry.parent() != descriptor_dir.as_deref()
-                || crate::sandbox::is_shared(entry)
-                || !entry.is_file()
+            entry.parent() != descriptor_dir.as_deref() || is_shared(entry) || !entry.is_file()
         });
         let context = "cannot protect your files in /tmp and /dev/shm";
         Ok(if entries.is_empty() {
@@ -147,12 +147,25 @@ impl NamedPaths {
 }
 
 impl Cluster {
+    /// A Unix socket directly in the private `/tmp` of a running node in the sandbox. Client programs cannot reach it there.
+    pub fn private_socket(&self) -> Option<PathBuf> {
+        let mut nodes = self
+            .shared
+            .nodes
+            .iter()
+            .filter(|node| node.machine.init().is_some());
+        nodes.find_map(|node| {
+            let mut entries = own_copy(node, Path::new(TEMPORARY))?.read_dir().ok()?.flatten();
+            let socket = entries.find(|entry| entry.file_type().is_ok_and(|kind| kind.is_socket()))?;
+            Some(Path::new(TEMPORARY).join(socket.file_name()))
+        })
+    }
+
     /// A small named file of which several running nodes have changed their own copies. They may have wanted to share it.
     pub fn separately_changed_file(&self) -> Option<PathBuf> {
         let mut changed = self.shared.nodes.iter().flat_map(|node| {
             let entries = node.machine.needs().into_iter().flat_map(|it| &it.entries);
-            let own = entries
-                .filter(|entry| entry.is_file() && !entry.is_symlink() && !crate::sandbox::is_shared(entry));
+            let own = entries.filter(|entry| entry.is_file() && !entry.is_symlink() && !is_shared(entry));
             own.filter(move |entry| {
                 let copy = own_copy(node, entry).filter(|copy| copy.is_file());
                 copy.is_some_and(|copy| first_bytes(&copy) != first_bytes(entry))

@@ -196,8 +196,9 @@ pub fn unit_ns(format: Format) -> i128 {
 
 /// `None` if the time is unreadable or invalid.
 pub fn read_time(tracee: Tracee, address: u64, format: Format) -> Option<i128> {
-    let word = |offset| Some(i128::from(tracee.read(address.wrapping_add(offset)).ok()? as i64));
-    let (seconds, fraction_ns) = (word(0)?, word(8)? * unit_ns(format));
+    let bytes = tracee.read_bytes::<16>(address).ok()?;
+    let [seconds, fraction] = [0, 1].map(|index| i128::from(i64::from_ne_bytes(bytes.as_chunks().0[index])));
+    let fraction_ns = fraction * unit_ns(format);
     (seconds >= 0 && (0..NS).contains(&fraction_ns)).then_some(seconds * NS + fraction_ns)
 }
 

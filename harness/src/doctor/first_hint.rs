@@ -43,6 +43,7 @@ pub async fn first_hint(plan: &Plan, site: &Site) -> Result<Option<String>> {
     if start_all(&testbed, &mut report).await {
         check_workloads(&target, &mut testbed, &mut report, &mut MissingRules::default()).await?;
     }
+    let socket_hint = testbed.socket_hint(&plan.operations);
     testbed.cluster.stop_all().await;
-    Ok(report.into_first_hint())
+    Ok(socket_hint.or(report.into_first_hint()))
 }

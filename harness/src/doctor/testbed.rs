@@ -9,7 +9,7 @@ use crate::process;
 use anyhow::{Context, Result};
 use cluster::network::Addressing;
 use cluster::{Cluster, ClusterSpec, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
-use descriptor::System;
+use descriptor::{Operations, System};
 use disk::DiskSpec;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -171,6 +171,20 @@ impl Testbed {
                 result => return result,
             }
         }
+    }
+
+    /// The remedy for a workload that fails, if its programs may be calling a socket that they cannot see.
+    pub fn socket_hint(&self, operations: &Operations) -> Option<String> {
+        let runs_programs = matches!(
+            operations.requests(),
+            Operations::Text(_) | Operations::Program(_)
+        );
+        let socket = self.cluster.private_socket().filter(|_| runs_programs)?;
+        Some(format!(
+            "{} is in a node's own /tmp, where a client program cannot reach it; if the clients use that socket, pass \
+             --network proxy, or let them use a port",
+            results::text::visible(&socket.to_string_lossy(), 160)
+        ))
     }
 
     /// Whether a node has exited unexpectedly and this has not been reported yet.

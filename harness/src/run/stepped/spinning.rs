@@ -4,7 +4,7 @@
 use crate::ui::log;
 use cluster::StoppedClocks;
 use cluster::process::ThreadTimes;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The processor time after which a busy node is paused: for the first time in a run, after it has been idle,
 /// and after a pause.
@@ -16,7 +16,11 @@ const SHORT_WAITS_MAX: usize = 6;
 /// A node that has never spun is not examined in shorter steps than this.
 const ORDINARY_STEP: Duration = Duration::from_millis(200);
 
+/// The least time between two looks at nodes that have never spun. Each look lists all processes.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
+
 pub struct Spinners {
+    last_look: Instant,
     nodes: Vec<Spinner>,
     has_any_spun: bool,
 }
@@ -41,6 +45,7 @@ impl Spinners {
         Spinners {
             nodes: names.iter().map(node).collect(),
             has_any_spun: false,
+            last_look: Instant::now(),
         }
     }
 
@@ -72,6 +77,10 @@ impl Spinners {
 
     /// Pauses the nodes that have used up their time. Some node or client has been busy for `busy_time`.
     pub fn pause_busy_nodes(&mut self, busy_time: Duration, clocks: &StoppedClocks) {
+        if !self.has_any_spun && self.last_look.elapsed() < LOOK_INTERVAL {
+            return;
+        }
+        self.last_look = Instant::now();
         for (index, node) in self
             .nodes
             .iter_mut()

@@ -71,12 +71,18 @@ print('right' if node.recv(9).decode() == sys.argv[1] else 'wrong')",
             answers = [{{ match = "right", outcome = "ok", empty = true }}]"#
         ),
     );
-    let options =
-        "--steps off --nemesis none --op-limit 12 --concurrency 3 --client-timeout 60s --recovery-time 1s --evidence off";
+    let options = "--steps off --nemesis none --op-limit 12 --concurrency 3 --client-timeout 60s --recovery-time 1s --evidence off";
     super::containers::command(&place, "docker", &format!("./harness test system.toml {options}"))
         .output()
         .unwrap();
     let ops = &place.results()["ops"];
     assert!(ops["ok"].as_u64() >= Some(3) && ops["info"] == 0, "{ops}");
     assert!(!place.read("history.jsonl").contains("wrong"));
+    let text = expect(
+        &place,
+        "open",
+        2,
+        &format!("./harness test system.toml {options} --evidence relaxed"),
+    );
+    assert!(text.contains(".sock is in a node's own /tmp"), "{text}");
 }

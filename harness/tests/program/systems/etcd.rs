@@ -31,10 +31,21 @@ fn soak_etcd_is_linearizable_under_partitions_and_kills() {
 #[test]
 #[ignore = "needs namespaces, etcd"]
 fn soak_etcd_is_linearizable_under_membership_changes() {
+    change_members("switch");
+}
+
+#[test]
+#[ignore = "needs namespaces, etcd"]
+fn soak_the_proxy_has_membership_changes_too() {
+    change_members("proxy");
+}
+
+fn change_members(network: &str) {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
-    let what =
-        "test etcd --nemesis member --time-limit 15 --rate 100 --seed 5 --progress none --evidence relaxed";
+    let what = format!(
+        "test etcd --network {network} --nemesis member --time-limit 15 --rate 100 --seed 5 --progress none --evidence relaxed"
+    );
     let output = place.run(&what.split(' ').collect::<Vec<_>>());
     let output_text = format!("{}{}", out(&output), err(&output));
     assert_eq!(output.status.code(), Some(0), "{output_text}");
