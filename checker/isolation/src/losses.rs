@@ -12,10 +12,11 @@ use crate::DataType;
 use crate::anomaly::{Part, Sentence};
 use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, Seen, TransactionStep, Transactions, Write};
+use history::replicas::{Disturbance, Outages};
 use history::text::counted;
 use history::timeline::{CATCH_UP_NS, phases};
 use history::{Operation, Outcome, replicas};
-use last_reads::{LastRead, last_reads, longest_lag_ns};
+use last_reads::{LastRead, is_older, last_reads, longest_lag_ns};
 use rustc_hash::FxHashMap;
 
 /// Committed writes that the last reads do not return.
@@ -44,22 +45,70 @@ struct Missing {
 /// Compares the last reads with the committed writes. Writes that are lost everywhere come first, then writes
 /// on which nodes differ.
 pub(crate) fn losses(transactions: &Transactions<'_>) -> Vec<Loss> {
-    let losses = overdue(transactions, CATCH_UP_NS);
+    let outages = Outages::new(transactions.history);
+    let losses = overdue(transactions, &outages, CATCH_UP_NS, Lag::Ended);
     if losses.is_empty() || !phases(transactions.history).is_empty() {
         return losses;
     }
-    overdue(transactions, replicas::catch_up_ns(longest_lag_ns(transactions)))
+    let catch_up_ns = replicas::catch_up_ns(longest_lag_ns(transactions, &outages));
+    let losses = overdue(transactions, &outages, catch_up_ns, Lag::Ended);
+    if !losses.is_empty() {
+        return losses;
+    }
+    overdue(transactions, &outages, CATCH_UP_NS, Lag::Unbounded)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lag {
+    /// Only a fault can still delay a write.
+    Ended,
+    /// Any write may be late, so a node misses only the writes that it had returned.
+    Unbounded,
+}
+
+/// A last read, and the reasons for which it may miss a write.
+struct Read {
+    reader: u32,
+    seen: Seen,
+    remembered: Option<Seen>,
+    disturbance: Disturbance,
+    lag: Lag,
+}
+
+impl Read {
+    /// Whether a write may not have reached this replica from the node of the transaction `source`.
+    fn may_await(&self, transactions: &Transactions<'_>, source: u32) -> bool {
+        self.lag == Lag::Unbounded || self.disturbance.may_withhold(transactions.operation(source))
+    }
+
+    /// Whether the replica has returned to an older state.
+    fn has_forgotten(&self, transactions: &Transactions<'_>) -> bool {
+        self.remembered
+            .is_some_and(|newer| is_older(transactions, self.seen, newer))
+    }
 }
 
 /// The losses, if replicas need `catch_up_ns` after a write or a fault.
-fn overdue(transactions: &Transactions<'_>, catch_up_ns: u64) -> Vec<Loss> {
+fn overdue(transactions: &Transactions<'_>, outages: &Outages, catch_up_ns: u64, lag: Lag) -> Vec<Loss> {
     let (mut lost, mut differing) = (Vec::new(), Vec::new());
     let by_key = writes_by_key(transactions);
-    let last_reads = last_reads(transactions, catch_up_ns);
+    let last_reads = last_reads(transactions, outages, catch_up_ns);
+    let with_excuses = |&LastRead {
+                            reader,
+                            seen,
+                            remembered,
+                        }: &LastRead| Read {
+        reader,
+        seen,
+        remembered,
+        disturbance: outages.around(transactions.operation(reader), catch_up_ns),
+        lag,
+    };
     for (key, writes) in (0u32..).zip(&by_key) {
         let Some(reads) = last_reads.get(&key).filter(|_| !writes.is_empty()) else {
             continue;
         };
+        let reads = &Vec::from_iter(reads.iter().map(with_excuses));
         let missing = match transactions.data {
             DataType::Lists => missing_elements(transactions, key, writes, reads),
             DataType::Registers => missing_value(transactions, writes, reads),
@@ -93,7 +142,7 @@ fn writer<'h>(transactions: &Transactions<'h>, write: &Write) -> &'h Operation {
 }
 
 /// Checks that a register holds the last acknowledged write, or a write that overlapped it.
-fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastRead]) -> Option<Missing> {
+fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[Read]) -> Option<Missing> {
     let operation = |write: u32| writer(transactions, &transactions.writes[write as usize]);
     let acknowledged = writes
         .iter()
@@ -101,13 +150,22 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
     let last = acknowledged
         .max_by_key(|write| operation(**write).invoke)
         .copied();
-    let is_outdated = |read: &&LastRead| match (read.seen, last) {
+    let is_outdated = |read: &&Read| match (read.seen, last) {
         (Seen::First(_), Some(_)) => true,
         (Seen::Written(seen), Some(last)) => operation(seen).precedes(operation(last)),
         // Values that no transaction wrote are reported as other anomalies.
         _ => false,
     };
-    if let (Some(outdated), Some(write)) = (reads.iter().find(is_outdated), last) {
+    let is_excused = |read: &Read, write: u32| {
+        read.may_await(transactions, transactions.writes[write as usize].transaction)
+            && !read.has_forgotten(transactions)
+    };
+    if let Some(write) = last
+        && let Some(outdated) = reads
+            .iter()
+            .filter(is_outdated)
+            .find(|read| !is_excused(read, write))
+    {
         let current = reads.iter().find(|read| !is_outdated(read));
         return Some(Missing {
             write,
@@ -127,7 +185,10 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
         // A write with an unknown outcome may have taken effect between the two reads.
         let may_be_newer = operation(instead).outcome == Outcome::Info;
         let is_certain = must_be_visible(transactions, shown, one, other) && !may_be_newer;
-        (shown != instead && is_certain).then_some((shown, one, other))
+        let are_connected =
+            !other.may_await(transactions, one.reader) && !one.may_await(transactions, other.reader);
+        (shown != instead && is_certain && are_connected && !is_excused(other, shown))
+            .then_some((shown, one, other))
     });
     differing.next().map(|(write, one, other)| Missing {
         write,
@@ -139,7 +200,7 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
 
 /// Whether `other` must return a write that `one` returned. A write with an unknown outcome may take effect
 /// between two reads.
-fn must_be_visible(transactions: &Transactions<'_>, write: u32, one: &LastRead, other: &LastRead) -> bool {
+fn must_be_visible(transactions: &Transactions<'_>, write: u32, one: &Read, other: &Read) -> bool {
     let writer = writer(transactions, &transactions.writes[write as usize]);
     let [one, other] = [one, other].map(|read| transactions.operation(read.reader));
     writer.outcome == Outcome::Ok || one.precedes(other)
@@ -150,14 +211,14 @@ fn missing_elements(
     transactions: &Transactions<'_>,
     key: u32,
     writes: &[u32],
-    reads: &[LastRead],
+    reads: &[Read],
 ) -> Option<Missing> {
     // Few keys have contradictory lists, so only search `others` if this key does.
     let is_contradictory = reads.iter().any(|read| read.seen == Seen::Other);
     let others = transactions.others.iter();
     let others = others.filter(|list| is_contradictory && list.key == key);
     let others: FxHashMap<u32, &Vec<u32>> = others.map(|list| (list.reader, &list.elements)).collect();
-    let has = |read: &LastRead, write: u32| match read.seen {
+    let has = |read: &Read, write: u32| match read.seen {
         Seen::First(length) => {
             let place = transactions.writes[write as usize].place;
             place != NONE && place < length
@@ -172,9 +233,19 @@ fn missing_elements(
         let is_acknowledged =
             writer(transactions, &transactions.writes[*write as usize]).outcome == Outcome::Ok;
         let shown_to = reads.iter().find(|read| has(read, *write));
-        let misses = |read: &&LastRead| {
-            let must_be_visible = |shown_to: &LastRead| must_be_visible(transactions, *write, shown_to, read);
-            !has(read, *write) && (is_acknowledged || shown_to.is_some_and(must_be_visible))
+        let misses = |read: &&Read| {
+            let must_be_visible = |shown_to: &Read| {
+                must_be_visible(transactions, *write, shown_to, read)
+                    && !read.may_await(transactions, shown_to.reader)
+            };
+            let Write {
+                place, transaction, ..
+            } = transactions.writes[*write as usize];
+            let was_returned =
+                matches!(read.remembered, Some(Seen::First(length)) if place != NONE && place < length);
+            !has(read, *write)
+                && (is_acknowledged || shown_to.is_some_and(must_be_visible))
+                && (was_returned || !read.may_await(transactions, transaction))
         };
         let Some(reader) = reads.iter().find(misses) else {
             continue;

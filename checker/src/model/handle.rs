@@ -6,12 +6,14 @@ use crate::search::groups::Groups;
 use crate::verdict::{kind, severity};
 use crate::{
     Analysis, AnyCheckError, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Scope,
-    Settings, Violation, Watch,
+    Settings, Verdict, Violation, Watch,
 };
-use history::{Event, History};
+use history::replicas::Outages;
+use history::timeline::CATCH_UP_NS;
+use history::{Event, History, Outcome};
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Any model: a variant of [`Model`](crate::Model), a newer built-in model, or a [custom](AnyModel::custom) one.
 ///
@@ -147,11 +149,43 @@ impl AnyModel {
         settings: &Settings,
         watch: &Watch,
     ) -> Result<AnyAnalysis, AnyCheckError> {
-        Ok(self.diagnose(history, settings, watch)?.0)
+        Ok(self.analyse(history, settings, watch)?.0)
     }
 
     /// Like [`AnyModel::check_watched`], and also returns the causes of the violations with their evidence.
     pub fn diagnose(
+        self,
+        history: &History,
+        settings: &Settings,
+        watch: &Watch,
+    ) -> Result<(AnyAnalysis, Diagnoses), AnyCheckError> {
+        let (analysis, mut diagnoses) = self.analyse(history, settings, watch)?;
+        if analysis.verdict == Verdict::Valid {
+            diagnoses.excused = self.excused(history, settings, analysis.stats.took);
+        }
+        Ok((analysis, diagnoses))
+    }
+
+    /// Checks a history again without its faults, if these may have excused its last reads. The first check has `taken` a part
+    /// of the time limit.
+    fn excused(self, history: &History, settings: &Settings, taken: Duration) -> Option<Violation> {
+        /// The last reads of different nodes may be this far apart.
+        const LAST_READS_NS: u64 = 5 * CATCH_UP_NS;
+        let allows_lag = self.has(Capability::Anomalies) || self.has(Capability::Eventual);
+        let last = history
+            .operations
+            .iter()
+            .rfind(|it| allows_lag && it.outcome == Outcome::Ok)?;
+        if !Outages::new(history).may_delay(last, LAST_READS_NS) {
+            return None;
+        }
+        let mut settings = settings.clone();
+        settings.limits.time = settings.limits.time.map(|time| time.saturating_sub(taken));
+        let analysis = self.check(&history.without_faults(), &settings).ok()?;
+        analysis.violations.into_iter().next()
+    }
+
+    fn analyse(
         self,
         history: &History,
         settings: &Settings,

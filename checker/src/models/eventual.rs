@@ -264,6 +264,16 @@ fn first_impossible_set(
     })
 }
 
+/// The change that an update makes to a counter.
+fn amount(history: &History, update: &Operation) -> i128 {
+    let sign = if history.function_name(update) == "dec" {
+        -1
+    } else {
+        1
+    };
+    sign * argument(history, update).unwrap_or(0)
+}
+
 /// Bounds of the final value of a counter.
 #[derive(Default)]
 struct SumBounds {
@@ -278,6 +288,15 @@ struct SumBounds {
 
 impl SumBounds {
     fn new(history: &History, numbers: &[u32]) -> SumBounds {
+        SumBounds::with_optional(history, numbers, |_| false)
+    }
+
+    /// `is_optional` selects acknowledged additions that the sum need not have.
+    fn with_optional(
+        history: &History,
+        numbers: &[u32],
+        is_optional: impl Fn(&Operation) -> bool,
+    ) -> SumBounds {
         let mut bounds = SumBounds::default();
         let mut optional = Vec::new();
         for number in numbers {
@@ -285,17 +304,12 @@ impl SumBounds {
             if is_read(history, operation) {
                 continue;
             }
-            let sign = if history.function_name(operation) == "dec" {
-                -1
-            } else {
-                1
-            };
-            let amount = sign * argument(history, operation).unwrap_or(0);
+            let amount = amount(history, operation);
             match operation.outcome {
-                Outcome::Ok => {
+                Outcome::Ok if !is_optional(operation) => {
                     (bounds.acknowledged, bounds.sum) = (bounds.acknowledged + 1, bounds.sum + amount)
                 }
-                Outcome::Info => {
+                Outcome::Ok | Outcome::Info => {
                     bounds.unknown += 1;
                     optional.push(amount);
                     bounds.least += amount.min(0);

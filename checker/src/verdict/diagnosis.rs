@@ -18,6 +18,8 @@ pub struct Diagnoses {
     pub(crate) failed_updates: BTreeMap<u32, FailedUpdates>,
     /// The elements that the last reads of sets, lists and counters lack. `None` for other models.
     pub missing: Option<MissingElements>,
+    /// For a valid history, the violation that it would have without its faults.
+    pub excused: Option<Violation>,
 }
 
 /// What went wrong with an object.

@@ -4,8 +4,9 @@
 //! not say when a fault took effect between the two lines, so the fault lasts from its request until its healing has
 //! completed.
 //!
-//! Read next: `message` for the partitions, kills and pauses that are interpreted.
+//! Read next: `message` for the partitions, kills and pauses that are interpreted, `healing` for the other words that end them.
 
+mod healing;
 mod message;
 
 use super::Builder;
@@ -74,11 +75,12 @@ pub fn apply(history: &mut History, events: &[NemesisEvent]) {
             active.push(ActiveFault {
                 id: last_id,
                 fault: fault.clone(),
-                stop_function: request.f.strip_prefix("start").map(|rest| format!("stop{rest}")),
+                function: request.f.clone(),
                 healed_nodes: BTreeSet::new(),
             });
         }
-        for ActiveFault { id, fault, .. } in active.extract_if(.., |it| it.heal(completion, message.as_ref()))
+        for ActiveFault { id, fault, .. } in
+            active.extract_if(.., |it| it.heal(completion, message.as_ref(), restarts))
         {
             let healing_ns = if fault.lasts_until_healed() {
                 action.start_ns
@@ -139,24 +141,29 @@ fn note(time_ns: u64, id: u32, step: FaultStep, fault: &Fault) -> (u64, Note) {
 struct ActiveFault {
     id: u32,
     fault: Fault,
-    /// For a fault that a `start` has installed: the function that ends it, whatever that returns for each node.
-    stop_function: Option<String>,
+    /// The function that has installed the fault.
+    function: String,
     healed_nodes: BTreeSet<String>,
 }
 
 impl ActiveFault {
     /// Applies a completed action, and returns whether the fault is over on all its nodes.
-    fn heal(&mut self, completion: &NemesisEvent, message: Option<&Message>) -> bool {
+    fn heal(&mut self, completion: &NemesisEvent, message: Option<&Message>, restarts: bool) -> bool {
+        let is_healing =
+            message.is_none() && healing::ends(&self.fault, &self.function, completion, restarts);
         let (Fault::Kill { nodes, .. } | Fault::Pause { nodes }) = &self.fault else {
-            return message == Some(&Message::NetworkHealed);
+            return is_healing || message == Some(&Message::NetworkHealed);
         };
-        match (&self.fault, message, &completion.value) {
-            (Fault::Kill { .. }, Some(Message::Started(healed)), _)
-            | (Fault::Pause { .. }, Some(Message::Resumed(healed)), _) => {
+        match (&self.fault, message) {
+            (Fault::Kill { .. }, Some(Message::Started(healed)))
+            | (Fault::Pause { .. }, Some(Message::Resumed(healed))) => {
                 self.healed_nodes.extend(healed.iter().cloned());
             }
-            (_, None, Json::Object(results)) if self.stop_function.as_ref() == Some(&completion.f) => {
-                self.healed_nodes.extend(results.keys().cloned());
+            _ if is_healing => {
+                let healed = nodes
+                    .iter()
+                    .filter(|node| healing::covers(&completion.value, node));
+                self.healed_nodes.extend(healed.cloned());
             }
             _ => {}
         }
@@ -167,11 +174,10 @@ impl ActiveFault {
 /// Lets each uninterpreted action last until the next one whose name suggests a healing. Without such a healing, an
 /// action stays active only if the file has healed the same function before.
 fn extend_unknown_effects(actions: &mut [NemesisAction]) {
-    const HEALINGS: [&str; 7] = ["stop", "heal", "reset", "resume", "restart", "recover", "restore"];
     let function = |action: &NemesisAction| action.text.split(' ').next().unwrap_or("").to_owned();
     let (mut open, mut healed) = (Vec::<&mut NemesisAction>::new(), BTreeSet::new());
     for action in actions.iter_mut().filter(|it| it.unknown_until_ns.is_some()) {
-        if !HEALINGS.contains(&verb(&action.text)) {
+        if !healing::is_suggested_by(&function(action)) {
             open.push(action);
             continue;
         }
@@ -277,6 +283,27 @@ mod tests {
                 "kill 1-2",
             ),
             (r#"start {"n1" :killed}; stop {"n1" ""}"#, "kill 1-2"),
+            (
+                r#"kill {"n1" :killed}; restart "n2"; revive-node ["n1"]"#,
+                "kill 1-3, ? 2-2",
+            ),
+            (r#"kill {"n1" :killed}; start nil; start :done"#, "kill 1-3"),
+            (r#"kill {"n1" :killed}; stop-partition :ok"#, "kill 1-99, ? 2-2"),
+            (r#"pause {"n1" :paused}; unpause :all"#, "pause 1-2"),
+            (r#"cut [:isolated {"n1" ["n2"]}]; heal nil"#, "partition 1-2"),
+            (r#"cut [:isolated {"n1" ["n2"]}]; cut-end :ok"#, "partition 1-2"),
+            (
+                r#"start [:isolated {"n1" ["n2"]}]; stop :healed"#,
+                "partition 1-2",
+            ),
+            (
+                r#"start [:isolated {"n1" ["n2"]}]; stop :timeout"#,
+                "partition 1-99, ? 2-2",
+            ),
+            (
+                r#"start [:isolated {"n1" ["n2"]}]; reset-clock :ok"#,
+                "partition 1-99, ? 2-2",
+            ),
             (
                 r#"start nil; start {"n1" [:paused "db"]}; stop nil; stop {"n1" [:resumed "db"]}"#,
                 "pause 1-4",

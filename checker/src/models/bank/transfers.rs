@@ -52,13 +52,13 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
         _ => transfer.invoke,
     });
     let last_end = ends.max();
-    let outages = Outages::new(bank.history);
-    let is_last = |read: &&Read<'_>| {
-        read.operation.start_ns >= settled_ns
-            && last_end < Some(read.operation.invoke)
-            && !outages.may_delay(read.operation, CATCH_UP_NS)
-    };
-    let last_reads = || bank.reads.iter().filter(is_last);
+    let later = Vec::from_iter(
+        bank.reads
+            .iter()
+            .filter(|read| last_end < Some(read.operation.invoke)),
+    );
+    let counted = unexcused(bank, &later, settled_ns, (first, &expected));
+    let last_reads = || counted.iter().copied();
     let wrong_account = |read: &Read<'_>| {
         let accounts = read.balances.iter();
         let mut wrong = accounts.filter_map(|(account, balance)| {
@@ -116,6 +116,49 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     Some(kind.anomaly(sentence, TRANSFERS_STAY, &operations))
 }
 
+/// The reads from `settled_ns` on, without the reads whose balances a fault explains. `later` has all reads after the last transfer.
+fn unexcused<'r, 'a>(
+    bank: &Bank<'_>,
+    later: &[&'r Read<'a>],
+    settled_ns: u64,
+    (first, expected): (&Read<'_>, &BTreeMap<String, Range>),
+) -> Vec<&'r Read<'a>> {
+    let outages = Outages::new(bank.history);
+    let fits = |read: &Read<'_>, ranges: &BTreeMap<String, Range>| {
+        read.balances.iter().all(|(account, balance)| {
+            let known = balance.zip(ranges.get(account));
+            known.is_none_or(|(balance, range)| range.contains(balance.into()))
+        })
+    };
+    let mut disturbed = Replicas::default();
+    let mut counts = |read: &Read<'_>| {
+        if !outages.may_delay(read.operation, CATCH_UP_NS) {
+            return true;
+        }
+        // A replica that catches up during a fault is judged by its last read.
+        if !disturbed.insert(Replica::of(bank.history, read.operation)) {
+            return false;
+        }
+        let disturbance = outages.around(read.operation, CATCH_UP_NS);
+        let outcome = |transfer: &Operation| match transfer.outcome {
+            Outcome::Ok if disturbance.may_withhold(transfer) => Outcome::Info,
+            outcome => outcome,
+        };
+        let was_right =
+            |it: &&Read<'_>| outages.must_remember(it.operation, read.operation) && fits(it, expected);
+        fits(read, expected)
+            || later.iter().any(was_right)
+            || ranges(bank, first, outcome).is_some_and(|delayed| !fits(read, &delayed))
+    };
+    let settled = later
+        .iter()
+        .rev()
+        .filter(|read| read.operation.start_ns >= settled_ns);
+    let mut reads = Vec::from_iter(settled.copied().filter(|read| counts(read)));
+    reads.reverse();
+    reads
+}
+
 /// Applies the [rule for a loss](crate::model::loss). Balances do not show which transfer is missing, so the rule has to
 /// hold for each.
 fn is_lost<'a>(bank: &Bank<'_>, last_reads: impl Iterator<Item = &'a Read<'a>>) -> bool {
@@ -155,7 +198,7 @@ pub(super) fn parse(history: &History, transfer: &Operation) -> Option<[(String,
 fn ranges(
     bank: &Bank<'_>,
     first: &Read<'_>,
-    outcome: fn(&Operation) -> Outcome,
+    outcome: impl Fn(&Operation) -> Outcome,
 ) -> Option<BTreeMap<String, Range>> {
     let balances = first.balances.iter();
     let range = |balance: i64| Range {

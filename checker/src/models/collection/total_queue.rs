@@ -37,8 +37,8 @@ pub(super) struct Queue {
     /// Last completion of an enqueue, and last invocation of a dequeue that found the queue empty.
     last_enqueue: u32,
     last_empty: u32,
-    /// The same, among the dequeues that no fault may have affected.
-    last_undisturbed_empty: u32,
+    /// The dequeues that found the queue empty.
+    empty: Vec<u32>,
     /// Dequeues with unknown outcome. Each may have taken an element.
     pub unknown: Vec<u32>,
 }
@@ -52,20 +52,18 @@ pub fn check(task: Task<'_>) -> Result<Found, CheckError> {
     let mut queues: Vec<Queue> = history.keys.iter().map(|_| Queue::default()).collect();
     let adds: Vec<bool> = history.functions.iter().map(|f| f == "enqueue").collect();
     let outages = Outages::new(history);
-    // A node that is cut off may find its part of a queue empty. A test that drains a queue marks its end.
-    let is_disturbed = |dequeue: &Operation| !history.has_drains && outages.may_delay(dequeue, CATCH_UP_NS);
     for (number, operation) in (0u32..).zip(&history.operations) {
         let queue = &mut queues[operation.key as usize];
         if adds[operation.f as usize] {
             queue.enqueue(number, operation);
         } else {
-            queue.dequeue(number, operation, is_disturbed);
+            queue.dequeue(number, operation);
         }
     }
     let lost: Result<Vec<Vec<Anomaly>>, CheckError> = if was_interrupted(history) {
         Ok(Vec::new())
     } else {
-        queues.iter().map(|queue| queue.lost(history)).collect()
+        queues.iter().map(|queue| queue.lost(history, &outages)).collect()
     };
     let unexpected = queues.iter().flat_map(|queue| queue.unexpected(history));
     let repeated = queues
@@ -109,13 +107,11 @@ impl Queue {
         }
     }
 
-    fn dequeue(&mut self, number: u32, operation: &Operation, is_disturbed: impl Fn(&Operation) -> bool) {
+    fn dequeue(&mut self, number: u32, operation: &Operation) {
         match operation.outcome {
             Outcome::Ok if operation.output.is_null() => {
                 self.last_empty = self.last_empty.max(operation.invoke);
-                if !is_disturbed(operation) {
-                    self.last_undisturbed_empty = operation.invoke;
-                }
+                self.empty.push(number);
             }
             Outcome::Ok => {
                 let element = self.elements.entry(operation.output).or_default();
@@ -128,7 +124,7 @@ impl Queue {
 
     /// Finds lost elements. A loss is certain only if the missing elements outnumber the dequeues with an
     /// unknown outcome.
-    fn lost(&self, history: &History) -> Result<Vec<Anomaly>, CheckError> {
+    fn lost(&self, history: &History, outages: &Outages) -> Result<Vec<Anomaly>, CheckError> {
         let elements = self.elements.values();
         let missing = elements.filter(|element| element.deliveries.is_empty());
         let mut missing: Vec<u32> = missing.filter_map(|element| element.acknowledged).collect();
@@ -137,10 +133,17 @@ impl Queue {
             return Ok(Vec::new());
         };
         let may_be_taken = missing.len() <= self.unknown.len();
-        let drained = if may_be_taken {
+        let operation = |number: &u32| &history.operations[*number as usize];
+        // A node that is cut off may find its part of a queue empty. A test that drains a queue marks its end.
+        let is_undisturbed = |dequeue: &&Operation| {
+            let disturbance = outages.around(dequeue, CATCH_UP_NS);
+            !missing.iter().any(|it| disturbance.may_withhold(operation(it)))
+        };
+        let drained = if may_be_taken || history.has_drains {
             self.last_empty
         } else {
-            self.last_undisturbed_empty
+            let mut empty = self.empty.iter().rev().map(operation);
+            empty.find(is_undisturbed).map_or(0, |it| it.invoke)
         };
         if drained < self.last_enqueue {
             // A harness run always tries to drain its queues. If draining failed, missing elements prove

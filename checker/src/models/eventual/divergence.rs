@@ -51,12 +51,22 @@ pub(super) fn add(
         let reads: Vec<u32> = reads.copied().collect();
         let is_final = |read: &u32| {
             let read = &history.operations[*read as usize];
-            read.start_ns >= settled_ns && !outages.may_delay(read, CATCH_UP_NS)
+            if read.start_ns < settled_ns {
+                return false;
+            }
+            // Sums do not show which update is missing, so no update may be delayed.
+            let disturbance = outages.around(read, CATCH_UP_NS);
+            let mut updates = numbers.iter().map(|it| &history.operations[*it as usize]);
+            matches!(object, Eventual::Set)
+                || !outages.may_delay(read, CATCH_UP_NS)
+                || !updates.any(|it| {
+                    !is_read(&history, it) && it.outcome != Outcome::Fail && disturbance.may_withhold(it)
+                })
         };
         let finals: Vec<u32> = reads.iter().copied().filter(is_final).collect();
         let anomaly = match object {
             Eventual::Counter => different_sums(&history, &finals, resolved_ns),
-            Eventual::Set => missing_element(&mut history, numbers, &reads, &finals, resolved_ns),
+            Eventual::Set => missing_element(&mut history, &outages, numbers, &reads, &finals, resolved_ns),
         };
         if let Some(Anomaly { kind, operations, .. }) = &anomaly
             && let [update @ .., other, read] = operations.as_slice()
@@ -121,6 +131,7 @@ fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option
 /// misses.
 fn missing_element(
     history: &mut History,
+    outages: &Outages,
     numbers: &[u32],
     reads: &[u32],
     finals: &[u32],
@@ -136,6 +147,7 @@ fn missing_element(
     if unknown.is_empty() || finals.is_empty() {
         return None;
     }
+    let nodes = Vec::from_iter(reads.iter().map(|read| history.operations[*read as usize].node));
     let mut elements = |read: u32| -> FxHashSet<Value> {
         let output = history.operations[read as usize].output;
         let elements = history.values.elements(output).into_iter().flatten();
@@ -149,8 +161,13 @@ fn missing_element(
     }
     // The latest read that returned each candidate.
     let mut seen: FxHashMap<Value, u32> = FxHashMap::default();
-    for read in reads {
+    // The same for each node.
+    let mut seen_at: FxHashMap<(Value, u16), u32> = FxHashMap::default();
+    for (read, node) in reads.iter().zip(nodes) {
         let found = elements(*read);
+        for element in found.intersection(&candidates).filter(|_| !outages.is_empty()) {
+            seen_at.insert((*element, node), *read);
+        }
         seen.extend(found.intersection(&candidates).map(|element| (*element, *read)));
     }
     let operation = |read: u32| &history.operations[read as usize];
@@ -161,7 +178,20 @@ fn missing_element(
     let is_due = |read: u32, shown_by: u32| {
         operation(shown_by).precedes(operation(read)) || operation(read).start_ns >= resolved_ns
     };
+    let unless_delayed = |(read, element, shown_by): (u32, Value, u32)| {
+        let disturbance = outages.around(operation(read), CATCH_UP_NS);
+        if !disturbance.may_withhold(operation(shown_by))
+            && !disturbance.may_withhold(operation(unknown[&element]))
+        {
+            return Some((read, element, shown_by));
+        }
+        let own = *seen_at.get(&(element, operation(read).node))?;
+        outages
+            .must_remember(operation(own), operation(read))
+            .then_some((read, element, own))
+    };
     let (read, element, shown_by) = pairs
+        .filter_map(unless_delayed)
         .filter(|(read, _, shown_by)| is_due(*read, *shown_by))
         .min_by_key(|(read, element, _)| (unknown[element], *read))?;
     let (kind, sentence) = if finals.contains(&shown_by) {

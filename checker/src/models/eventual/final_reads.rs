@@ -5,10 +5,11 @@
 //! pause, the last read of each process counts, since a process may poll while the system still
 //! converges.
 
-use super::{SumBounds, is_read};
+use super::{SumBounds, amount, is_read};
+use crate::models::counter;
 use crate::objects::elements::{array_elements, array_text};
 use crate::search::groups::Groups;
-use history::replicas::{Outages, Replica};
+use history::replicas::{Disturbance, Outages, Replica};
 use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, NEVER, Operation, Outcome};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -40,8 +41,8 @@ pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)
     finals
 }
 
-/// Drops the reads that miss an update while a fault may delay it. A read that has caught up counts even then, and
-/// so does a result that the replica had returned undisturbed.
+/// Drops the reads that only miss updates which a fault may delay. A fault explains neither a result that the replica had
+/// returned undisturbed, nor that the replica has forgotten an update.
 pub(super) fn without_delayed(history: &History, mut reads: Vec<u32>) -> Vec<u32> {
     let outages = Outages::new(history);
     let by_key = LazyCell::new(|| Groups::by_key(history));
@@ -56,27 +57,98 @@ pub(super) fn without_delayed(history: &History, mut reads: Vec<u32>) -> Vec<u32
         };
         FxHashSet::from_iter(reads.into_iter().filter(is_settled).map(result))
     });
-    let mut bounds = FxHashMap::default();
     reads.retain(|number| {
         let read = operation(number);
         if !outages.may_delay(read, CATCH_UP_NS) || undisturbed.contains(&result(read)) {
             return true;
         }
-        let numbers = by_key.get(read.key);
-        let Some(set) = array_text(&history.values, read.output) else {
-            return bounds
-                .entry(read.key)
-                .or_insert_with(|| SumBounds::new(history, numbers))
-                .allow(history, *number);
+        let suspect = Suspect {
+            history,
+            read,
+            numbers: by_key.get(read.key),
+            outages: &outages,
+            disturbance: outages.around(read, CATCH_UP_NS),
         };
-        let elements = FxHashSet::from_iter(array_elements(set, 1).map(|(json, _)| json));
-        let mut additions = numbers
-            .iter()
-            .map(operation)
-            .filter(|it| it.outcome == Outcome::Ok && !is_read(history, it));
-        additions.all(|it| elements.contains(&*history.values.json(it.input)))
+        match elements(history, read) {
+            Some(elements) => !suspect.awaits_elements(&elements),
+            None => !suspect.awaits_additions(*number),
+        }
     });
     reads
+}
+
+fn elements<'h>(history: &'h History, read: &Operation) -> Option<FxHashSet<&'h str>> {
+    let set = array_text(&history.values, read.output)?;
+    Some(array_elements(set, 1).map(|(json, _)| json).collect())
+}
+
+/// A read during a fault.
+struct Suspect<'a> {
+    history: &'a History,
+    read: &'a Operation,
+    /// The operations on its object.
+    numbers: &'a [u32],
+    outages: &'a Outages,
+    disturbance: Disturbance,
+}
+
+impl Suspect<'_> {
+    fn operations(&self) -> impl Iterator<Item = &Operation> {
+        self.numbers
+            .iter()
+            .map(|it| &self.history.operations[*it as usize])
+    }
+
+    fn updates(&self) -> impl Iterator<Item = &Operation> {
+        self.operations()
+            .filter(|it| it.outcome != Outcome::Fail && !is_read(self.history, it))
+    }
+
+    /// The reads whose results the node cannot have forgotten.
+    fn remembered(&self) -> impl Iterator<Item = &Operation> {
+        let reads = self
+            .operations()
+            .filter(|it| it.outcome == Outcome::Ok && is_read(self.history, it));
+        reads.filter(|it| self.outages.must_remember(it, self.read))
+    }
+
+    /// Whether the set lacks elements, and the faults explain all that is wrong with it.
+    fn awaits_elements(&self, found: &FxHashSet<&str>) -> bool {
+        let element = |update: &Operation| self.history.values.json(update.input);
+        let added = FxHashSet::from_iter(self.updates().map(element));
+        let missing = self
+            .updates()
+            .filter(|it| it.outcome == Outcome::Ok && !found.contains(&*element(it)));
+        let missing = Vec::from_iter(missing);
+        let was_returned =
+            |earlier: FxHashSet<&str>| missing.iter().any(|it| earlier.contains(&*element(it)));
+        !missing.is_empty()
+            && missing.iter().all(|it| self.disturbance.may_withhold(it))
+            && found.iter().all(|it| added.contains(*it))
+            && !self
+                .remembered()
+                .filter_map(|it| elements(self.history, it))
+                .any(was_returned)
+    }
+
+    /// Whether the sum of the read `number` is wrong, and the faults explain that.
+    fn awaits_additions(&self, number: u32) -> bool {
+        let history = self.history;
+        let complete = SumBounds::new(history, self.numbers);
+        let delayed = SumBounds::with_optional(history, self.numbers, |it| self.disturbance.may_withhold(it));
+        let only_grows = self.updates().all(|it| amount(history, it) >= 0);
+        let is_newer = |earlier: &Operation| {
+            let (earlier_sum, sum) = (
+                counter::result(history, earlier),
+                counter::result(history, self.read),
+            );
+            let is_complete = complete.least == complete.most
+                && earlier_sum == Some(complete.least)
+                && self.updates().all(|it| it.precedes(earlier));
+            is_complete || only_grows && earlier_sum > sum
+        };
+        !complete.allow(history, number) && delayed.allow(history, number) && !self.remembered().any(is_newer)
+    }
 }
 
 /// Returns the start of the read that ended the longest pause, if there was one.

@@ -4,13 +4,13 @@
 //! its last polls.
 
 use super::read::{Logs, Message};
-use history::History;
 use history::replicas::Outages;
 use history::timeline::{CATCH_UP_NS, phases};
+use history::{History, Operation};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 pub struct FinalPolls {
-    /// By log: whether a client polled it after the last send and the last fault.
+    /// By log: whether a client polled it after the last send, and no fault may have delayed a missing message.
     is_polled_at_end: Vec<bool>,
     /// The last completion of a poll without a recorded result.
     last_without_result: Option<u32>,
@@ -25,7 +25,20 @@ impl FinalPolls {
         let mut counted = FxHashSet::default();
         let mut assigns = logs.assigns.iter().peekable();
         let outages = Outages::new(history);
-        let is_final = |poll: u32| Some(poll) > last_send && !outages.may_delay(operation(poll), CATCH_UP_NS);
+        let messages = logs.logs.iter().flat_map(|log| logs.messages_of(log));
+        let missing = Vec::from_iter(
+            messages
+                .filter(|it| it.reader.is_none())
+                .filter_map(|it| it.acknowledged),
+        );
+        let is_delayed = |poll: &Operation| {
+            let disturbance = outages.around(poll, CATCH_UP_NS);
+            outages.may_delay(poll, CATCH_UP_NS)
+                && missing
+                    .iter()
+                    .any(|send| disturbance.may_withhold(operation(*send)))
+        };
+        let is_final = |poll: u32| Some(poll) > last_send && !is_delayed(operation(poll));
         for poll in logs.polls.iter().filter(|poll| is_final(poll.operation)) {
             while let Some(assign) = assigns.next_if(|assign| assign.operation < poll.operation) {
                 assigned.insert(operation(assign.operation).process, assign);

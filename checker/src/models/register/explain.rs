@@ -103,12 +103,15 @@ impl Case<'_> {
             let operations = self.operations(reader);
             operations.filter(|operation| self.value_written(operation) == Some(read))
         };
+        let completed = self.operation(reader).complete;
         if let Some(first) = writes().find(|write| write.outcome != Outcome::Fail) {
+            if first.invoke < completed {
+                return self.unmet_condition(&found, read, writes().filter(|write| write.invoke < completed));
+            }
             let gap = after_comma(gap(self.operation(reader), first));
             let sentence = format!("{found}{gap} before the first write of {shown} began.");
             return Some(kinds::READ_FROM_NOWHERE.explanation(sentence, WRITTEN_FIRST));
         }
-        let completed = self.operation(reader).complete;
         if writes().any(|write| write.invoke < completed) {
             let is_cas = |write: &history::Operation| self.register.history.function_name(write) == "cas";
             let update = if writes().all(is_cas) {
@@ -135,6 +138,36 @@ impl Case<'_> {
             }
         };
         Some(kinds::READ_FROM_NOWHERE.explanation(format!("{found}, but {shown} {source}."), WRITTEN_FIRST))
+    }
+
+    /// A read that no order explains, although `writes` of its value had begun. So each of them has failed, or is a
+    /// compare-and-set that cannot have found its expected value.
+    fn unmet_condition<'o>(
+        &self,
+        found: &str,
+        read: Value,
+        writes: impl Iterator<Item = &'o history::Operation>,
+    ) -> Option<Explanation> {
+        let expected = |write| match self.register.op(write)? {
+            Op::Cas(old, _) => Some(old),
+            Op::Read | Op::Write(_) => None,
+        };
+        let writes = writes.filter(|write| write.outcome != Outcome::Fail);
+        let expected: Vec<Value> = writes.map(expected).collect::<Option<_>>()?;
+        let (shown, name) = (self.show(read), self.name);
+        let sentence = match expected[..] {
+            [old] => {
+                let old = self.show(old);
+                format!(
+                    "{found}, but only a compare-and-set from {old} could have written {shown}, and {name} cannot have held {old}."
+                )
+            }
+            _ => format!(
+                "{found}, but only compare-and-sets whose conditions cannot have held could have written {shown}."
+            ),
+        };
+        let rule = "A compare-and-set takes effect only if the register holds the expected value.";
+        Some(kinds::READ_FROM_NOWHERE.explanation(sentence, rule))
     }
 
     /// Several compare-and-sets that replaced the same value.

@@ -51,7 +51,7 @@ impl<'j, 'a> Settled<'j, 'a> {
     /// node that has acknowledged it.
     pub fn is_overdue(&self, update: &Operation, read: &Operation, is_same_node: bool) -> bool {
         self.is_long_before(update, read)
-            && (is_same_node || !self.outages.may_delay(read, self.catch_up_ns()))
+            && (is_same_node || !self.outages.around(read, self.catch_up_ns()).may_withhold(update))
     }
 
     /// Whether the system had time to catch up between two operations.

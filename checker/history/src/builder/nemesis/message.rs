@@ -47,6 +47,18 @@ pub fn verb(f: &str) -> &str {
     f.split(['-', '_', ' ']).next().unwrap_or(f)
 }
 
+/// Whether a text looks like the name of a node, and not like a word.
+pub fn is_host(text: &str) -> bool {
+    text.contains(|it: char| it.is_ascii_digit() || it == '.')
+}
+
+/// Whether the result of an action says that the action has not worked.
+pub fn is_failure(result: &Json) -> bool {
+    const FAILURES: [&str; 6] = ["error", "fail", "exception", "timeout", "timed", "skip"];
+    let text = result.to_string().to_lowercase();
+    FAILURES.iter().any(|word| text.contains(word))
+}
+
 /// A change of a node's process.
 #[derive(Clone, Copy, PartialEq)]
 enum Change {
@@ -69,7 +81,6 @@ impl Change {
 
     /// The change that the result of a node names, or else the change that was requested.
     fn of_node(node: &str, result: &Json, requested: Option<Change>) -> Option<Change> {
-        const FAILURES: [&str; 6] = ["error", "fail", "exception", "timeout", "timed", "skip"];
         match result.get(0).unwrap_or(result).as_str() {
             Some("killed") => Some(Change::Kill),
             Some("started" | "restarted" | "already-running") => Some(Change::Start),
@@ -79,9 +90,7 @@ impl Change {
             _ if result.is_null() => requested,
             _ => {
                 // The keys of a map such as `{:node "n1"}` are no nodes.
-                let is_host = node.contains(|it: char| it.is_ascii_digit() || it == '.');
-                let text = result.to_string().to_lowercase();
-                requested.filter(|_| is_host && !FAILURES.iter().any(|word| text.contains(word)))
+                requested.filter(|_| is_host(node) && !is_failure(result))
             }
         }
     }
