@@ -39,7 +39,7 @@ const LIMITS: [(Limit, &str); 13] = [
     ),
     (
         Limit::InterfaceOption,
-        "ties a socket to an interface, or asks for the destinations of datagrams",
+        "receives the destination of a datagram, or uses one port on two interfaces",
     ),
     (
         Limit::AbstractSocket,

@@ -3,11 +3,13 @@
 //! An address of the program may be constant or shared, so the kernel gets a copy below the stack pointer. Addresses in
 //! results are changed in place. As on the switch, IPv6 sockets reach only IPv4 addresses.
 //!
-//! Read next: `binding` for local addresses, `results` and `interfaces` for what a program sees.
+//! Read next: `binding` for local addresses, `results` and `interfaces` for what a program sees, `options` for
+//! socket options.
 
 mod binding;
 mod channel;
 mod interfaces;
+mod options;
 mod results;
 mod socket_address;
 mod sockets;
@@ -38,17 +40,6 @@ const ENTRIES_MAX: u64 = 1024;
 /// Room for an entry, and then for an address.
 const SCRATCH_BYTES: usize = ENTRY_BYTES as usize + 32;
 
-/// The levels and names of the socket options that involve the real interfaces or addresses.
-const LIMITED_OPTIONS: [(i32, i32, Limit); 7] = [
-    (libc::SOL_IP, libc::IP_ADD_MEMBERSHIP, Limit::Group),
-    (libc::SOL_IP, libc::IP_MULTICAST_IF, Limit::Group),
-    (libc::SOL_IP, libc::MCAST_JOIN_GROUP, Limit::Group),
-    (libc::SOL_IP, libc::IP_PKTINFO, Limit::InterfaceOption),
-    (libc::SOL_IP, libc::IP_RECVORIGDSTADDR, Limit::InterfaceOption),
-    (libc::SOL_IPV6, libc::IPV6_RECVPKTINFO, Limit::InterfaceOption),
-    (libc::SOL_SOCKET, libc::SO_BINDTODEVICE, Limit::InterfaceOption),
-];
-
 /// The calls with an IP address or an interface.
 pub fn calls() -> impl Iterator<Item = Call> {
     let equals = |index, value| (index, u32::MAX, value);
@@ -63,7 +54,7 @@ pub fn calls() -> impl Iterator<Item = Call> {
             sys::ioctl => interfaces::REQUESTS
                 .map(|request| Call::work(number, &[equals(1, request)]))
                 .into(),
-            sys::setsockopt => LIMITED_OPTIONS
+            sys::setsockopt => options::WATCHED
                 .map(|(level, name, _)| {
                     Call::work(number, &[equals(1, level as u32), equals(2, name as u32)])
                 })
@@ -82,6 +73,7 @@ pub struct Addresses {
     stages: Vec<(Tracee, Stage)>,
     /// The kernel gets one message of a `sendmmsg` at a time. These threads have sent so many.
     batches: Vec<(Tracee, u64)>,
+    used_options: options::Used,
 }
 
 impl Addresses {
@@ -93,6 +85,7 @@ impl Addresses {
             sockets: Sockets::new(),
             stages: table(),
             batches: table(),
+            used_options: options::Used::default(),
         }
     }
 
@@ -126,18 +119,7 @@ impl Addresses {
                 }
                 false
             }
-            sys::setsockopt => {
-                let option = LIMITED_OPTIONS
-                    .iter()
-                    .find(|(level, name, _)| (*level, *name) == (second as i32, third as i32));
-                // Java turns one of these off for every socket.
-                if let Some((.., limit)) = option
-                    && thread.read_bytes(fourth) != Ok([0])
-                {
-                    self.note_limit(*limit);
-                }
-                false
-            }
+            sys::setsockopt => return self.begin_option(thread, registers),
             sys::bind => self.translate_argument(thread, registers, 1)? || is_abstract(thread, second),
             sys::connect => self.translate_argument(thread, registers, 1)?,
             sys::sendto if fourth as i32 & libc::MSG_OOB != 0 => {
@@ -148,6 +130,7 @@ impl Addresses {
             sys::sendmsg if thread.read_bytes(second)? == [0; 8] => false,
             sys::sendmsg => self.translate_header(thread, registers, second).map(|()| true)?,
             sys::sendmmsg => return self.begin_batch(thread, registers),
+            sys::recvmsg | sys::recvmmsg if self.used_options.asks_destinations => true,
             _ => results::pointers(thread, &registers, 1).next().is_some(),
         };
         Ok(needs_end.then_some(Handled::UntilEnd))
@@ -276,6 +259,7 @@ impl Addresses {
 
     /// Restores the registers after a call that [`Addresses::begin_call`] has taken.
     pub fn end_call(&mut self, thread: Tracee, mut original: Registers, result: i64) -> Result<(), Errno> {
+        self.end_option(&original, result);
         let result = match (
             take(&mut self.stages, |(id, _)| *id == thread),
             original.call as u32,

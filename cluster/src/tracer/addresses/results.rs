@@ -31,6 +31,7 @@ impl Addresses {
         let Ok(mut result) = u64::try_from(result) else {
             return result;
         };
+        self.check_destinations(thread, original, result);
         for pointer in pointers(thread, original, result) {
             match SocketAddress::read(thread, pointer) {
                 // Fails if the thread was killed, or the socket closed meanwhile.

@@ -90,9 +90,12 @@ fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
             "a.bind(('127.0.0.1', 99)); b.bind(('127.0.0.2', 99))",
             "its local addresses",
         ),
-        ("a.setsockopt(socket.SOL_IP, 8, 1)", "destinations of datagrams"),
         (
-            "a.setsockopt(socket.SOL_IP, socket.IP_MULTICAST_IF, bytes([127, 0, 0, 1]))",
+            "u = socket.socket(type=2); u.setsockopt(0, 8, 1); u.bind(('127.0.0.1', 0)); u.sendto(b'!', u.getsockname()); u.recvmsg(9, 99)",
+            "destination of a datagram",
+        ),
+        (
+            "socket.socket(type=2).sendto(b'!', ('224.0.0.251', 5353))",
             "multicast",
         ),
         ("a.send(b'!', socket.MSG_OOB)", "urgent TCP data"),
@@ -125,6 +128,33 @@ fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
             text.contains("works only with namespaces") && text.contains("would be INVALID"),
             "{text}"
         );
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn options_of_idle_sockets_change_no_verdict() {
+    let place = prepared();
+    let options = "import socket
+idle = socket.socket(type=socket.SOCK_DGRAM)
+for option in (8, 20):  # IP_PKTINFO and IP_RECVORIGDSTADDR
+    idle.setsockopt(socket.SOL_IP, option, 1)
+idle.setsockopt(socket.SOL_IP, socket.IP_MULTICAST_IF, bytes([127, 0, 0, 1]))
+idle.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b'eth0')
+idle.bind(('', 8600))";
+    place.write(
+        "paxos.py",
+        &format!("{options}\n{}", shell(&place, "cat paxos.py")),
+    );
+    let bug = "--set bug=accept-below-promise --schedule accept-below-promise.json";
+    for (code, arguments) in [(0, STEPPED), (1, bug)] {
+        let text = expect(
+            &place,
+            "docker",
+            code,
+            &format!("./harness test paxos.toml {arguments}"),
+        );
+        assert!(!text.contains("only with namespaces"), "{text}");
     }
 }
 
