@@ -18,9 +18,9 @@ mod recovery;
 
 use history::timeline::{FaultSpan, faults, phases};
 use history::{Fault, History, Outcome, Phase};
-use intervals::{any_contains, contains, lasted_ns, merged, shared_ns};
+use intervals::{any_contains, containing, contains, fully_active_ns, lasted_ns, merged, shared_ns};
 pub use names::FaultNames;
-pub use progress::{Failover, Progress, Stall};
+pub use progress::{Allowance, Failover, Progress, Stall};
 use quorum::Outages;
 pub use recovery::Recovery;
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,16 +71,15 @@ pub struct KindCoverage {
     pub active_ns: u64,
     /// Operations that began during that time.
     pub begun: Tally,
-    /// The operations of `begun` by function. An operation that began without a quorum counts only if it
-    /// succeeded, because no success can be expected then. A conditional operation whose condition failed
-    /// counts as *ok*.
+    /// By function, the operations that began while a fault was fully active. A success that ended only after that
+    /// counts as *info*. An operation that began without a quorum counts only if it succeeded, because no success
+    /// can be expected then. A conditional operation whose condition failed counts as *ok*.
     pub by_function: BTreeMap<String, Tally>,
     /// Time with a quorum and at least one fault of this kind active.
     pub active_with_quorum_ns: u64,
-    /// The part of that time in which a failover must have completed, because no fault began or ended for
-    /// longer than the failover time. If the system declares none, the time by which the faults outlasted the
-    /// measured elections, or `None` without a measurement.
-    pub active_beyond_failover_ns: Option<u64>,
+    /// The part of that time in which an operation must have succeeded, because no fault began or ended for longer than
+    /// the [`Allowance`].
+    pub active_beyond_failover_ns: u64,
 }
 
 /// The coverage measurements of a run. Intervals are pairs of start and end in nanoseconds.
@@ -164,20 +163,11 @@ impl Coverage {
         coverage.recoveries_ns = recovery::recoveries(&kinds, &faults);
         coverage.node_recovery = Recovery::new(history);
         coverage.progress = Progress::new(history, &faults, coverage.main_ns, &kinds);
-        if let Some(failover) = &coverage.progress.failover {
-            let beyond = after_failover::spans(&faults, &not_steady, coverage.main_ns, failover.may_take_ns);
-            for kind in &mut coverage.kinds {
-                let active = active(&faults, &coverage.names, &kind.kind, end_ns);
-                kind.active_beyond_failover_ns = Some(shared_ns(&active, &beyond));
-            }
-        } else if let Some(election_ns) = progress::measured_election_ns(history) {
-            for kind in &mut coverage.kinds {
-                let active = active(&faults, &coverage.names, &kind.kind, end_ns);
-                let beyond = active
-                    .iter()
-                    .map(|(from, to)| to.saturating_sub(*from).saturating_sub(election_ns));
-                kind.active_beyond_failover_ns = Some(beyond.sum());
-            }
+        let allowed_ns = coverage.progress.allowance.total_ns();
+        let beyond = after_failover::spans(&faults, &not_steady, coverage.main_ns, allowed_ns);
+        for kind in &mut coverage.kinds {
+            let active = fully_active(&faults, &coverage.names, &kind.kind);
+            kind.active_beyond_failover_ns = shared_ns(&active, &beyond);
         }
         coverage.in_flight_at_change = overlap::in_flight_at_change(history, &faults);
         let was_injected = |kind: &str| {
@@ -216,6 +206,8 @@ impl Coverage {
             .iter()
             .map(|kind| active(faults, &self.names, &kind.kind, end_ns))
             .collect();
+        let of_kind = |kind: &KindCoverage| fully_active(faults, &self.names, &kind.kind);
+        let fully_active = Vec::from_iter(self.kinds.iter().map(of_kind));
         let functions = history.functions.len();
         let mut main_ok = vec![false; functions];
         let mut by_function = vec![vec![Tally::default(); functions]; active.len()];
@@ -238,16 +230,23 @@ impl Coverage {
             }
             let has_quorum = !is_lost && !is_unsteady;
             let mut is_calm = true;
-            for ((kind, active), by_function) in self.kinds.iter_mut().zip(&active).zip(&mut by_function) {
-                if any_contains(active, operation.start_ns) {
-                    is_calm = false;
-                    kind.begun.add(operation.outcome);
-                    if is_ok || has_quorum && crate::recorded::was_sent(history, number) {
-                        by_function[f].add(match operation.outcome {
-                            Outcome::Fail if is_conditional[f] => Outcome::Ok,
-                            outcome => outcome,
-                        });
-                    }
+            for (index, kind) in self.kinds.iter_mut().enumerate() {
+                if !any_contains(&active[index], operation.start_ns) {
+                    continue;
+                }
+                is_calm = false;
+                kind.begun.add(operation.outcome);
+                let Some((_, healing_ns)) = containing(&fully_active[index], operation.start_ns) else {
+                    continue;
+                };
+                let outcome = match operation.outcome {
+                    _ if !attempts::is_answered(history, number, &is_conditional) => operation.outcome,
+                    _ if operation.end_ns <= healing_ns => Outcome::Ok,
+                    _ => Outcome::Info,
+                };
+                if is_ok && outcome == Outcome::Ok || has_quorum && crate::recorded::was_sent(history, number)
+                {
+                    by_function[index][f].add(outcome);
                 }
             }
             if is_calm {
@@ -308,6 +307,12 @@ fn main_phase(history: &History) -> (u64, u64) {
 fn active(faults: &[FaultSpan], names: &FaultNames, kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
     let of_kind = faults.iter().filter(|span| names.kind(span) == kind);
     merged(of_kind.filter_map(|span| span.active_ns(end_ns)).collect())
+}
+
+/// Like [`active`], but each fault ends when its healing begins.
+fn fully_active(faults: &[FaultSpan], names: &FaultNames, kind: &str) -> Vec<(u64, u64)> {
+    let of_kind = faults.iter().filter(|span| names.kind(span) == kind);
+    merged(of_kind.filter_map(fully_active_ns).collect())
 }
 
 /// Fault-free time within an interval.

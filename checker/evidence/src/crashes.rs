@@ -5,7 +5,7 @@
 //!
 //! Read next: `faults` for the rule of evidence.
 
-use crate::table;
+use crate::{SetAside, table};
 use history::exit::{Ending, NodeExit};
 use history::fault::DiskEffect;
 use history::text::{listed, seconds, times, visible};
@@ -123,10 +123,10 @@ impl Crash {
 pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
     let mut crashes: Vec<Crash> = Vec::new();
     for (at_ns, node, status) in exits(history) {
-        if explain_exit(faults, node, at_ns).is_some() {
+        let NodeExit { program, ending } = NodeExit::parse(status);
+        if is_excused(faults, node, at_ns, &ending) {
             continue;
         }
-        let NodeExit { program, ending } = NodeExit::parse(status);
         let is_bug = is_bug(&ending) && !has_damaged_disk(faults, node, at_ns);
         let is_same = |crash: &&mut Crash| {
             (&*crash.node, &crash.program, &crash.ending, crash.is_bug) == (node, &program, &ending, is_bug)
@@ -144,6 +144,23 @@ pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
     }
     crashes.sort_by_key(|crash| !crash.is_bug);
     crashes
+}
+
+/// A node may give up on a disk that is slow or fails. But only a failed or wrong request explains an invalid memory access.
+fn is_excused(faults: &[FaultSpan], node: &str, at_ns: u64, ending: &Ending) -> bool {
+    explain_exit(faults, node, at_ns).is_some() && (!is_bug(ending) || has_damaged_disk(faults, node, at_ns))
+}
+
+/// The exits that a disk fault excuses.
+pub(crate) fn set_aside(history: &History, faults: &[FaultSpan]) -> Vec<SetAside> {
+    let entry = |(at_ns, node, status): (u64, &str, &str)| {
+        let ending = NodeExit::parse(status).ending;
+        let (name, at_s, how) = (visible(node, 40), seconds(at_ns), describe(&ending));
+        let text = format!("{name} exited during a fault of its disk, at {at_s:.1} s: {how}");
+        is_excused(faults, node, at_ns, &ending)
+            .then(|| SetAside::new(table::DISK_EXIT, text).at([node]).about(how))
+    };
+    exits(history).filter_map(entry).collect()
 }
 
 /// Whether a disk fault may explain a node's unexpected exit: the fault was active, or had left damaged data.

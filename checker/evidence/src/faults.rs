@@ -1,10 +1,9 @@
-//! Rules about faults: whether they took effect, and whether the system worked despite them.
+//! Rules about faults: whether they took effect, and whether the nodes recovered.
 //!
-//! Read next: `progress` for periods in which the system stopped working; [`crate::coverage`] for the
+//! Read next: `under_faults` for the successes during faults; `progress` for periods in which the system stopped working; [`crate::coverage`] for the
 //! measurements.
 
 use crate::coverage::{Coverage, KindCoverage, Recovery, exposure};
-use crate::progress::failover_time;
 use crate::{Failure, Rule, crashes, failed_restarts, list, table};
 use history::History;
 use history::text::fault::noun;
@@ -139,67 +138,6 @@ fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Opt
         let exposed_ns = exposure::longest_ns(span, &coverage.faults, &no_quorum, u64::MAX);
         span.fault.is_certain() && exposed_ns >= NOTICED_WITHIN_NS
     })
-}
-
-/// Each kind of operation succeeded during each kind of fault.
-///
-/// A kind of fault is exempt if it never left a quorum, or never for long enough for a failover. Client
-/// faults are exempt too, because stopped clients send no requests.
-pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
-    const NAME: &str = table::WORKED_UNDER_FAULTS;
-    let kinds: Vec<&KindCoverage> = coverage
-        .kinds
-        .iter()
-        .filter(|kind| requested.contains(&kind.kind) && kind.installed > 0)
-        .filter(|kind| !kind.is_of_clients)
-        .collect();
-    if kinds.is_empty() {
-        return Rule::not_applicable(NAME, NO_FAULT);
-    }
-    let (mut without_quorum, mut too_short) = (Vec::new(), Vec::new());
-    for kind in &kinds {
-        let failed = kind.by_function.iter().find(|(_, tally)| tally.ok == 0);
-        let Some((function, tally)) = failed else { continue };
-        if kind.active_with_quorum_ns == 0 {
-            without_quorum.push(noun(&kind.kind));
-        } else if kind.active_beyond_failover_ns == Some(0) {
-            too_short.push(noun(&kind.kind));
-        } else {
-            let (function, kind) = (visible(function, 40), noun(&kind.kind));
-            let value = match tally.total() {
-                0 => format!("no {function} was tried during a {kind} that left a quorum"),
-                tried => format!(
-                    "no {function} succeeded while a {kind} was active (0 of {})",
-                    count(tried)
-                ),
-            };
-            return Rule::new(NAME, false, value);
-        }
-    }
-    let mut exemptions = Vec::new();
-    if !without_quorum.is_empty() {
-        let kinds = without_quorum.join(" or a ");
-        exemptions.push(format!("there was never a quorum during a {kinds}"));
-    }
-    if !too_short.is_empty() {
-        let kinds = too_short.join(" or ");
-        exemptions.push(match &coverage.progress.failover {
-            Some(failover) => format!(
-                "no {kinds} lasted long enough beyond the {}",
-                failover_time(failover)
-            ),
-            None => format!("no {kinds} outlasted two of the measured election timeouts"),
-        });
-    }
-    let exemptions = exemptions.join("; ");
-    match without_quorum.len() + too_short.len() {
-        0 => {
-            let value = "every kind of operation succeeded under every kind of fault";
-            Rule::new(NAME, true, value)
-        }
-        exempt if exempt == kinds.len() => Rule::not_applicable(NAME, exemptions),
-        _ => Rule::new(NAME, true, exemptions),
-    }
 }
 
 /// Each node responded again during recovery. If only the primary serves clients, one node is enough.

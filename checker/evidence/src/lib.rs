@@ -15,6 +15,7 @@ pub mod agreement;
 pub mod coverage;
 pub mod crashes;
 mod elements;
+mod excused;
 mod failed_restarts;
 mod fallback;
 mod faults;
@@ -37,11 +38,13 @@ mod subscribers;
 pub mod table;
 #[cfg(test)]
 mod tests;
+mod under_faults;
 mod upgrades;
 
 pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
+pub use excused::SetAside;
 pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use fallback::Fallback;
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
@@ -56,7 +59,6 @@ pub use rounds::{
     is_clear_stall, next_search, no_stepped_rounds, other_findings, protocol_rules, stepped_stall,
 };
 pub use rule::{Failure, Rule, not_applicable};
-pub use set_aside::SetAside;
 pub use strictness::Strictness;
 pub use table::{FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED};
 
@@ -125,7 +127,7 @@ pub fn rules(
         rules.push(faults::confirmed(history, coverage));
         rules.extend(upgrades::succeeded(&coverage.faults));
         if !history.setup.rounds {
-            rules.push(faults::worked_under_faults(requested, coverage));
+            rules.push(under_faults::worked(requested, coverage));
             rules.extend(
                 stall
                     .is_none()

@@ -1,7 +1,7 @@
 //! The rule that locks are free at the end of a run, after all clients have released their locks.
 //!
-//! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, but does not fail the
-//! rule.
+//! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, and neither fails nor
+//! passes the rule.
 
 use crate::{Failure, Rule, recorded, table};
 use checker::{AnyModel, Capability};
@@ -43,7 +43,7 @@ pub(crate) fn are_free(history: &History, model: AnyModel) -> Option<Rule> {
         .iter()
         .filter(is_stuck)
         .partition(|lock| lock.unreleased > 0);
-    let (ok, locks, reason) = match (stuck.len(), held.len()) {
+    let (is_excused, locks, reason) = match (stuck.len(), held.len()) {
         (0, 0) => return None,
         (0, held) => (true, held, "; operations of unknown outcome may hold"),
         (stuck, _) => (false, stuck, ", although no client can have held"),
@@ -51,5 +51,9 @@ pub(crate) fn are_free(history: &History, model: AnyModel) -> Option<Rule> {
     let them = if locks == 1 { "it" } else { "them" };
     let locks = counted(locks, "lock");
     let value = format!("{locks} could not be acquired at the end{reason} {them}");
-    Some(Rule::of_system(Failure::Suspected, NAME, ok, value))
+    Some(if is_excused {
+        Rule::not_applicable(NAME, value)
+    } else {
+        Rule::of_system(Failure::Suspected, NAME, false, value)
+    })
 }

@@ -44,7 +44,7 @@ fn sentence(stall: &Stall, progress: &Progress) -> String {
         } else {
             "after"
         };
-        format!(", {relation} the {}", failover_time(failover))
+        format!(", {relation} the {}", failover.describe())
     });
     // Nodes outside the majority may have served operations, but these do not count as progress.
     let through = if stall.nodes.len() == progress.nodes {
@@ -59,21 +59,19 @@ fn sentence(stall: &Stall, progress: &Progress) -> String {
     )
 }
 
-/// `10 s that redis may take to fail over`
-pub(crate) fn failover_time(failover: &Failover) -> String {
-    format!(
-        "{} s that {} may take to fail over",
-        seconds(failover.may_take_ns),
-        visible(&failover.system, 40)
-    )
-}
-
 /// Operations kept succeeding while a majority was up and connected, including under faults.
 pub fn under_faults(progress: &Progress) -> Rule {
     if let Some(stall) = stall(progress) {
         return Rule::of_system(Failure::Stall, NAME, false, stall);
     }
-    let failover_time = progress.failover.as_ref().map(failover_time);
+    let failover_time = progress.failover.as_ref().map(Failover::describe);
+    if progress
+        .set_aside
+        .iter()
+        .any(|it| it.is_doubt || progress.judged == 0)
+    {
+        return Rule::not_applicable(NAME, "a period without a success was set aside");
+    }
     if progress.judged == 0 && progress.has_long_span {
         // Clients were slow, or used only decided decrees and held locks.
         let reason = "too few operations under faults needed the connected majority";

@@ -2,7 +2,7 @@
 //! because the cluster of a round is too short-lived for those rules.
 
 use crate::recorded::search_report;
-use crate::{Failure, Rule, notes, table};
+use crate::{Failure, Rule, SetAside, notes, table};
 use history::text::{count, counted, listed, visible};
 use history::{Cause, History, Operation, Outcome};
 use steps::{OtherFinding, Shortfall, StallNote};
@@ -76,6 +76,39 @@ pub fn stepped_stall(history: &History) -> Option<StallNote> {
     let is_doubtful = stall.is_doubtful || stall.is_of_reads && !successes(history, &stall).any(is_stepped);
     let is_refuted = is_doubtful && successes(history, &stall).next().is_some();
     (!is_refuted && !has_stepped_cause(history, &[Cause::NotSent])).then_some(stall)
+}
+
+/// The stall that [`stepped_stall`] does not count, and the liveness checks without a result.
+pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
+    let mut entries = Vec::new();
+    let stall = notes::STALL.last(history);
+    if let Some(stall) = stall.as_ref().filter(|_| stepped_stall(history).is_none()) {
+        let (excuse, reason) = if has_stepped_cause(history, &[Cause::NotSent]) {
+            (table::UNSENT_REQUEST, "the harness could not send every request")
+        } else {
+            (
+                table::STALL_IN_STEPS_ONLY,
+                "that function worked only outside the steps",
+            )
+        };
+        let text = format!(
+            "in a stepped round, {}, but {reason}",
+            stalled(history, stall).value
+        );
+        entries.push(SetAside::new(excuse, text).at(&stall.nodes));
+    }
+    if let Some(checks) = search_report(history)
+        .and_then(|it| it.progress)
+        .filter(|it| it.undecided > 0 && stall.is_none())
+    {
+        let all = counted(checks.passed.saturating_add(checks.undecided), "liveness check");
+        let text = format!(
+            "{} of {all} in stepped rounds ended without a result",
+            count(checks.undecided)
+        );
+        entries.push(SetAside::new(table::UNDECIDED_LIVENESS, text));
+    }
+    entries
 }
 
 /// The findings of the search besides the headline. No stall counts if the harness could not send a request.

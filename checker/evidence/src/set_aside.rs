@@ -5,85 +5,39 @@
 //!
 //! Read next: [`table::EXCUSES`] for the reasons to set evidence aside.
 
-use crate::table::{self, Weight};
-use crate::{Failure, Rule, notes};
+use crate::{Coverage, Failure, Rule, SetAside, crashes, notes, rounds, standstill, table, under_faults};
+use checker::{AnyModel, Diagnoses};
 use history::History;
-use history::text::{count, times, visible};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use history::text::{count, visible};
 use std::collections::BTreeMap;
 
 /// So many doubts at one node are no longer isolated.
 pub const RECURRING: usize = 3;
 
-/// Observations that count neither for nor against the system.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SetAside {
-    /// Stable name of the reason, such as `mixed-line`.
-    pub excuse: String,
-    /// Whether the observations may be a bug. Doubts that recur at one node make the run unknown.
-    pub is_doubt: bool,
-    /// The nodes that the observations concern; may be empty.
-    pub nodes: Vec<String>,
-    /// Distinguishes entries with the same excuse and nodes. Absent if nothing does.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub subject: String,
-    /// Number of observations.
-    pub count: usize,
-    /// The first observation, and why it does not count.
-    pub text: String,
-}
-
-impl SetAside {
-    /// The kind of the note.
-    pub const NOTE: &str = "set-aside";
-
-    /// One observation. `excuse` is a name of [`table::EXCUSES`], and `text` a clause, which may quote the tested system.
-    pub fn new(excuse: &str, text: impl Into<String>) -> SetAside {
-        SetAside {
-            excuse: excuse.to_owned(),
-            is_doubt: table::excuse(excuse).is_none_or(|it| it.weight == Weight::Doubt),
-            nodes: Vec::new(),
-            subject: String::new(),
-            count: 1,
-            text: text.into(),
-        }
-    }
-
-    /// Names the nodes that the observation concerns.
-    pub fn at(mut self, nodes: impl IntoIterator<Item = impl Into<String>>) -> SetAside {
-        self.nodes = nodes.into_iter().map(Into::into).collect();
-        self.nodes.sort_unstable();
-        self.nodes.dedup();
-        self
-    }
-
-    /// Sets the number of observations.
-    pub fn times(self, count: usize) -> SetAside {
-        SetAside { count, ..self }
-    }
-
-    /// Keeps the entry separate from entries with another subject.
-    pub fn about(self, subject: impl Into<String>) -> SetAside {
-        SetAside {
-            subject: subject.into(),
-            ..self
-        }
-    }
-
-    /// The printable text, with the number of observations.
-    pub fn clause(&self) -> String {
-        let text = visible(&self.text, 400);
-        match self.count {
-            1 => text,
-            count => format!("{text} ({})", times(count)),
-        }
-    }
-}
-
 /// Everything that the check of a history sets aside, doubts first.
-pub fn all(history: &History) -> Vec<SetAside> {
-    merged(notes::SET_ASIDE.all(history))
+pub fn all(history: &History, model: AnyModel, diagnoses: &Diagnoses, coverage: &Coverage) -> Vec<SetAside> {
+    let mut entries = Vec::from_iter(notes::SET_ASIDE.all(history));
+    entries.extend(delayed_read(history, diagnoses));
+    entries.extend(coverage.progress.set_aside.iter().cloned());
+    entries.extend(under_faults::set_aside(history, coverage));
+    entries.extend(standstill::unread_objects(history, model));
+    entries.extend(crashes::set_aside(history, &coverage.faults));
+    entries.extend(rounds::set_aside(history));
+    merged(entries)
+}
+
+/// The violation that the last reads would show without the faults.
+fn delayed_read(history: &History, diagnoses: &Diagnoses) -> Option<SetAside> {
+    let violation = diagnoses.excused.as_ref()?;
+    let operations = violation
+        .core
+        .iter()
+        .map(|it| &history.operations[it.operation as usize]);
+    let text = format!(
+        "a fault may have delayed an update, so this is no violation: {}",
+        violation.sentence.trim_end_matches('.')
+    );
+    Some(SetAside::new(table::DELAYED_READ, text).at(operations.filter_map(|it| history.node_name(it))))
 }
 
 fn merged(entries: impl IntoIterator<Item = SetAside>) -> Vec<SetAside> {

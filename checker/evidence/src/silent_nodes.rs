@@ -6,7 +6,7 @@ use history::text::{names, seconds};
 use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
 
-/// A node is silent if at least this many operations timed out since its last success.
+/// A node is silent if at least this many operations timed out since its last response.
 const TIMEOUTS_MIN: usize = 3;
 
 /// The operations through a node since its last success.
@@ -15,7 +15,6 @@ struct Silence {
     /// End of the last success; `None` if the node never served an operation.
     since_ns: Option<u64>,
     timed_out: usize,
-    refused: usize,
     /// Whether a final operation timed out.
     is_final: bool,
 }
@@ -39,7 +38,8 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
                     ..Silence::default()
                 }
             }
-            Outcome::Fail => node.refused += 1,
+            // A refusal shows that the node was alive then, and excuses no later silence.
+            Outcome::Fail => (node.timed_out, node.is_final) = (0, false),
             // The final phase reached its deadline before the client timed out.
             Outcome::Info if operation.end_ns == u64::MAX => {}
             Outcome::Info => {
@@ -50,7 +50,7 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     }
     let is_silent = |node: &Silence| {
         let served = node.since_ns.is_some_and(|since_ns| since_ns < recover_ns);
-        served && node.is_final && node.refused == 0 && node.timed_out >= TIMEOUTS_MIN
+        served && node.is_final && node.timed_out >= TIMEOUTS_MIN
     };
     let all = history.nodes.iter().zip(&nodes);
     let (silent, silences): (Vec<&String>, Vec<&Silence>) = all.filter(|(_, node)| is_silent(node)).unzip();

@@ -3,8 +3,12 @@
 //!
 //! A single queue whose leader is gone can stall while all other queues work. Its operations then have
 //! unknown outcomes, which make any history legal.
+//!
+//! Read next: `deadline` for final operations that run out of time.
 
-use crate::{Failure, Rule, operations, recorded, table};
+mod deadline;
+
+use crate::{Failure, Rule, SetAside, operations, recorded, table};
 use checker::AnyModel;
 use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
@@ -78,7 +82,19 @@ impl Standstill {
 
 /// Checks that every object responds at the end. `None` if no object stalled for long.
 pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rule> {
-    let end = End::new(history)?;
+    examine(history, model).0
+}
+
+/// The objects without a final response that do not fail the rule.
+pub(crate) fn unread_objects(history: &History, model: AnyModel) -> Option<SetAside> {
+    examine(history, model).1
+}
+
+fn examine(history: &History, model: AnyModel) -> (Option<Rule>, Option<SetAside>) {
+    let Some(end) = End::new(history) else {
+        return (None, None);
+    };
+    let cut_short = deadline::CutShort::new(history, end.from_ns);
     let mut open: Vec<Standstill> = vec![Standstill::default(); history.keys.len()];
     let mut has_final_response = vec![false; history.keys.len()];
     let mut longest = Standstill::default();
@@ -114,7 +130,10 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
             }
             (standstill.from_ns, standstill.was_idle) = (operation.start_ns, true);
         }
-        if is_final {
+        // The leader may have changed, and the time for another attempt may have been missing.
+        let may_be_follower = operation.outcome == Outcome::Fail
+            && cut_short.as_ref().is_some_and(|it| !it.was_serving(operation));
+        if is_final && !may_be_follower {
             let weight = if operation.outcome == Outcome::Info {
                 1
             } else {
@@ -162,22 +181,43 @@ pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rul
             count(first.unanswered),
             first.place(history, model)
         );
-        let (name, failure) = if history.header.is_some() {
-            (NAME, Failure::Stall)
-        } else {
-            (NAME_IN_FILES, Failure::Suspected)
+        let (name, failure, limit) = match (&history.header, cut_short) {
+            (None, _) => (NAME_IN_FILES, Failure::Suspected, ""),
+            (Some(_), None) => (NAME, Failure::Stall, ""),
+            (Some(_), Some(_)) => (NAME, Failure::Suspected, ", and the final reads ran out of time"),
         };
-        return Some(Rule::of_system(failure, name, false, value));
+        return (Some(Rule::of_system(failure, name, false, value + limit)), None);
+    }
+    let is_unread = |key: &usize| {
+        let is_due =
+            open[*key].is_final || cut_short.is_some() && !history.setup.is_stepped(history.keys[*key]);
+        is_due && !has_final_response[*key]
+    };
+    let unread = Vec::from_iter((0..history.keys.len()).filter(is_unread));
+    if let Some(first) = unread.first() {
+        let objects = match (recorded::object(history, model, *first as u32), unread.len() - 1) {
+            (first, 0) => first,
+            (first, others) => format!("{first} and {}", counted(others, "other object")),
+        };
+        let reason = match cut_short {
+            Some(_) => "the final reads ran out of time while they still reached new objects",
+            None => "too few attempts failed to prove a stall",
+        };
+        let text = format!("{objects} had no final result, but {reason}");
+        return (None, Some(SetAside::new(table::UNREAD_OBJECT, text)));
     }
     // If only the primary serves clients, a series of refusals by other nodes does not show that the object
     // stalled.
-    (longest.lasted_ns() >= REPORTED_NS_MIN && !recorded::is_served_by_primary(history)).then(|| {
-        let place = longest.place(history, model);
-        let lasted_s = seconds(longest.lasted_ns());
-        let value =
-            format!("every object answered at the end; the longest standstill was {lasted_s:.1} s ({place})");
-        Rule::new(NAME, true, value)
-    })
+    let rule =
+        (longest.lasted_ns() >= REPORTED_NS_MIN && !recorded::is_served_by_primary(history)).then(|| {
+            let place = longest.place(history, model);
+            let lasted_s = seconds(longest.lasted_ns());
+            let value = format!(
+                "every object answered at the end; the longest standstill was {lasted_s:.1} s ({place})"
+            );
+            Rule::new(NAME, true, value)
+        });
+    (rule, None)
 }
 
 /// The objects whose final operations at the `servers` have only timed out, and no more often than chance explains. That

@@ -47,7 +47,7 @@ rules! {
     UPGRADES_SUCCEEDED = "upgrades-succeeded", Relaxed,
         "every node that was upgraded started with its next version";
     WORKED_UNDER_FAULTS = "worked-under-faults", Strict,
-        "each kind of operation succeeded during each kind of fault, unless there was no quorum";
+        "each kind of operation succeeded within each kind of fault that left a quorum and outlasted a failover";
     PROGRESS = "progress", Strict,
         "each kind of operation kept succeeding while a majority was up and connected";
     ROUNDS_DECIDED = "rounds-decided", Strict,
@@ -129,6 +129,17 @@ macro_rules! excuses {
 excuses! {
     FINISHED_NODE = "finished-node", Remark, "";
     MIXED_LINE = "mixed-line", Doubt, "write each line, with its newline, in one call";
+    DELAYED_READ = "delayed-read", Doubt, "heal all faults, and wait a few seconds before the last reads";
+    SHORT_STALL = "short-stall", Doubt,
+        "failover_ms in the descriptor if the system may take so long to fail over, or else longer faults with --nemesis-interval 10s";
+    UNSENT_REQUEST = "unsent-request", Doubt, "a higher limit on open files";
+    MACHINE_LIMIT = "machine-limit", Remark, "";
+    SHORT_FAULT = "short-fault", Remark, "";
+    UNPROVEN_GAP = "unproven-gap", Remark, "";
+    UNREAD_OBJECT = "unread-object", Remark, "";
+    DISK_EXIT = "disk-exit", Remark, "";
+    STALL_IN_STEPS_ONLY = "stall-in-steps-only", Remark, "";
+    UNDECIDED_LIVENESS = "undecided-liveness", Remark, "";
 }
 
 /// `None` for the excuse of a later version.

@@ -1,5 +1,7 @@
 //! A builder for synthetic runs, and tests of the rules' messages about them.
 
+mod liveness;
+
 use crate::{Coverage, Failure, Rule, Writer};
 use checker::Model;
 use history::{History, Note, Phase, StopReason};
@@ -77,7 +79,7 @@ impl Run {
     }
 
     /// Builds the history. `outcome` takes the time in milliseconds, the node and the function of an
-    /// operation. It returns the type of the completion, `not-sent`, or an empty string to skip the operation.
+    /// operation. It returns the type of the completion, `not-sent`, `slow` for a success after a second, or an empty string to skip the operation.
     pub fn history(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> History {
         let phase = |(ms, phase): (u64, &str)| {
             let line = json!({"process": "harness", "type": "info", "f": "phase", "value": phase});
@@ -88,7 +90,8 @@ impl Run {
         let mut registers: BTreeMap<u64, Value> = BTreeMap::new();
         let mut process = 0;
         let mut operation = |ms: u64, node: u64, f: &str, key: u64| {
-            let kind = outcome(ms, node, f);
+            let is_slow = outcome(ms, node, f) == "slow";
+            let kind = if is_slow { "ok" } else { outcome(ms, node, f) };
             if kind.is_empty() {
                 return;
             }
@@ -109,7 +112,7 @@ impl Run {
                 _ => argument,
             };
             // Without a response, a client times out after a second.
-            let took_ms = if kind == "info" { 1_000 } else { 20 };
+            let took_ms = if kind == "info" || is_slow { 1_000 } else { 20 };
             let mut completion = event(kind, &result);
             if kind == "not-sent" {
                 (completion["type"], completion["error_cause"]) = (json!("fail"), json!(kind));
@@ -277,7 +280,7 @@ fn a_primary_that_reaches_a_majority_makes_progress_for_all_overlapping_majoriti
         let partition = json!({"kind": "partition", "shape": "random-links", "sides": [], "cut": cut});
         let run = Run::new(nodes).every(200).served_by_primary();
         let history = run
-            .fault(&partition, 2_000, 6_000)
+            .fault(&partition, 2_000, 7_000)
             .history(|_, node, _| if node == 1 { "ok" } else { "fail" });
         crate::stall(&Coverage::new(&history).progress)
     };
@@ -285,7 +288,7 @@ fn a_primary_that_reaches_a_majority_makes_progress_for_all_overlapping_majoriti
     // n1 is in no fully connected majority, but reaches n2 and n3.
     assert_eq!(stalls(5, json!([["n1", "n4"], ["n1", "n5"], ["n2", "n3"]])), None);
     let isolated = stalls(3, json!([["n1", "n2"], ["n1", "n3"]])).unwrap();
-    let sentence = "succeeded through the majority from 2.0 to 6.0 s, although n2 n3 were up and connected";
+    let sentence = "succeeded through the majority from 2.0 to 7.0 s, although n2 n3 were up and connected";
     assert!(isolated.contains(sentence), "{isolated}");
 }
 

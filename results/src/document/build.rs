@@ -50,7 +50,7 @@ impl Results {
         let run = info.map(RunInfo::facts);
         let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), writer);
         rules.extend(availability::rule(info, history));
-        let set_aside = evidence::set_aside::all(history);
+        let set_aside = evidence::set_aside::all(history, analysis.model, diagnoses, coverage);
         rules.extend(evidence::set_aside::rule(&set_aside));
         let crashes = evidence::crashes(history, &coverage.faults);
         let (verdict, reason) = decide(

@@ -4,7 +4,7 @@
 use super::verdict::reason;
 use super::{Failure, Outcome, Results};
 use crate::text::visible;
-use evidence::MACHINE_LIMIT_NOTE;
+use evidence::{MACHINE_LIMIT_NOTE, SetAside, table};
 use history::History;
 
 impl Results {
@@ -15,8 +15,20 @@ impl Results {
         };
         let limit = format!("{}, which works only with namespaces", visible(&limit, 200));
         if self.verdict != Outcome::Invalid && self.failure().is_none() {
-            return self.remarks.push(format!("{limit}."));
+            return self.set_aside.push(SetAside::new(table::MACHINE_LIMIT, limit));
         }
+        let finding = self.reason.sentence.trim_end_matches('.');
+        let finding = SetAside::new(
+            table::MACHINE_LIMIT,
+            format!("the harness may have caused this: {finding}"),
+        );
+        self.set_aside.insert(
+            0,
+            SetAside {
+                is_doubt: true,
+                ..finding
+            },
+        );
         let sentence = format!(
             "The verdict would be {}, but the harness may be the cause: {limit}.",
             self.label()

@@ -41,6 +41,11 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             blocks.extend(counterexample.blocks());
             blocks.extend(steps(results));
         }
+        // A limit of the machine has made the violation a suspicion.
+        (Outcome::Unknown, Some(counterexample), _) => {
+            blocks.extend(counterexample.blocks());
+            blocks.push(Block::text(results.reason.detail.last()));
+        }
         (Outcome::Unknown, ..) if results.is_finding() => {
             blocks.extend(steps(results).into_iter().chain([detail]))
         }

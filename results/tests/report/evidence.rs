@@ -53,7 +53,7 @@ fn every_evidence_rule_can_fail() {
         .cut(2, false, 100, 2_000);
     has(&failed(&unfelt), "faults-confirmed", "had none");
     let mut idle_under_fault = Script::new(&["kill"]);
-    worked(&mut idle_under_fault).kill(1, "n3", 300, 400);
+    worked(&mut idle_under_fault).kill(1, "n3", 300, 2_400);
     has(
         &failed(&idle_under_fault),
         "worked-under-faults",
@@ -474,15 +474,19 @@ fn no_success_is_required_under_faults_shorter_than_a_failover() {
         let rule = rule_of(results, "worked-under-faults");
         (rule.asked, rule.ok, rule.value)
     };
-    let short = "no kill lasted long enough beyond the 5 s that mydb may take to fail over";
+    let short = "no kill lasted long enough";
     assert_eq!(
         render(&["kill"], Some(5_000), 4_000),
         (false, true, short.to_owned())
     );
-    // If everything worked under another fault kind, the short kill is mentioned but does not fail the rule.
+    // If everything worked under another fault kind, the short kill neither fails nor passes the rule.
     assert_eq!(
         render(&["partition", "kill"], Some(5_000), 5_400),
-        (true, true, short.to_owned())
+        (
+            false,
+            true,
+            format!("every kind of operation succeeded during a partition; {short}")
+        )
     );
     let (asked, ok, value) = render(&["kill"], Some(5_000), 8_000);
     assert!(asked && !ok, "{value}");
@@ -490,11 +494,11 @@ fn no_success_is_required_under_faults_shorter_than_a_failover() {
         value.starts_with("no write succeeded while a kill was active (0 of "),
         "{value}"
     );
-    let (_, ok, value) = render(&["kill"], None, 4_000);
-    assert!(
-        !ok,
-        "without a failover time, the rule applies immediately: {value}"
-    );
+    // Without a declared failover time, a usual one is assumed.
+    for (kill_ms, is_excused) in [(4_000, true), (6_000, false)] {
+        let (_, ok, value) = render(&["kill"], None, kill_ms);
+        assert_eq!(ok, is_excused, "{value}");
+    }
 }
 
 #[test]

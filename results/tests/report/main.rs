@@ -21,6 +21,7 @@ mod logs;
 mod losses;
 mod messages;
 mod named_faults;
+mod noise;
 mod script;
 mod sentences;
 mod set_aside;

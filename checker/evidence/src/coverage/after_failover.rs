@@ -1,4 +1,4 @@
-//! Intervals in which a system must have completed its failover, for systems that declare a failover time.
+//! Intervals in which a system must have completed its failover.
 //!
 //! Any start or end of a fault may trigger another failover, and flapping faults start and end all the time.
 //! Degraded links count as connected here. `progress` is stricter: it looks for fully connected majorities.

@@ -9,7 +9,7 @@ mod refusals;
 
 use crate::recorded;
 use checker::{AnyModel, Capability};
-use history::{History, Operation, Outcome};
+use history::{Cause, History, Operation, Outcome};
 
 /// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
 const CONDITIONAL: [&str; 2] = ["cas", "release"];
@@ -61,11 +61,7 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
             start_ns: operation.start_ns,
             end_ns: operation.end_ns,
             node: operation.node,
-            is_answered: match operation.outcome {
-                Outcome::Ok => true,
-                Outcome::Fail => is_conditional[f],
-                Outcome::Info => false,
-            },
+            is_answered: is_answered(history, number, &is_conditional),
         });
     }
     if let Some(f) = transaction.filter(|_| !only_reading.attempts.is_empty()) {
@@ -77,6 +73,23 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
         kind.attempts.sort_by_key(|attempt| attempt.start_ns);
     }
     kinds
+}
+
+/// Whether an operation succeeded, or failed only because its condition did not hold. `is_conditional` is from [`are_conditional`].
+pub fn is_answered(history: &History, number: usize, is_conditional: &[bool]) -> bool {
+    let operation = &history.operations[number];
+    match operation.outcome {
+        Outcome::Ok => true,
+        // A request that reached no node has not tested its condition.
+        Outcome::Fail => {
+            is_conditional[usize::from(operation.f)]
+                && !matches!(
+                    history.cause(number as u32),
+                    Some(Cause::NoConnection | Cause::NotSent | Cause::TimedOut)
+                )
+        }
+        Outcome::Info => false,
+    }
 }
 
 /// For each function, whether a failure counts as a valid response.

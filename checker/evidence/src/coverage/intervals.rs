@@ -9,8 +9,16 @@ pub fn contains((start_ns, end_ns): (u64, u64), time_ns: u64) -> bool {
 
 /// Whether any of the intervals contains a time. The intervals must be sorted and disjoint.
 pub fn any_contains(intervals: &[(u64, u64)], time_ns: u64) -> bool {
+    containing(intervals, time_ns).is_some()
+}
+
+/// The interval that contains a time. The intervals must be sorted and disjoint.
+pub fn containing(intervals: &[(u64, u64)], time_ns: u64) -> Option<(u64, u64)> {
     let begun = intervals.partition_point(|(start_ns, _)| *start_ns <= time_ns);
-    begun > 0 && time_ns < intervals[begun - 1].1
+    intervals[..begun]
+        .last()
+        .copied()
+        .filter(|(_, end_ns)| time_ns < *end_ns)
 }
 
 /// Sorts intervals, and joins those that overlap or touch.
@@ -53,4 +61,12 @@ pub fn shared_ns(intervals: &[(u64, u64)], others: &[(u64, u64)]) -> u64 {
 pub fn flapping(faults: &[FaultSpan]) -> Vec<(u64, u64)> {
     let flapping = faults.iter().filter(|span| span.fault.flap().is_some());
     flapping.filter_map(|span| span.active_ns(u64::MAX)).collect()
+}
+
+/// Interval from the installation of a fault until healing begins. Later operations may succeed only because
+/// a node is already recovering.
+pub fn fully_active_ns(span: &FaultSpan) -> Option<(u64, u64)> {
+    let (start_ns, end_ns) = span.active_ns(u64::MAX)?;
+    let healing_ns = span.healing_ns.unwrap_or(end_ns);
+    Some((start_ns, end_ns.min(healing_ns).max(start_ns)))
 }

@@ -5,19 +5,27 @@
 //! Throughout the main phase, with or without faults, no kind may go without a success for much longer than a
 //! failover takes; see `gaps`.
 //!
-//! The system gets the benefit of the doubt. Spans with few operations are not judged. A fault counts from
+//! A success counts only if it ends within its span. Spans with few operations are not judged. A fault counts from
 //! the first attempt to install it until it is healed, and an operation that is still open may yet succeed.
-//! If a system declares a failover time, it only has to make progress after that time.
+//! A span without a success is a stall if it outlasts the [`Allowance`], or if no span had a success; see `silence`.
+//! Otherwise the span is set aside.
 //!
 //! Read next: `spans` for how the spans with a connected majority are found; `attempts` for the operations
 //! that count.
 
+mod allowance;
 mod gaps;
+mod silence;
 mod spans;
+
+pub use allowance::Allowance;
 
 use super::attempts::{Attempt, Kind};
 use super::intervals::{lasted_ns, merged};
+use crate::{SetAside, table};
+use allowance::Source;
 use history::History;
+use history::text::{names, seconds, visible};
 use history::timeline::FaultSpan;
 use spans::{Span, spans};
 use std::cmp::Reverse;
@@ -37,7 +45,6 @@ const SHORT_SPANS_TOTAL_NS: u64 = 3_000_000_000;
 const IN_SHORT_SPANS: Minimum = Minimum {
     operations: 40,
     lead_ns: 300_000_000,
-    // In a short span, a slow operation may have been about to succeed.
     late_counts: true,
 };
 
@@ -45,16 +52,15 @@ const IN_SHORT_SPANS: Minimum = Minimum {
 /// fault may complete them.
 const SETTLED_NS: u64 = 100_000_000;
 
-/// A longer timeout gives the run a failover time, unless stopped clocks have exaggerated the timeout.
-const ELECTION_TIMEOUT_MS_MAX: u64 = 2000;
+/// If the failover time is only assumed, this many short spans without any success show a stall.
+const SILENT_SPANS_MIN: usize = 3;
 
 /// The number of operations of one kind that a span needs in order to be judged.
 struct Minimum {
     operations: usize,
     /// The operations must begin at least this long before the end of the span.
     lead_ns: u64,
-    /// Whether such an operation also counts if it ended after the span, perhaps only because the fault
-    /// ended.
+    /// Whether such an operation counts as an attempt if it ended after the span.
     late_counts: bool,
 }
 
@@ -72,6 +78,10 @@ pub struct Progress {
     pub stalls: Vec<Stall>,
     /// The failover time that the system is allowed after each fault. `None` if the system declares none.
     pub failover: Option<Failover>,
+    /// How long a fault may prevent every success.
+    pub allowance: Allowance,
+    /// The periods without a success that prove no stall.
+    pub set_aside: Vec<SetAside>,
     /// Number of nodes.
     pub nodes: usize,
 }
@@ -88,6 +98,15 @@ pub struct Failover {
 impl Failover {
     /// The kind of the note with the failover time that a run has measured, in nanoseconds.
     pub const NOTE: &str = crate::notes::FAILOVER.0;
+
+    /// `10 s that redis may take to fail over`
+    pub(crate) fn describe(&self) -> String {
+        format!(
+            "{} s that {} may take to fail over",
+            seconds(self.may_take_ns),
+            visible(&self.system, 40)
+        )
+    }
 
     fn from_header(history: &History) -> Option<Failover> {
         let header = history.header.as_ref()?;
@@ -138,6 +157,7 @@ impl Progress {
     pub fn new(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) -> Progress {
         let failover = Failover::from_header(history);
         let mut progress = Progress {
+            allowance: Allowance::new(history, failover.as_ref()),
             failover,
             nodes: history.nodes.len(),
             ..Progress::default()
@@ -160,7 +180,8 @@ impl Progress {
 
     /// Looks for spans under faults without any success.
     fn judge_spans(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
-        let mut spans = spans(history, faults, main_ns, self.failover_ns());
+        let all_spans = spans(history, faults, main_ns, self.failover_ns());
+        let mut spans = all_spans.clone();
         spans.retain(|span| span.lasted_ns() >= SHORT_SPAN_NS);
         self.has_long_span = spans.iter().any(|span| span.lasted_ns() >= LONG_SPAN_NS);
         // An operation that begins this long before the end of a span ends within it, or timed out.
@@ -168,40 +189,91 @@ impl Progress {
             lead_ns: IN_LONG_SPAN.lead_ns.max(client_timeout_ns(history)),
             ..IN_LONG_SPAN
         };
-        let measured_ns = measured_election_ns(history).filter(|_| self.failover.is_none());
-        let election_ns = measured_ns.map_or(0, |it| it.saturating_add(in_long_span.lead_ns));
+        let mut excused: Vec<(&Span, &str)> = Vec::new();
         for kind in kinds {
-            for (spans, attempts) in judge(&kind.attempts, &spans, &in_long_span) {
-                // An open operation may still succeed.
-                let has_passed = attempts.iter().any(|it| it.is_answered || it.end_ns == u64::MAX);
-                let may_be_election = spans.iter().all(|span| span.lasted_ns() < election_ns);
-                self.judged += usize::from(has_passed || !may_be_election);
-                if has_passed || may_be_election {
-                    continue;
-                }
-                let intervals = intervals(spans);
-                self.stalls.push(Stall {
-                    function: kind.name.clone(),
-                    begun: attempts.len(),
-                    from_ns: intervals.first().map_or(0, |first| first.0),
-                    to_ns: intervals.last().map_or(0, |last| last.1),
-                    lasted_ns: lasted_ns(&intervals),
-                    spans: intervals.len(),
-                    nodes: match spans {
-                        [span] => span.names(&history.nodes),
-                        _ => Vec::new(),
+            let stalls = self.stalls.len();
+            for (spans, tried) in judge(&kind.attempts, &spans, &in_long_span) {
+                let is_stall = match spans {
+                    _ if tried.has_success => false,
+                    [span] => self.allowance.is_exceeded_by(span.lasted_ns()),
+                    // In a short span, a slow operation may have been about to succeed.
+                    _ if tried.has_late_success => false,
+                    _ => match self.allowance.source {
+                        Source::Declared(_) | Source::NoLeader => true,
+                        Source::Measured => false,
+                        Source::Assumed => intervals(spans).len() >= SILENT_SPANS_MIN,
                     },
-                    includes_failover: false,
-                    is_final: true,
-                });
+                };
+                self.judged += usize::from(tried.has_success || is_stall);
+                if is_stall {
+                    self.add_stall(history, &kind.name, spans, tried.begun);
+                } else if let ([span], false) = (spans, tried.has_success) {
+                    excused.push((span, &kind.name));
+                }
+            }
+            if self.stalls.len() == stalls
+                && let Some((silent, begun)) =
+                    silence::under_every_fault(history, kind, &all_spans, &self.allowance)
+            {
+                self.judged += 1;
+                self.add_stall(history, &kind.name, &silent, begun);
+            }
+        }
+        // One fault silences all kinds of operation, and perhaps several majorities.
+        excused.sort_by_key(|(span, _)| span.start_ns);
+        excused.dedup_by(|(next, _), (kept, _)| next.start_ns < kept.end_ns);
+        for (span, function) in excused {
+            let is_known = |stall: &Stall| stall.from_ns < span.end_ns && span.start_ns < stall.to_ns;
+            if !self.stalls.iter().any(is_known) {
+                self.set_aside.push(self.excuse(history, span, function));
             }
         }
     }
 
+    fn add_stall(&mut self, history: &History, function: &str, spans: &[Span], begun: usize) {
+        let intervals = intervals(spans);
+        let lasted_ns = lasted_ns(&intervals);
+        self.stalls.push(Stall {
+            function: function.to_owned(),
+            begun,
+            from_ns: intervals.first().map_or(0, |first| first.0),
+            to_ns: intervals.last().map_or(0, |last| last.1),
+            lasted_ns,
+            spans: intervals.len(),
+            nodes: match spans {
+                [span] => span.names(&history.nodes),
+                _ => Vec::new(),
+            },
+            includes_failover: false,
+            // If the failover time is a guess, the rest of the run has to show whether the system is only slow.
+            is_final: self.allowance.is_exceeded_by(lasted_ns / 2),
+        });
+    }
+
+    /// The entry for a long span without a success that a failover may explain.
+    fn excuse(&self, history: &History, span: &Span, function: &str) -> SetAside {
+        let majority = span.names(&history.nodes);
+        let text = format!(
+            "no {} succeeded through {} from {:.1} to {:.1} s, which is within {}",
+            visible(function, 40),
+            names(&majority),
+            seconds(span.start_ns),
+            seconds(span.end_ns),
+            self.allowance.describe()
+        );
+        let excuse = match self.allowance.source {
+            Source::Measured => table::SHORT_FAULT,
+            _ => table::SHORT_STALL,
+        };
+        SetAside::new(excuse, text).at(history.nodes.iter().filter(|node| !majority.contains(node)))
+    }
+
     /// Looks for long periods without a success in the whole main phase.
     fn judge_gaps(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
-        let (judged, stalls) = gaps::find(history, faults, main_ns, self.failover_ns(), kinds);
+        let (judged, stalls, unproven) = gaps::find(history, faults, main_ns, self.failover_ns(), kinds);
         self.judged_throughout = judged;
+        self.set_aside
+            .extend(unproven.filter(|_| stalls.is_empty() && self.stalls.is_empty()));
         for stall in stalls {
             let is_known = |known: &Stall| known.overlaps(&stall) && known.lasted_ns >= stall.lasted_ns;
             if !self.stalls.iter().any(is_known) {
@@ -212,26 +284,25 @@ impl Progress {
     }
 }
 
-/// The time for an election and its repetition, if stepped rounds have measured the election timeout.
-pub(super) fn measured_election_ns(history: &History) -> Option<u64> {
-    let timeout_ms = crate::recorded::search_report(history)?.log?.election_timeout_ms;
-    (timeout_ms > 0).then(|| 2 * timeout_ms.min(ELECTION_TIMEOUT_MS_MAX) * 1_000_000)
-}
-
 /// The client timeout in nanoseconds; 0 if unknown.
 fn client_timeout_ns(history: &History) -> u64 {
     let header = history.header.as_ref();
     header.map_or(0, |header| header.client_timeout_ns)
 }
 
+/// The operations of one kind in some spans.
+struct Tried {
+    begun: usize,
+    /// Whether an operation succeeded within its span, or is still open and may yet succeed.
+    has_success: bool,
+    /// Whether an operation succeeded after its span, perhaps only because the fault had ended.
+    has_late_success: bool,
+}
+
 /// Returns the attempts in each long span that has enough operations. If there is no such span, returns the
 /// attempts in all spans together, provided that they reach the minimum length and number of operations.
-fn judge<'a>(
-    operations: &[Attempt],
-    spans: &'a [Span],
-    in_long_span: &Minimum,
-) -> Vec<(&'a [Span], Vec<Attempt>)> {
-    let mut judged: Vec<(&[Span], Vec<Attempt>)> = spans
+fn judge<'a>(operations: &[Attempt], spans: &'a [Span], in_long_span: &Minimum) -> Vec<(&'a [Span], Tried)> {
+    let mut judged: Vec<(&[Span], Tried)> = spans
         .chunks(1)
         .filter(|span| span[0].lasted_ns() >= LONG_SPAN_NS)
         .filter_map(|span| Some((span, attempts(operations, span, in_long_span)?)))
@@ -249,9 +320,10 @@ fn judge<'a>(
 ///
 /// An operation that began later and succeeded within its span also counts as progress. An operation that
 /// ended after the span may have succeeded only because the fault ended.
-fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option<Vec<Attempt>> {
+fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option<Tried> {
     // Keyed by index, so that an operation counts once even if spans with different majorities overlap.
     let mut began_early: BTreeMap<usize, bool> = BTreeMap::new();
+    let (mut has_success, mut has_late_success) = (false, false);
     for span in spans {
         let before = |time_ns: u64| operations.partition_point(|it| it.start_ns < time_ns);
         let begun = before(span.start_ns.saturating_add(SETTLED_NS))..before(span.end_ns);
@@ -264,11 +336,17 @@ fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option
             let is_served_elsewhere = operation.is_answered && span.may_be_primary(operation.node);
             if counts && (span.contains_node(operation.node) || is_served_elsewhere) {
                 *began_early.entry(index).or_default() |= is_early;
+                has_success |= operation.is_answered && is_within || is_open;
+                has_late_success |= operation.is_answered && !is_within;
             }
         }
     }
     let early = began_early.values().filter(|is_early| **is_early).count();
-    (early >= minimum.operations).then(|| began_early.keys().map(|index| operations[*index]).collect())
+    (early >= minimum.operations).then_some(Tried {
+        begun: began_early.len(),
+        has_success,
+        has_late_success,
+    })
 }
 
 /// Disjoint intervals that some spans cover.

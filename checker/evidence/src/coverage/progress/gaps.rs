@@ -10,6 +10,8 @@
 use super::super::attempts::{Attempt, Kind};
 use super::spans::{Span, steady_spans};
 use super::{Stall, client_timeout_ns};
+use crate::{SetAside, table};
+use history::text::{count, seconds, visible};
 use history::timeline::{FaultSpan, phases};
 use history::{History, Phase};
 
@@ -28,8 +30,8 @@ const ATTEMPTS_PER_NODE_MIN: usize = 3;
 /// If clients send no requests for longer than this, the gap is split in two.
 const PAUSE_NS_MAX: u64 = 2_000_000_000;
 
-/// Returns the number of kinds that were judged, and all gaps. The number is 0 if there is a suspected gap
-/// with too few attempts to prove it.
+/// Returns the number of kinds that were judged, all gaps, and the longest gap with too few attempts to prove it. The
+/// number is 0 if there is such a gap.
 ///
 /// If all kinds stopped at about the same time, there is only one gap, of the kind [`ANY`].
 pub fn find(
@@ -38,7 +40,7 @@ pub fn find(
     main_ns: (u64, u64),
     failover_ns: u64,
     kinds: &[Kind],
-) -> (usize, Vec<Stall>) {
+) -> (usize, Vec<Stall>, Option<SetAside>) {
     let limit_ns = failover_ns
         .max(FAILOVER_NS_MIN)
         .saturating_add(BEYOND_FAILOVER_NS);
@@ -54,14 +56,14 @@ pub fn find(
         },
     };
     if search.spans.is_empty() {
-        return (0, Vec::new());
+        return (0, Vec::new(), None);
     }
     let (mut of_any, mut doubtful) = search.gaps(&all(kinds));
     let mut gaps = Vec::new();
     for kind in kinds {
         let (proven, unproven) = search.gaps(kind);
         gaps.extend(proven);
-        doubtful += unproven;
+        doubtful.extend(unproven);
     }
     // Drop a gap of one kind if an overlapping gap of all kinds is at least three quarters as long.
     gaps.retain(|gap| {
@@ -70,7 +72,17 @@ pub fn find(
     });
     gaps.append(&mut of_any);
     let judged = kinds.iter().filter(|kind| search.is_judged(kind)).count();
-    (if doubtful == 0 { judged } else { 0 }, gaps)
+    let unproven = doubtful.iter().rev().max_by_key(|gap| gap.lasted_ns).map(|gap| {
+        let text = format!(
+            "no {} succeeded from {:.1} to {:.1} s, but too few were tried to prove a stall (0 of {})",
+            visible(&gap.function, 40),
+            seconds(gap.from_ns),
+            seconds(gap.to_ns),
+            count(gap.begun)
+        );
+        SetAside::new(table::UNPROVEN_GAP, text)
+    });
+    (if unproven.is_none() { judged } else { 0 }, gaps, unproven)
 }
 
 fn all(kinds: &[Kind]) -> Kind {
@@ -113,12 +125,12 @@ impl Search<'_> {
         spans.any(|span| begun_in(&kind.attempts, span).len() >= ATTEMPTS_MIN)
     }
 
-    /// The proven gaps of a kind, and the number of suspected gaps with too few attempts.
-    fn gaps(&self, kind: &Kind) -> (Vec<Stall>, usize) {
+    /// The proven gaps of a kind, and the suspected gaps with too few attempts.
+    fn gaps(&self, kind: &Kind) -> (Vec<Stall>, Vec<Stall>) {
         let answered = kind.attempts.iter().filter(|attempt| attempt.is_answered);
         let mut successes_ns: Vec<u64> = answered.map(|attempt| attempt.end_ns).collect();
         successes_ns.sort_unstable();
-        let (mut gaps, mut doubtful) = (Vec::new(), 0);
+        let (mut gaps, mut doubtful) = (Vec::new(), Vec::new());
         for span in &self.spans {
             let begun = begun_in(&kind.attempts, span).iter();
             let failed = begun.filter(|attempt| {
@@ -133,7 +145,9 @@ impl Search<'_> {
                     .filter(|failures| self.is_long(failures) && self.has_enough_attempts(failures, span))
                     .map(|failures| self.stall(&kind.name, failures, span, successes_ns.len()))
                     .collect();
-                doubtful += usize::from(proven.is_empty() && self.is_long(unanswered));
+                if proven.is_empty() && self.is_long(unanswered) {
+                    doubtful.push(self.stall(&kind.name, unanswered, span, successes_ns.len()));
+                }
                 gaps.extend(proven);
             }
         }

@@ -10,7 +10,7 @@
 //! If the system declares a failover time, that time is excluded after every change: the leader may be gone,
 //! and a returning node may call an election.
 
-use super::super::intervals::{self, contains, flapping};
+use super::super::intervals::{self, contains, flapping, fully_active_ns};
 use crate::recorded;
 use history::History;
 use history::timeline::{FaultSpan, exits, explain_exit};
@@ -228,14 +228,6 @@ fn after_failover(
         remaining.extend(largest(covering.collect(), quorum));
     }
     remaining
-}
-
-/// Interval from the installation of a fault until healing begins. Later operations may succeed only because
-/// a node is already recovering.
-fn fully_active_ns(span: &FaultSpan) -> Option<(u64, u64)> {
-    let (start_ns, end_ns) = span.active_ns(u64::MAX)?;
-    let healing_ns = span.healing_ns.unwrap_or(end_ns);
-    Some((start_ns, end_ns.min(healing_ns).max(start_ns)))
 }
 
 /// Disruptions by faults, from the first attempt to install a fault until it is healed, and by nodes that

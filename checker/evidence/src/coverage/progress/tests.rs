@@ -199,29 +199,22 @@ fn a_span_that_is_too_short_for_the_measured_elections_is_no_stall() {
 
 #[test]
 fn nothing_has_to_succeed_during_faults_that_are_too_short_for_the_measured_elections() {
-    for (election_timeout_ms, is_excused) in [(Some(600), true), (Some(300), false), (None, false)] {
+    for (election_timeout_ms, is_excused) in [(Some(600), true), (Some(200), false), (None, false)] {
         let run = Run {
             election_timeout_ms,
             ..Run::new()
         };
-        let run = run.kill(1, 2_000, 3_000).kill(2, 4_000, 5_000);
-        let coverage = run.coverage(|ms, _, _| {
-            Some((
-                if (1_000..6_000).contains(&ms) {
-                    "fail"
-                } else {
-                    "ok"
-                },
-                1,
-            ))
-        });
-        let rule = crate::faults::worked_under_faults(&["kill".to_owned()], &coverage);
-        let expected = if is_excused {
-            "no kill outlasted two of the measured election timeouts"
-        } else {
-            "no propose succeeded while a kill was active"
+        let run = run.kill(1, 2_000, 4_000);
+        let outcome = |ms| {
+            if (1_000..6_000).contains(&ms) {
+                "fail"
+            } else {
+                "ok"
+            }
         };
-        assert!(rule.value.starts_with(expected), "{}", rule.value);
+        let coverage = run.coverage(|ms, _, _| Some((outcome(ms), 1)));
+        let rule = crate::under_faults::worked(&["kill".to_owned()], &coverage);
+        assert_eq!(rule.sign(), if is_excused { "–" } else { "✕" }, "{}", rule.value);
     }
 }
 
