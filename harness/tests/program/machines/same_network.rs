@@ -95,7 +95,7 @@ fn a_limit_is_named_and_makes_a_finding_a_suspicion() {
             "destination of a datagram",
         ),
         (
-            "socket.socket(type=2).sendto(b'!', ('224.0.0.251', 5353))",
+            "socket.socket(type=2).setsockopt(0, socket.IP_MULTICAST_IF, bytes([10, 0, 0, 1]))",
             "multicast",
         ),
         ("a.send(b'!', socket.MSG_OOB)", "urgent TCP data"),
