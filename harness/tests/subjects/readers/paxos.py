@@ -124,7 +124,7 @@ def read() -> int | None:
     if not cast:
         return None
     commonest, count = Counter(cast).most_common(1)[0]
-    wrong_results = {
+    wrong_results: dict[str, int | None] = {
         "unanimous": commonest if count == len(votes) else None,
         "count-all": commonest if count >= MAJORITY else None,
         "highest-ballot": max(votes, key=lambda it: it["voted"])["value"],
