@@ -122,7 +122,8 @@ fn each_style_reaches_every_possible_plan() {
     for style in STYLES {
         let mut cluster = Cluster::new(style, None, 10);
         let mut search = Search::new(cluster.search_options(true), 10);
-        for _ in 0..35 {
+        // The plans for reads come before the further trials of a missed plan.
+        for _ in 0..if style.reads_may_lag() { 35 } else { 50 } {
             search.run_round(&mut cluster).unwrap();
             assert!(!cluster.trace().is_violation, "{}", style.name);
         }

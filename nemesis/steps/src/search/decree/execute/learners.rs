@@ -5,7 +5,7 @@ use crate::search::decree::recognise::Role;
 use crate::search::decree::round::{Round, TIMEOUT_MS};
 
 /// The timers of an open proposal can fire before the timer of the learner.
-const WAITS_MAX: usize = 4;
+const WAITS_MAX: usize = 8;
 
 impl Round<'_> {
     /// Finds out whether reads and learners ask other nodes, while some nodes may not have heard of the decision.

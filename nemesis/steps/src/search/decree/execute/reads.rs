@@ -47,15 +47,18 @@ impl Round<'_> {
     /// Starts a read at a node that has to ask `quorum`, and returns that node. Other nodes may respond at once before.
     pub(crate) fn start_read_through(&mut self, quorum: &[usize]) -> Played<Option<usize>> {
         let mut readers = self.members(&self.options.readers, quorum);
-        // A node's own response arrives before all others, and a node may serve one call at a time.
+        // A node's own response arrives before all others, and a node may serve one call at a time. A learner keeps
+        // its value, so the idle proposers are needed for another value.
         readers.sort_by_key(|&node| {
             let position = quorum.iter().position(|&member| member == node);
-            (position, self.has_pending_call(node))
+            (position, self.has_pending_call(node) != self.profile.learners_ask)
         });
         for reader in readers {
             self.start_read(reader, quorum)?;
             if self.open_read(reader).is_some() {
                 return Ok(Some(reader));
+            } else if self.profile.learners_ask && self.knows_result(reader) {
+                break;
             }
         }
         Ok(None)

@@ -497,15 +497,16 @@ fn outvoted_read(it: &Assignment<'_>) -> Moves {
 
 /// A read meets the votes of `split_votes`. Exposes a read that compares values, but not ballots.
 fn split_read(it: &Assignment<'_>) -> Moves {
-    let Moves {
-        situation,
-        mut consequence,
-    } = split_votes(it);
-    // Only the last probe stays, because the late votes would end the call of `a`.
-    consequence.splice(..consequence.len() - 1, [Read(it.left_quorum())]);
+    let mut others = [&it.right[..], &it.left].concat();
+    others.retain(|&node| node != it.a);
     Moves {
-        situation,
-        consequence,
+        situation: split_votes(it).situation,
+        consequence: vec![
+            Read(it.left_quorum()),
+            Retry(it.b, it.pivot.clone()),
+            Prepare(it.b, others.clone()),
+            Accept(it.b, others),
+        ],
     }
 }
 
