@@ -502,11 +502,21 @@ impl Cluster {
         self.node(node).watches.follow(pattern)
     }
 
-    /// Passes the whole lines of all nodes to `follower`, until it is dropped.
-    pub fn follow_whole_lines(&self, follower: &Arc<impl crate::LineFollower + 'static>) {
+    /// Passes the lines of all nodes to `follower`, until it is dropped.
+    pub fn follow_lines(&self, follower: &Arc<impl crate::LineFollower + 'static>) {
         for (index, node) in self.shared.nodes.iter().enumerate() {
             node.watches.add_follower(index, Arc::downgrade(follower) as _);
         }
+    }
+
+    /// Whether the node at this position in [`Cluster::nodes`] has several processes, or its process has ever had a second
+    /// thread. `None` if the node is down, or on another machine.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn has_had_threads(&self, node: usize) -> Option<bool> {
+        let process = self.shared.nodes[node].lock().process.clone();
+        process?.has_had_threads()
     }
 
     /// The text that a node has printed after the last newline of its stdout and of its stderr.

@@ -25,6 +25,65 @@ use tokio::sync::oneshot;
 /// Bytes kept per line. The rest is dropped, and the line ends with a note about it.
 pub const LINE_BYTES_MAX: usize = 16 * 1024;
 
+/// How much of each line is kept.
+#[derive(Debug, Clone, Copy)]
+pub struct Limits {
+    /// In the log file.
+    pub logged_bytes: usize,
+    /// For the callback. Not less than `logged_bytes`.
+    pub reported_bytes: usize,
+}
+
+impl Limits {
+    /// For the output of a node whose lines are compared. A line may contain its whole state.
+    pub const COMPARED: Limits = Limits {
+        logged_bytes: LINE_BYTES_MAX,
+        reported_bytes: 1 << 20,
+    };
+
+    /// The same limit for the file and the callback.
+    pub fn of(bytes: usize) -> Limits {
+        Limits {
+            logged_bytes: bytes,
+            reported_bytes: bytes,
+        }
+    }
+}
+
+/// A line of a stream.
+#[derive(Debug, Clone, Copy)]
+pub struct Line<'a> {
+    /// Without the newline.
+    pub text: &'a [u8],
+    /// When the end of the line arrived, on the run's clock.
+    pub at: Duration,
+    /// Whether the line was longer than `text`.
+    pub is_truncated: bool,
+    /// False if the stream ended first.
+    pub has_newline: bool,
+    /// The number of reads with a part of the line. The process has needed at least as many writes, and exactly as many
+    /// for a short line in a pipe that keeps writes apart.
+    pub writes: u32,
+}
+
+impl<'a> Line<'a> {
+    /// A line that was written at once.
+    pub fn whole(text: &'a [u8], at: Duration) -> Line<'a> {
+        Line {
+            text,
+            at,
+            is_truncated: false,
+            has_newline: true,
+            writes: 1,
+        }
+    }
+
+    /// The first [`LINE_BYTES_MAX`] bytes.
+    pub fn start(&self) -> &'a [u8] {
+        &self.text[..self.text.len().min(LINE_BYTES_MAX)]
+    }
+}
+
 /// Maximum number of bytes written to a file per start of a node. A note marks the end of a full log.
 pub const FILE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
@@ -71,12 +130,19 @@ pub fn follow(
     line_bytes_max: usize,
     mut on_line: impl FnMut(&[u8], Duration) + Send + 'static,
 ) -> io::Result<oneshot::Receiver<()>> {
-    let on_line = move |line: &[u8], at, _| on_line(line, at);
-    follow_with_partial(stream, file, epoch, name, line_bytes_max, on_line, |_| ())
+    let on_line = move |line: Line<'_>| on_line(line.text, line.at);
+    follow_with_partial(
+        stream,
+        file,
+        epoch,
+        name,
+        Limits::of(line_bytes_max),
+        on_line,
+        |_| (),
+    )
 }
 
-/// Like [`follow`], but also calls `on_partial_line` with the beginning of an unterminated line. The last argument of
-/// `on_line` is false if the line was truncated, or the stream ended before its newline.
+/// Like [`follow`], but also calls `on_partial_line` with the beginning of an unterminated line.
 ///
 /// # Errors
 /// When the thread cannot be started.
@@ -85,8 +151,8 @@ pub fn follow_with_partial(
     file: File,
     epoch: Instant,
     name: &str,
-    line_bytes_max: usize,
-    mut on_line: impl FnMut(&[u8], Duration, bool) + Send + 'static,
+    limits: Limits,
+    mut on_line: impl FnMut(Line<'_>) + Send + 'static,
     mut on_partial_line: impl FnMut(&[u8]) + Send + 'static,
 ) -> io::Result<oneshot::Receiver<()>> {
     let (done_sender, done) = oneshot::channel();
@@ -94,14 +160,7 @@ pub fn follow_with_partial(
     std::thread::Builder::new()
         .name(format!("log {name}"))
         .spawn(move || {
-            if let Err(error) = copy(
-                stream,
-                file,
-                epoch,
-                line_bytes_max,
-                &mut on_line,
-                &mut on_partial_line,
-            ) {
+            if let Err(error) = copy(stream, file, epoch, limits, &mut on_line, &mut on_partial_line) {
                 tracing::warn!("the log {name} is incomplete: {error}");
             }
             // The caller may have stopped waiting.
@@ -114,32 +173,38 @@ fn copy(
     mut stream: PipeReader,
     mut file: File,
     epoch: Instant,
-    line_bytes_max: usize,
-    on_line: &mut impl FnMut(&[u8], Duration, bool),
+    limits: Limits,
+    on_line: &mut impl FnMut(Line<'_>),
     on_partial_line: &mut impl FnMut(&[u8]),
 ) -> io::Result<()> {
     let mut chunk = vec![0; 64 * 1024];
     let mut out = Vec::with_capacity(2 * chunk.len());
-    let mut stamper = LineStamper::new(line_bytes_max);
+    let mut stamper = LineStamper::new(limits);
     let mut room_bytes = FILE_BYTES_MAX;
     let mut result = Ok(());
     loop {
         crate::threads::announcement::await_input(&stream);
-        let bytes = match stream.read(&mut chunk) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            // A pseudo-terminal reports the end of its stream in this way.
-            Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => 0,
-            Err(error) => return Err(error),
-            Ok(bytes) => bytes,
+        // A pipe that keeps writes apart needs a read for each write. They share one wait, and one write to the file.
+        let mut waiting_bytes = crate::kernel::unread_bytes(&stream).unwrap_or(0);
+        let has_ended = loop {
+            let bytes = match stream.read(&mut chunk) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => break false,
+                // A pseudo-terminal reports the end of its stream in this way.
+                Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => 0,
+                Err(error) => return Err(error),
+                Ok(bytes) => bytes,
+            };
+            match bytes {
+                0 => stamper.finish(false, epoch.elapsed(), &mut out, on_line),
+                _ => stamper.push(&chunk[..bytes], epoch.elapsed(), &mut out, on_line),
+            }
+            waiting_bytes = waiting_bytes.saturating_sub(bytes);
+            if bytes == 0 || waiting_bytes == 0 {
+                break bytes == 0;
+            }
         };
-        let at = epoch.elapsed();
-        let mut report = |line: &[u8], is_truncated: bool| on_line(line, at, bytes > 0 && !is_truncated);
-        match bytes {
-            0 => stamper.finish(&mut out, &mut report),
-            _ => stamper.push(&chunk[..bytes], at, &mut out, &mut report),
-        }
-        if stamper.in_line {
-            on_partial_line(&stamper.pending[stamper.text_from..]);
+        if stamper.writes > 0 {
+            on_partial_line(stamper.logged_text());
         }
         // A full log or disk must not block the node, so its output is read to the end regardless.
         if room_bytes > 0 && result.is_ok() {
@@ -154,7 +219,7 @@ fn copy(
             }
         }
         out.clear();
-        if bytes == 0 {
+        if has_ended {
             return result;
         }
     }
@@ -163,68 +228,75 @@ fn copy(
 /// Splits a stream into lines and puts the arrival time before each.
 #[derive(Debug)]
 struct LineStamper {
-    line_bytes_max: usize,
-    in_line: bool,
+    limits: Limits,
+    /// The incomplete line, up to the limit, and when it began to arrive.
+    text: Vec<u8>,
+    began: Duration,
+    /// The length of that line, and the number of its chunks.
     line_bytes: usize,
-    cut_bytes: usize,
-    /// The current incomplete line, with its timestamp.
-    pending: Vec<u8>,
-    /// Start of the text in `pending`, after the timestamp.
-    text_from: usize,
+    writes: u32,
 }
 
 impl LineStamper {
-    fn new(line_bytes_max: usize) -> LineStamper {
+    fn new(limits: Limits) -> LineStamper {
         LineStamper {
-            line_bytes_max,
-            in_line: false,
+            limits,
+            text: Vec::new(),
+            began: Duration::ZERO,
             line_bytes: 0,
-            cut_bytes: 0,
-            pending: Vec::new(),
-            text_from: 0,
+            writes: 0,
         }
     }
 
-    /// Adds bytes that arrived at time `at`, and appends the completed lines to `out`. `on_line` gets each
-    /// completed line without its timestamp, and whether it was truncated.
-    fn push(&mut self, chunk: &[u8], at: Duration, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8], bool)) {
-        let stamp = Stamp(at).to_string();
+    /// Adds bytes that arrived at time `at`, and appends the completed lines to `out`.
+    fn push(&mut self, chunk: &[u8], at: Duration, out: &mut Vec<u8>, on_line: &mut impl FnMut(Line<'_>)) {
         for piece in chunk.split_inclusive(|byte| *byte == b'\n') {
-            if !self.in_line {
-                self.in_line = true;
-                self.pending.extend_from_slice(stamp.as_bytes());
-                self.pending.push(b' ');
-                self.text_from = self.pending.len();
+            if self.writes == 0 {
+                self.began = at;
             }
-            let (text, ends) = match piece.split_last() {
-                Some((b'\n', text)) => (text, true),
-                _ => (piece, false),
-            };
-            let kept = text.len().min(self.line_bytes_max - self.line_bytes);
-            self.pending.extend_from_slice(&text[..kept]);
-            self.line_bytes += kept;
-            self.cut_bytes += text.len() - kept;
-            if ends {
-                self.finish(out, on_line);
+            self.writes = self.writes.saturating_add(1);
+            let text = piece.strip_suffix(b"\n").unwrap_or(piece);
+            let kept = text.len().min(self.limits.reported_bytes - self.text.len());
+            self.text.extend_from_slice(&text[..kept]);
+            self.line_bytes += text.len();
+            if text.len() < piece.len() {
+                self.finish(true, at, out, on_line);
             }
         }
+    }
+
+    fn logged_text(&self) -> &[u8] {
+        &self.text[..self.text.len().min(self.limits.logged_bytes)]
     }
 
     /// Appends the incomplete line to `out`, if there is one.
-    fn finish(&mut self, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8], bool)) {
-        if !self.in_line {
+    fn finish(
+        &mut self,
+        has_newline: bool,
+        at: Duration,
+        out: &mut Vec<u8>,
+        on_line: &mut impl FnMut(Line<'_>),
+    ) {
+        if self.writes == 0 {
             return;
         }
-        on_line(&self.pending[self.text_from..], self.cut_bytes > 0);
-        let (stamp, text) = self.pending.split_at(self.text_from);
-        out.extend_from_slice(stamp);
-        out.extend_from_slice(&secret::mask_bytes(text));
-        self.pending.clear();
-        if self.cut_bytes > 0 {
-            out.extend_from_slice(format!(" {NOTE_MARK} {} more bytes cut", self.cut_bytes).as_bytes());
+        on_line(Line {
+            text: &self.text,
+            at,
+            is_truncated: self.line_bytes > self.text.len(),
+            has_newline,
+            writes: self.writes,
+        });
+        // A write to a vector cannot fail.
+        let _ = write!(out, "{} ", Stamp(self.began));
+        out.extend_from_slice(&secret::mask_bytes(self.logged_text()));
+        let cut_bytes = self.line_bytes - self.logged_text().len();
+        if cut_bytes > 0 {
+            let _ = write!(out, " {NOTE_MARK} {cut_bytes} more bytes cut");
         }
         out.push(b'\n');
-        (self.in_line, self.line_bytes, self.cut_bytes) = (false, 0, 0);
+        self.text.clear();
+        (self.line_bytes, self.writes) = (0, 0);
     }
 }
 
@@ -242,11 +314,11 @@ mod tests {
     use super::*;
 
     fn stamp(chunks: &[(u64, &[u8])]) -> String {
-        let (mut stamper, mut out) = (LineStamper::new(LINE_BYTES_MAX), Vec::new());
+        let (mut stamper, mut out) = (LineStamper::new(Limits::COMPARED), Vec::new());
         for (at_ms, chunk) in chunks {
-            stamper.push(chunk, Duration::from_millis(*at_ms), &mut out, &mut |_, _| ());
+            stamper.push(chunk, Duration::from_millis(*at_ms), &mut out, &mut |_| ());
         }
-        stamper.finish(&mut out, &mut |_, _| ());
+        stamper.finish(false, Duration::ZERO, &mut out, &mut |_| ());
         String::from_utf8_lossy(&out).into_owned()
     }
 
@@ -258,8 +330,8 @@ mod tests {
 
     #[test]
     fn bytes_are_kept_as_they_are() {
-        let (mut stamper, mut out) = (LineStamper::new(LINE_BYTES_MAX), Vec::new());
-        stamper.push(b"\xff\x1b[2J\r\n", Duration::ZERO, &mut out, &mut |_, _| ());
+        let (mut stamper, mut out) = (LineStamper::new(Limits::COMPARED), Vec::new());
+        stamper.push(b"\xff\x1b[2J\r\n", Duration::ZERO, &mut out, &mut |_| ());
         assert_eq!(out, b"0.000000 \xff\x1b[2J\r\n");
     }
 
@@ -275,12 +347,12 @@ mod tests {
 
     #[test]
     fn the_callback_gets_each_complete_line_once_without_its_stamp() {
-        let (mut stamper, mut out, mut lines) = (LineStamper::new(LINE_BYTES_MAX), Vec::new(), Vec::new());
-        let mut on_line = |line: &[u8], _| lines.push(String::from_utf8_lossy(line).into_owned());
+        let (mut stamper, mut out, mut lines) = (LineStamper::new(Limits::COMPARED), Vec::new(), Vec::new());
+        let mut on_line = |line: Line<'_>| lines.push(String::from_utf8_lossy(line.text).into_owned());
         stamper.push(b"one\ntw", Duration::ZERO, &mut out, &mut on_line);
         stamper.push(b"o\n\nen", Duration::ZERO, &mut out, &mut on_line);
-        stamper.finish(&mut out, &mut on_line);
-        stamper.finish(&mut out, &mut on_line);
+        stamper.finish(false, Duration::ZERO, &mut out, &mut on_line);
+        stamper.finish(false, Duration::ZERO, &mut out, &mut on_line);
         assert_eq!(lines, ["one", "two", "", "en"]);
     }
 }

@@ -13,8 +13,10 @@ mod exit;
 mod load;
 pub(crate) mod marked;
 mod members;
+mod output;
 pub(crate) mod pause;
 mod program;
+pub(crate) mod python;
 pub mod reaper;
 mod shims;
 pub(crate) mod spawner;
@@ -141,6 +143,11 @@ impl Process {
     pub fn members(&self) -> Vec<std::path::PathBuf> {
         let members = self.control.tree().and_then(|tree| tree.members().ok());
         members.unwrap_or_default().into_values().collect()
+    }
+
+    /// See [`crate::Cluster::has_had_threads`].
+    pub fn has_had_threads(&self) -> Option<bool> {
+        load::has_had_threads(&self.members())
     }
 
     pub fn thread_times(&self) -> ThreadTimes {

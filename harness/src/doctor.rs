@@ -297,7 +297,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     if working.is_some() {
         stepped::check(target, &testbed, report);
         if let Some(lines) = lines {
-            agreement::check(&lines.take(), report);
+            agreement::check(&lines.take(&testbed.cluster), report);
         }
     }
     testbed.cluster.stop_all().await;

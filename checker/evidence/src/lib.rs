@@ -15,6 +15,7 @@ pub mod agreement;
 pub mod coverage;
 pub mod crashes;
 mod elements;
+pub mod exceptions;
 mod excused;
 mod failed_restarts;
 mod fallback;
@@ -138,6 +139,12 @@ pub fn rules(
         if recorded::last_phase(history) != Some(Phase::Recover) {
             rules.extend(faults::recovered(&coverage.node_recovery));
         }
+    }
+    if rules.iter().all(|it| it.ok || it.rule != table::RECOVERED)
+        && let Some(stopped) = exceptions::stopped_node(history)
+    {
+        rules.retain(|it| it.rule != table::RECOVERED);
+        rules.push(stopped);
     }
     rules.extend(standstill::objects_answered(history, analysis.model));
     rules.extend(elements::accounted_for(history, analysis));

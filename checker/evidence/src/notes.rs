@@ -8,7 +8,7 @@ use history::text::visible;
 use history::{ExtensionNote, FaultName, History};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::marker::PhantomData;
 use steps::{Coverage, Disagreement, NextSearch, OtherFinding, SearchReport, StallNote};
 
@@ -39,17 +39,63 @@ pub struct Comparison {
     pub disagreements: Vec<Disagreement>,
     /// Whether the workload has no read, so that only the lines can show a violation.
     pub is_only_check: bool,
+    /// Whether the lines belong to a stepped round. `None` in the notes of older versions.
+    #[serde(default)]
+    pub is_stepped: Option<bool>,
+    /// The lines that were not compared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set_aside: Vec<SetAside>,
+    /// Outside stepped rounds: when each node last printed a value, in microseconds on the run's clock. Lacks the nodes
+    /// that buffer their output.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_value_us: BTreeMap<String, u64>,
 }
 
 /// How much one pattern has checked.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct PatternCount {
     /// The regular expression.
     pub pattern: String,
     /// The number of matching lines.
     pub matched: usize,
-    /// The lines whose position another node had printed first. If the value is the node, all matching lines.
+    /// The lines that repeat the value of another node. If the value is the node, all lines without a rival.
     pub compared: usize,
+    /// The value of all compared lines, if they have only one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sole_value: Option<String>,
+    /// Whether the compared lines have different values.
+    #[serde(default)]
+    pub has_several_values: bool,
+}
+
+/// The stack traces of one node that have the same class and the same place in the code.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exception {
+    /// The class and the place.
+    pub signature: String,
+    /// The same with the message of the first trace.
+    pub text: String,
+    /// The name of the node. A stepped round counts the traces of all nodes for the first one.
+    pub node: String,
+    /// The number of traces.
+    pub count: usize,
+    /// The time of the first trace, in microseconds on the run's clock.
+    pub first_us: u64,
+    /// The time of the last trace.
+    pub last_us: u64,
+    /// `None` outside stepped rounds.
+    pub step: Option<ExceptionStep>,
+}
+
+/// The step in which an exception was first printed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExceptionStep {
+    /// The round of the search, from 1. `None` in a replay.
+    pub round: Option<u64>,
+    /// From 1, or 0 for the start of the nodes.
+    pub number: usize,
+    /// The step file in the run's directory that ends with this step.
+    pub file: Option<String>,
 }
 
 /// The notes with one name.
@@ -95,6 +141,7 @@ macro_rules! kinds {
 kinds! {
     AGREEMENT: Comparison = Comparison::NOTE;
     COVERAGE: Vec<Coverage> = Coverage::NOTE;
+    EXCEPTION: Exception = Exception::NOTE;
     EXIT: ExitRecord = ExitRecord::NOTE;
     FAILOVER: u64 = "measured_failover_ns";
     FALLBACK: crate::Fallback = crate::Fallback::NOTE;

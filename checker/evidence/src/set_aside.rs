@@ -23,6 +23,8 @@ pub fn all(history: &History, model: AnyModel, diagnoses: &Diagnoses, coverage: 
     entries.extend(standstill::unread_objects(history, model));
     entries.extend(crashes::set_aside(history, &coverage.faults));
     entries.extend(rounds::set_aside(history));
+    entries.extend(crate::agreement::set_aside(history));
+    entries.extend(crate::exceptions::set_aside(history));
     merged(entries)
 }
 

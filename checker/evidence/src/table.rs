@@ -85,7 +85,7 @@ rules! {
     NODES_AGREED = "nodes-agreed", Off,
         "the lines that match a pattern of `node.agreement` had one value for each position";
     LINES_COMPARED = "lines-compared", Off,
-        "in a workload without a read, each pattern of `node.agreement` compared a line";
+        "in a workload without a read, each pattern of `node.agreement` compared lines, and not always one value";
     NO_RECURRING_DOUBT = "no-recurring-doubt", Off,
         "no node has three or more observations that were set aside as doubts";
     AVAILABILITY = "availability", Off,
@@ -128,7 +128,6 @@ macro_rules! excuses {
 
 excuses! {
     FINISHED_NODE = "finished-node", Remark, "";
-    MIXED_LINE = "mixed-line", Doubt, "write each line, with its newline, in one call";
     DELAYED_READ = "delayed-read", Doubt, "heal all faults, and wait a few seconds before the last reads";
     SHORT_STALL = "short-stall", Doubt,
         "failover_ms in the descriptor if the system may take so long to fail over, or else longer faults with --nemesis-interval 10s";
@@ -140,6 +139,13 @@ excuses! {
     DISK_EXIT = "disk-exit", Remark, "";
     STALL_IN_STEPS_ONLY = "stall-in-steps-only", Remark, "";
     UNDECIDED_LIVENESS = "undecided-liveness", Remark, "";
+    UNCERTAIN_LINE = "uncertain-line", Doubt,
+        "print each line, with its newline, in one call, in all threads of the program";
+    MIXED_LINE = "mixed-line", Remark, "print each line, with its newline, in one call, in all threads of the program";
+    LONG_LINE = "long-line", Remark, "";
+    IDLE_PATTERN = "idle-pattern", Remark, "";
+    EXCEPTION = "exception", Remark, "";
+    NODE_NOT_CHECKED = "node-not-checked", Remark, "";
 }
 
 /// `None` for the excuse of a later version.

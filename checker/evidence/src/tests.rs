@@ -78,6 +78,13 @@ impl Run {
         self
     }
 
+    /// Adds a note of the harness.
+    pub fn note(mut self, ms: u64, kind: &str, value: &Value) -> Run {
+        let line = json!({"process": "harness", "type": "info", "f": kind, "value": value});
+        self.faults.push((ms, line));
+        self
+    }
+
     /// Builds the history. `outcome` takes the time in milliseconds, the node and the function of an
     /// operation. It returns the type of the completion, `not-sent`, `slow` for a success after a second, or an empty string to skip the operation.
     pub fn history(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> History {

@@ -245,6 +245,11 @@ impl System {
         self.text_operations().any(TextOperation::uses_node_stdin)
     }
 
+    /// Whether the result of any operation is what a node has printed.
+    pub fn reads_node_output(&self) -> bool {
+        self.text_operations().any(TextOperation::reads_node_output)
+    }
+
     /// Whether a proposal is an argument of its node, so that the nodes that propose start only then.
     pub fn has_start_proposals(&self) -> bool {
         self.text_operations().any(TextOperation::starts_node)

@@ -454,6 +454,8 @@ impl Node {
             messages: None,
             has_stdin: false,
             has_terminal: false,
+            compares_lines: false,
+            reads_unfinished_lines: false,
         }
     }
 

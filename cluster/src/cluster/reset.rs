@@ -101,7 +101,8 @@ impl Cluster {
 
 /// The files that a program has written to the node's directory, its default working directory.
 pub(super) fn program_files(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    const HARNESS_FILES: [&str; 6] = [
+    const HARNESS_FILES: [&str; 7] = [
+        crate::process::python::DIRECTORY,
         "data",
         "removed",
         descriptor::TLS_DIRECTORY,

@@ -290,6 +290,8 @@ impl Shared {
         let mut spec = node.process_spec(&command, None, self.spec.epoch);
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
         spec.has_stdin = self.spec.system.uses_node_stdin();
+        spec.compares_lines = !self.spec.system.node.agreement.is_empty();
+        spec.reads_unfinished_lines = self.spec.system.reads_node_output();
         spec.has_terminal = node.recipe(&self.spec).has_terminal;
         let started = node.machine.spawn(&spec, Box::new(self.exit_callback(node)));
         let process = started.map_err(|source| StartError::Spawn {

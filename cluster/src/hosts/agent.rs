@@ -479,14 +479,14 @@ impl Agent {
         if !self.devices.covers(&data) {
             fs::create_dir_all(data)?;
         }
-        let watches = Watches::with_sink(move |stream, line, at, is_whole| {
+        let watches = Watches::with_sink(move |stream, line| {
             // Drop the line if the queue is full: a slow connection must not slow down the node.
             let _ = output.try_send(Message::Line {
                 process: number,
                 is_stderr: stream == LogStream::Stderr,
-                at_ns: u64::try_from(at.as_nanos()).unwrap_or(u64::MAX),
-                text: BASE64_STANDARD.encode(line),
-                is_whole,
+                at_ns: u64::try_from(line.at.as_nanos()).unwrap_or(u64::MAX),
+                text: BASE64_STANDARD.encode(line.text),
+                is_whole: line.has_newline && !line.is_truncated,
             });
         });
         let spec = ProcessSpec {
@@ -500,6 +500,8 @@ impl Agent {
             messages: None,
             has_stdin: false,
             has_terminal: false,
+            compares_lines: false,
+            reads_unfinished_lines: false,
         };
         let scope = ProcessScope::Mark(reaper.mark(&host.node).into());
         let temporary = self.temporary.get().map(|directory| directory.0.as_path());

@@ -18,7 +18,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::watch;
 
 /// A started process. It can be signalled until it has ended.
@@ -38,8 +38,7 @@ pub struct ProcessSink {
     exit: watch::Sender<Option<Exit>>,
 }
 
-/// Receives each line, its time, and whether it is whole.
-type OnLine = Box<dyn FnMut(&[u8], Duration, bool) + Send>;
+type OnLine = Box<dyn FnMut(log::Line<'_>) + Send>;
 
 struct OpenLog {
     file: File,
@@ -68,6 +67,13 @@ impl HostProcess {
             (spec.log_path("stdout"), logs[0].file.metadata()?.len()),
         ];
         let (exit, exited) = watch::channel(None);
+        let watches = spec.companion.is_none().then(|| spec.watches.clone());
+        let on_exit = Box::new(move |exit: &Exit| {
+            if let Some(watches) = watches {
+                watches.exited(exit.by_sigkill(), exit.at);
+            }
+            on_exit(exit);
+        });
         let number = host.register(ProcessSink {
             epoch: spec.epoch,
             logs,
@@ -144,7 +150,12 @@ impl ProcessSink {
     pub fn line(&mut self, is_stderr: bool, text: &[u8], at: Instant, is_whole: bool) {
         let at = at.saturating_duration_since(self.epoch);
         let log = &mut self.logs[usize::from(is_stderr)];
-        (log.on_line)(text, at, is_whole);
+        let is_truncated = !is_whole && text.len() >= log::LINE_BYTES_MAX;
+        (log.on_line)(log::Line {
+            is_truncated,
+            has_newline: is_whole || is_truncated,
+            ..log::Line::whole(text, at)
+        });
         let line = log::stamped(text, at);
         log.room_bytes = log.room_bytes.saturating_sub(line.len() as u64);
         if log.room_bytes > 0

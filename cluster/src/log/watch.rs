@@ -4,6 +4,7 @@
 //! The thread that reads a node's output matches each line before writing it to the log. So there are only
 //! two thread wake-ups between the node's write and the waiting task. Notes from the harness are not matched.
 
+use super::Line;
 use crate::threads::lock;
 use history::text::{visible, without_terminal_codes};
 use regex::bytes::Regex;
@@ -50,11 +51,14 @@ impl LogWatch {
     }
 }
 
-/// Receives the whole lines of nodes, on the threads that read them. It gets no line that was truncated or lacks its
+/// Receives the lines of nodes, on the threads that read them. It gets no line that lacks its
 /// newline, and no late output of a process from before a reset.
 pub trait LineFollower: Send + Sync {
-    /// `node` is an index, and `at` is on the run's clock.
-    fn line(&self, node: usize, line: &[u8], at: Duration);
+    /// `node` is an index.
+    fn line(&self, node: usize, stream: LogStream, line: Line<'_>);
+
+    /// The main process of a node has ended at a time on the run's clock, and all its lines have arrived.
+    fn exited(&self, _node: usize, _was_killed: bool, _at: Duration) {}
 
     /// All nodes have stopped, and will start without data. Called once for each node.
     fn reset(&self);
@@ -82,7 +86,7 @@ struct Inner {
 /// A callback for every line of a node.
 struct LineSink(OnLine);
 
-type OnLine = Box<dyn Fn(LogStream, &[u8], Duration, bool) + Send + Sync>;
+type OnLine = Box<dyn Fn(LogStream, Line<'_>) + Send + Sync>;
 
 impl std::fmt::Debug for LineSink {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -101,7 +105,7 @@ struct Waiter {
 impl Watches {
     /// Forwards every line to `sink`. The agent uses this, because the subscribers are on the harness's
     /// machine.
-    pub fn with_sink(sink: impl Fn(LogStream, &[u8], Duration, bool) + Send + Sync + 'static) -> Watches {
+    pub fn with_sink(sink: impl Fn(LogStream, Line<'_>) + Send + Sync + 'static) -> Watches {
         Watches(Arc::new(Inner {
             sink: Some(LineSink(Box::new(sink))),
             ..Inner::default()
@@ -133,7 +137,7 @@ impl Watches {
         receiver
     }
 
-    /// Reports whole lines as the lines of `node`, until the follower is dropped.
+    /// Reports the lines as the lines of `node`, until the follower is dropped.
     pub fn add_follower(&self, node: usize, follower: Weak<dyn LineFollower>) {
         lock(&self.0.followers).push((node, follower));
     }
@@ -145,25 +149,34 @@ impl Watches {
         followers.retain(|(_, follower)| follower.upgrade().inspect(|it| it.reset()).is_some());
     }
 
-    /// Returns a callback that checks every line of a stream. Its last argument says whether the line is whole.
-    pub fn observer(&self, stream: LogStream) -> impl FnMut(&[u8], Duration, bool) + Send + 'static {
+    /// Reports the end of the main process to the followers.
+    pub fn exited(&self, was_killed: bool, at: Duration) {
+        for (node, follower) in lock(&self.0.followers).iter() {
+            if let Some(follower) = follower.upgrade() {
+                follower.exited(*node, was_killed, at);
+            }
+        }
+    }
+
+    /// Returns a callback that checks every line of a stream.
+    pub fn observer(&self, stream: LogStream) -> impl FnMut(Line<'_>) + Send + 'static {
         let watches = self.clone();
         let resets = self.0.resets.load(Ordering::Relaxed);
-        move |line, at, is_whole| {
+        move |line: Line<'_>| {
             for (node, follower) in lock(&watches.0.followers).iter() {
-                if is_whole
+                if line.has_newline
                     && watches.0.resets.load(Ordering::Relaxed) == resets
                     && let Some(follower) = follower.upgrade()
                 {
-                    follower.line(*node, line, at);
+                    follower.line(*node, stream, line);
                 }
             }
             lock(&watches.0.unfinished[stream as usize]).clear();
             if let Some(LineSink(sink)) = &watches.0.sink {
-                sink(stream, line, at, is_whole);
+                sink(stream, line);
             }
             if watches.0.any.load(Ordering::Acquire) {
-                watches.check(stream, line, at);
+                watches.check(stream, line.start(), line.at);
             }
         }
     }
@@ -216,17 +229,23 @@ mod tests {
     fn a_watch_reports_the_first_line_that_matches_after_its_start() {
         let watches = Watches::default();
         let mut observe = watches.observer(LogStream::Stderr);
-        observe(b"became leader", Duration::ZERO, true);
+        observe(Line::whole(b"became leader", Duration::ZERO));
         let mut watch = watches.add(pattern("became (leader|candidate)$"));
-        observe(b"will not become leader today", Duration::from_nanos(1), true);
+        observe(Line::whole(
+            b"will not become leader today",
+            Duration::from_nanos(1),
+        ));
         assert!(
             watch.matched.try_recv().is_err(),
             "earlier lines do not count, and this one does not match"
         );
-        observe(b"\xff n1 became \x1b leader", Duration::from_nanos(2), true);
+        observe(Line::whole(
+            b"\xff n1 became \x1b leader",
+            Duration::from_nanos(2),
+        ));
         assert!(watch.matched.try_recv().is_err());
-        observe(b"\xff\x1b n1 became leader", Duration::from_nanos(3), true);
-        observe(b"became leader", Duration::from_nanos(4), true);
+        observe(Line::whole(b"\xff\x1b n1 became leader", Duration::from_nanos(3)));
+        observe(Line::whole(b"became leader", Duration::from_nanos(4)));
         let reported = watch.matched.try_recv().unwrap();
         assert_eq!((reported.stream, reported.at_ns), (LogStream::Stderr, 3));
         assert_eq!(reported.line, "\u{fffd}\\u{1b} n1 became leader");
@@ -237,9 +256,9 @@ mod tests {
         let watches = Watches::default();
         let mut observe = watches.observer(LogStream::Stdout);
         let mut matches = watches.follow(pattern("leader"));
-        observe(b"became leader", Duration::ZERO, true);
-        observe(b"something else", Duration::from_nanos(1), true);
-        observe(b"no longer leader", Duration::from_nanos(2), true);
+        observe(Line::whole(b"became leader", Duration::ZERO));
+        observe(Line::whole(b"something else", Duration::from_nanos(1)));
+        observe(Line::whole(b"no longer leader", Duration::from_nanos(2)));
         let mut lines = Vec::new();
         while let Ok(matched) = matches.try_recv() {
             lines.push((matched.at_ns, matched.line));
@@ -247,13 +266,13 @@ mod tests {
         let expected: [(u64, &str); 2] = [(0, "became leader"), (2, "no longer leader")];
         assert_eq!(lines, expected.map(|(at_ns, line)| (at_ns, line.to_owned())));
         drop(matches);
-        observe(b"leader", Duration::ZERO, true);
+        observe(Line::whole(b"leader", Duration::ZERO));
         assert!(lock(&watches.0.waiting).is_empty());
     }
 
     impl LineFollower for Mutex<Vec<Vec<u8>>> {
-        fn line(&self, _: usize, line: &[u8], _: Duration) {
-            lock(self).push(line.to_vec());
+        fn line(&self, _: usize, _: LogStream, line: Line<'_>) {
+            lock(self).push(line.text.to_vec());
         }
 
         fn reset(&self) {
@@ -267,10 +286,10 @@ mod tests {
         let lines = Arc::new(Mutex::new(Vec::<Vec<u8>>::new()));
         watches.add_follower(0, Arc::downgrade(&lines) as _);
         let mut old_process = watches.observer(LogStream::Stdout);
-        old_process(b"early", Duration::ZERO, true);
+        old_process(Line::whole(b"early", Duration::ZERO));
         watches.reset();
-        old_process(b"late", Duration::ZERO, true);
-        watches.observer(LogStream::Stdout)(b"new", Duration::ZERO, true);
+        old_process(Line::whole(b"late", Duration::ZERO));
+        watches.observer(LogStream::Stdout)(Line::whole(b"new", Duration::ZERO));
         assert_eq!(*lock(&lines), [b"new"]);
     }
 
@@ -281,12 +300,12 @@ mod tests {
         drop(watches.add(pattern("never")));
         let watch = watches.add(pattern("now"));
         assert_eq!(lock(&watches.0.waiting).len(), 1);
-        observe(b"now", Duration::ZERO, true);
+        observe(Line::whole(b"now", Duration::ZERO));
         assert!(lock(&watches.0.waiting).is_empty());
         assert!(!watches.0.any.load(Ordering::Acquire));
         drop(watch);
         drop(watches.add(pattern("never")));
-        observe(b"something", Duration::ZERO, true);
+        observe(Line::whole(b"something", Duration::ZERO));
         assert!(lock(&watches.0.waiting).is_empty());
     }
 }

@@ -58,6 +58,19 @@ impl ThreadTimes {
     }
 }
 
+/// Whether these processes are, or have been, more than one thread. `None` if they cannot be examined.
+pub(super) fn has_had_threads(processes: &[PathBuf]) -> Option<bool> {
+    let [process] = processes else {
+        return (!processes.is_empty()).then_some(true);
+    };
+    let stat = |directory: &Path| fs::read(directory.join("stat")).ok().map(Stat::new);
+    let all = stat(process)?;
+    let main = stat(&process.join("task").join(process.file_name()?))?;
+    // The page faults of a process include those of its ended threads. Emulated kernels count none.
+    let (faults, main_faults) = (all.number::<u64>(10)?, main.number::<u64>(10)?);
+    Some(all.number::<u64>(20)? > 1 || faults > main_faults || faults == 0)
+}
+
 fn read(thread: &Path) -> Option<(Duration, char)> {
     let stat = Stat::new(fs::read(thread.join("stat")).ok()?);
     // Some kernels lack this file, or show only zeros in it.
@@ -74,6 +87,14 @@ fn read(thread: &Path) -> Option<(Duration, char)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_process_with_a_second_thread_has_had_threads() {
+        std::thread::spawn(|| vec![1_u8; 1 << 20].len()).join().unwrap();
+        let own = fs::canonicalize("/proc/self").unwrap();
+        assert_eq!(has_had_threads(&[own]), Some(true));
+        assert_eq!(has_had_threads(&[]), None);
+    }
 
     #[test]
     fn a_node_spins_only_if_no_thread_waits_for_a_processor_or_a_disk() {

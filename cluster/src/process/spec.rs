@@ -1,6 +1,6 @@
 //! The options of a process to start: its command, its environment and its log files.
 
-use crate::log::Watches;
+use crate::log::{LINE_BYTES_MAX, Limits, Watches};
 use crate::network::{EndpointId, Messages};
 use descriptor::CommandLine;
 use std::path::{Path, PathBuf};
@@ -48,6 +48,10 @@ pub(crate) struct ProcessSpec<'a> {
     pub has_stdin: bool,
     /// Whether stdin and stdout are pseudo-terminals.
     pub has_terminal: bool,
+    /// Whether the descriptor has `[[node.agreement]]`.
+    pub compares_lines: bool,
+    /// Whether an operation reads output that may lack its newline.
+    pub reads_unfinished_lines: bool,
 }
 
 impl ProcessSpec<'_> {
@@ -55,6 +59,14 @@ impl ProcessSpec<'_> {
         match self.companion {
             Some(name) => self.dir.join(format!("{name}.{stream}.log")),
             None => self.dir.join(format!("{stream}.log")),
+        }
+    }
+
+    pub(super) fn line_limits(&self) -> Limits {
+        if self.compares_lines {
+            Limits::COMPARED
+        } else {
+            Limits::of(LINE_BYTES_MAX)
         }
     }
 
@@ -75,7 +87,7 @@ impl ProcessSpec<'_> {
             }
             command.envs(&self.command.env);
         } else {
-            // Otherwise Python's output would reach the log late, or never if the node is killed.
+            // Otherwise Python's output would reach the log late, or never if the node is killed. See also `python`.
             command.env_clear().env("PYTHONUNBUFFERED", "1");
             command.envs(environment(self.command));
         }

@@ -1,10 +1,13 @@
 //! Starts a process on this machine, and connects its standard streams to the logs.
 
+use super::output::open_pipe;
 use super::stdin::{Stdin, open_terminal};
 use super::supervisor::{Supervisor, oom_kills};
-use super::{OnExit, Process, ProcessScope, ProcessSpec, ProcessTree, marked, reaper, spawner, supervised};
+use super::{
+    OnExit, Process, ProcessScope, ProcessSpec, ProcessTree, marked, python, reaper, spawner, supervised,
+};
 use crate::kernel::{self, trace::Tracing};
-use crate::log::{self, LogStream};
+use crate::log::{self, Limits, Line, LogStream};
 use nix::unistd::Pid;
 use protocols::maelstrom::MESSAGE_BYTES_MAX;
 use std::fs::File;
@@ -13,7 +16,6 @@ use std::os::fd::{OwnedFd, RawFd};
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
 impl Process {
@@ -36,11 +38,14 @@ impl Process {
         let (stdout, stdout_end): (OwnedFd, OwnedFd) = if spec.has_terminal {
             open_terminal()?
         } else {
-            io::pipe().map(|(reader, writer)| (reader.into(), writer.into()))?
+            open_pipe(spec.compares_lines && spec.messages.is_none())?
         };
         let terminal = spec.has_terminal.then(|| stdout.try_clone()).transpose()?;
-        let (stderr, stderr_end) = io::pipe()?;
+        let (stderr, stderr_end) = open_pipe(spec.compares_lines)?;
         let mut command = spec.to_command(temporary);
+        if spec.compares_lines && !spec.reads_unfinished_lines && spec.messages.is_none() {
+            python::buffer_lines(&mut command, spec.command, spec.dir)?;
+        }
         if let Some(tracing) = tracing {
             tracing.apply_to(&mut command);
             if let (ProcessScope::Namespaces(namespaces), Some(place)) = (scope, tracing.pid_per_mille) {
@@ -95,11 +100,11 @@ impl Process {
         let logs = vec![
             follow_stdout(spec, stdout.into(), stdout_log)?,
             log::follow_with_partial(
-                stderr,
+                stderr.into(),
                 stderr_log,
                 spec.epoch,
                 &format!("{} stderr", spec.node),
-                log::LINE_BYTES_MAX,
+                spec.line_limits(),
                 spec.watches.observer(LogStream::Stderr),
                 spec.watches.partial_observer(LogStream::Stderr),
             )?,
@@ -117,8 +122,12 @@ impl Process {
             epoch: spec.epoch,
             oom_kills: oom_kills(),
         };
+        let watches = spec.companion.is_none().then(|| spec.watches.clone());
         tokio::spawn(async move {
             let exit = supervisor.run().await;
+            if let Some(watches) = watches {
+                watches.exited(exit.by_sigkill(), exit.at);
+            }
             on_exit(&exit);
             exit_sender.send_replace(Some(exit));
         });
@@ -146,15 +155,15 @@ fn follow_stdout(
             file,
             spec.epoch,
             &name,
-            log::LINE_BYTES_MAX,
+            spec.line_limits(),
             observe,
             partial,
         );
     };
     let router = Arc::clone(&messages);
-    let on_line = move |line: &[u8], at: Duration, is_whole| {
-        observe(line, at, is_whole);
-        router.receive_line(node, line);
+    let on_line = move |line: Line<'_>| {
+        observe(line);
+        router.receive_line(node, line.text);
     };
     let on_partial_line = move |start: &[u8]| {
         messages.receive_partial_line(node, start);
@@ -164,7 +173,7 @@ fn follow_stdout(
         file,
         spec.epoch,
         &name,
-        MESSAGE_BYTES_MAX,
+        Limits::of(MESSAGE_BYTES_MAX),
         on_line,
         on_partial_line,
     )

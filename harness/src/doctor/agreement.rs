@@ -38,4 +38,9 @@ pub fn check(comparison: &Comparison, report: &mut Report) {
             ));
         }
     }
+    for entry in &comparison.set_aside {
+        let remedy = evidence::table::excuse(&entry.excuse).map(|it| it.remedy.to_owned());
+        let hints = Vec::from_iter(remedy.filter(|it| !it.is_empty()));
+        report.warn(&entry.clause(), &Evidence::default().hints(hints));
+    }
 }

@@ -3,6 +3,7 @@
 pub mod agreement;
 pub mod data_files;
 pub mod dead_start;
+pub mod exceptions;
 pub mod fail_fast;
 pub mod interrupt;
 pub mod key_handler;

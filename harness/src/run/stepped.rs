@@ -15,6 +15,7 @@ mod budget;
 mod calls;
 mod content;
 mod doubts;
+mod exceptions;
 mod final_reads;
 mod findings;
 mod handshakes;

@@ -15,6 +15,7 @@ use crate::plan::{Mode, Plan};
 use crate::recorder::Recorder;
 use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::monitors::data_files::DataFiles;
+use crate::run::monitors::exceptions::ExceptionMonitor;
 use crate::run::monitors::interrupt::Interrupt;
 use crate::run::monitors::key_handler::KeyHandler;
 use crate::run::monitors::{observations, primary_monitor, stderr_tail};
@@ -30,6 +31,7 @@ use anyhow::{Context, Result};
 use cluster::network::Capture;
 use cluster::{Cluster, NodeState, Site};
 use evidence::agreement::Comparison;
+use evidence::exceptions::Exception;
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use nemesis::Journal;
@@ -62,6 +64,7 @@ pub struct Testbed {
     capture: Option<Capture>,
     /// Compares the output of the nodes outside stepped rounds.
     agreement: Option<Arc<AgreementMonitor>>,
+    exceptions: Option<Arc<ExceptionMonitor>>,
     /// The clients' view of the primary, if the descriptor defines how to query it.
     primary: Option<PrimaryView>,
     /// The clients that subscribe to changes, from the main phase on.
@@ -164,6 +167,7 @@ impl Testbed {
             capture,
             primary: None,
             agreement: None,
+            exceptions: None,
             subscribers: None,
             meeting_point: None,
         })
@@ -192,9 +196,10 @@ impl Testbed {
         }
         self.agreement = AgreementMonitor::of_run(plan, &self.cluster);
         if let Some(monitor) = self.agreement.clone() {
-            self.tasks
-                .push(tokio::spawn(monitor.record_first(Arc::clone(&self.recorder))));
+            let task = monitor.record_first(Arc::clone(&self.cluster), Arc::clone(&self.recorder));
+            self.tasks.push(tokio::spawn(task));
         }
+        self.exceptions = Some(ExceptionMonitor::start(&self.cluster));
         self.cluster.start_all().await?;
         self.monitor_primary(plan);
         Ok(())
@@ -334,7 +339,11 @@ impl Testbed {
             self.recorder.note(Note::InvalidOutput { node, problem });
         }
         if let Some(monitor) = &self.agreement {
-            self.recorder.note_extension(Comparison::NOTE, &monitor.take());
+            self.recorder
+                .note_extension(Comparison::NOTE, &monitor.take(&self.cluster));
+        }
+        for exception in self.exceptions.iter().flat_map(|monitor| monitor.take()) {
+            self.recorder.note_extension(Exception::NOTE, &exception);
         }
         if let Some(limit) = self.cluster.limit() {
             self.recorder.note_extension(evidence::MACHINE_LIMIT_NOTE, &limit);

@@ -73,6 +73,7 @@ requirements! {
     AXE_CORE: "axe-core", Function(|| axe_core_script().is_file()), Npm("axe-core");
     BUSYBOX: "BusyBox", Program("busybox"), Debian("busybox");
     CHROMIUM: "Chromium", Program("chromium"), Debian("chromium");
+    CPP: "C++", Program("c++"), Debian("g++");
     CURL: "curl", Program("curl"), Debian("curl");
     DOCKER_REGISTRY: "docker-registry", Program("docker-registry"), Debian("docker-registry");
     FAKETIME: "faketime", Program("faketime"), Debian("faketime");

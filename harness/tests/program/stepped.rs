@@ -17,6 +17,7 @@ mod operators;
 mod own_proposals;
 mod parallel_clusters;
 mod parallel_runs;
+mod printing;
 mod private_view;
 mod reads;
 pub mod replays;

@@ -48,6 +48,11 @@ pub trait Stepper {
         false
     }
 
+    /// Whether a node has survived an exception since its last start, and may have lost a thread that it needs.
+    fn needs_progress_check(&self, _node: usize) -> bool {
+        false
+    }
+
     /// Whether a node is known to store its state. After a restart, any other node may rightly abstain.
     fn stores_state(&self, _node: usize) -> bool {
         true

@@ -180,7 +180,6 @@ pub fn decide(
         .map(|it| format!("the search covered little: {it}"))
         .into_iter()
         .chain(evidence::futile_operator_requests(history))
-        .chain(lines.gaps())
     {
         sentence += &format!(" But {caveat}.");
     }

@@ -66,20 +66,9 @@ impl AgreementPattern {
         self.0.capture_names().any(|it| it == Some(name))
     }
 
-    /// The position and the value in a line, without surrounding spaces. `None` also if the match runs into a
-    /// second match with the same words, because the first line has then lost its end.
+    /// The position and the value in a line, without surrounding spaces.
     pub fn find<'a>(&self, line: &'a str) -> Option<(&'a str, Option<&'a str>)> {
         let groups = self.0.captures(line.as_bytes())?;
-        let whole = groups.get(0)?;
-        let first_group = groups.iter().skip(1).flatten().map(|it| it.start()).min()?;
-        let words = &line.as_bytes()[whole.start()..first_group];
-        if words.iter().any(u8::is_ascii_alphabetic)
-            && let Some(next) = self.0.find(&line.as_bytes()[first_group..])
-            && first_group + next.start() <= whole.end()
-            && next.as_bytes().starts_with(words)
-        {
-            return None;
-        }
         let text = |name| Some(line.get(groups.name(name)?.range())?.trim());
         Some((
             text("at")?,

@@ -4,45 +4,64 @@
 //! value. Neither order nor time matters, so late output and the replay of a log are harmless. A reset of the cluster
 //! begins new decrees. The threads that read the output do the work, so a step only asks for the result.
 //!
-//! Read next: [`evidence::agreement`] for the verdict.
+//! Read next: `positions` for lines that threads may have mixed, [`evidence::agreement`] for the verdict.
+
+mod positions;
+mod remains;
 
 use crate::plan::Plan;
 use crate::process::mutex::lock;
 use crate::recorder::Recorder;
-use cluster::{Cluster, LineFollower};
+use cluster::log::Line;
+use cluster::{Cluster, LineFollower, LogStream};
 use descriptor::AgreementPattern;
 use evidence::agreement::{Comparison, PatternCount};
-use history::text::without_terminal_codes;
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use evidence::{SetAside, table};
+use history::text::{visible, without_terminal_codes};
+use positions::{Difference, Excuse, Positions, Printed};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use steps::{Disagreement, PrintedLine};
 
-/// The approximate memory of each of the two maps of positions.
-const REMEMBERED_BYTES: usize = 64 << 20;
-/// The memory of a position, without its texts.
-const POSITION_BYTES: usize = 200;
-const CONFLICTS_MAX: usize = 64;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Under timed faults, the rest of a mixed line has this long to arrive.
+const SETTLING_TIME: Duration = Duration::from_secs(1);
+/// So many lines in one read come from a buffer.
+const BLOCK_LINES_MIN: usize = 16;
+const CHATTER_LINES_MAX: usize = 256;
+/// The history keeps so many characters of a line or a value.
+const STORED_CHARS_MAX: usize = 4096;
+/// A longer value is stored from so many characters before its difference.
+const CONTEXT_CHARS: usize = 100;
 
 pub struct AgreementMonitor {
     patterns: Vec<AgreementPattern>,
     nodes: Vec<String>,
     is_only_check: bool,
+    /// For each node, the lines without a match that `state` lacks yet. A chatty node thus seldom waits for the other nodes.
+    chatter: Vec<Mutex<Vec<(LogStream, String, Duration)>>>,
     state: Mutex<State>,
 }
 
-#[derive(Default)]
 struct State {
-    /// The first line for each pattern and position. A full map replaces `older`.
-    decided: HashMap<(usize, String), PrintedLine>,
-    older: HashMap<(usize, String), PrintedLine>,
-    decided_bytes: usize,
-    /// The time of each node's latest empty line.
-    empty_line_us: HashMap<String, u64>,
+    positions: Positions,
     counts: Vec<PatternCount>,
-    /// An empty line may still excuse some of these.
-    conflicts: Vec<Disagreement>,
+    nodes: Vec<NodeOutput>,
+}
+
+#[derive(Clone, Default)]
+struct NodeOutput {
+    /// The number of matches that were too long to compare.
+    truncated: usize,
+    /// The time of the last line with a value.
+    last_value_us: Option<u64>,
+    /// The time of the last read, and the number of its lines.
+    last_read: (Duration, usize),
+    /// Whether values have arrived in blocks, so that their times say nothing about the node.
+    is_buffered: bool,
 }
 
 impl AgreementMonitor {
@@ -53,7 +72,7 @@ impl AgreementMonitor {
             return None;
         }
         let monitor = Arc::new(AgreementMonitor::new(patterns, cluster.nodes(), is_only_check));
-        cluster.follow_whole_lines(&monitor);
+        cluster.follow_lines(&monitor);
         Some(monitor)
     }
 
@@ -66,125 +85,250 @@ impl AgreementMonitor {
             patterns: patterns.to_vec(),
             nodes: nodes.to_vec(),
             is_only_check,
+            chatter: nodes.iter().map(|_| Mutex::default()).collect(),
             state: Mutex::new(State {
+                positions: Positions::new(nodes.len()),
                 counts: zero_counts(patterns),
-                ..State::default()
+                nodes: vec![NodeOutput::default(); nodes.len()],
             }),
         }
     }
 
-    /// The disagreements since the last [`AgreementMonitor::take`].
-    pub fn disagreements(&self) -> Vec<Disagreement> {
-        lock(&self.state).conflicts.clone()
+    /// The first disagreement of each pattern since the last [`AgreementMonitor::take`]. The nodes must be idle, so that no
+    /// thread is in the middle of a line.
+    pub fn disagreements(&self, cluster: &Cluster) -> Vec<Disagreement> {
+        self.learn_threads(cluster);
+        let findings = self.state().positions.findings_so_far();
+        findings.disagreements.iter().map(|it| self.stored(it)).collect()
     }
 
     /// The result since the last call. The positions keep their values.
-    pub fn take(&self) -> Comparison {
-        let mut state = lock(&self.state);
-        Comparison {
-            patterns: std::mem::replace(&mut state.counts, zero_counts(&self.patterns)),
-            disagreements: state.conflicts.drain(..).take(1).collect(),
-            is_only_check: self.is_only_check,
-        }
+    pub fn take(&self, cluster: &Cluster) -> Comparison {
+        self.learn_threads(cluster);
+        self.take_comparison()
     }
 
     /// Records the first disagreement under timed faults at once, for `--fail-fast` and for a run that is cut off.
-    pub async fn record_first(self: Arc<Self>, recorder: Arc<Recorder>) {
+    pub async fn record_first(self: Arc<Self>, cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
         loop {
-            let earlier = self.disagreements();
             tokio::time::sleep(POLL_INTERVAL).await;
-            if !earlier.is_empty() && earlier.first() == self.disagreements().first() {
-                return recorder.note_extension(Comparison::NOTE, &self.take());
+            self.learn_threads(&cluster);
+            let settled = recorder.epoch().elapsed().saturating_sub(SETTLING_TIME);
+            let has_disagreement = {
+                let positions = &mut self.state().positions;
+                positions.close_until(settled.as_micros() as u64);
+                !positions.findings().disagreements.is_empty()
+            };
+            if has_disagreement {
+                return recorder.note_extension(Comparison::NOTE, &self.take_comparison());
             }
+        }
+    }
+
+    /// Locks the state, and first adds the lines that it lacks.
+    fn state(&self) -> MutexGuard<'_, State> {
+        for (node, chatter) in self.chatter.iter().enumerate() {
+            let mut chatter = lock(chatter);
+            lock(&self.state).add_chatter(node, &mut chatter);
+        }
+        lock(&self.state)
+    }
+
+    /// Asks the cluster without the lock of the state, which the threads that read the output need.
+    fn learn_threads(&self, cluster: &Cluster) {
+        let nodes = lock(&self.state).positions.nodes_to_examine();
+        for node in nodes {
+            if let Some(has_threads) = cluster.has_had_threads(node) {
+                lock(&self.state).positions.set_threads(node, has_threads);
+            }
+        }
+    }
+
+    fn take_comparison(&self) -> Comparison {
+        let mut state = self.state();
+        let findings = state.positions.take_findings();
+        let excused = findings.excused.iter();
+        let mut set_aside = Vec::from_iter(
+            excused.map(|(&(node, excuse), (first, count))| self.excused(node, excuse, first).times(*count)),
+        );
+        let mut last_value_us = BTreeMap::new();
+        for (node, output) in self.nodes.iter().zip(&mut state.nodes) {
+            let output = std::mem::take(output);
+            if output.truncated > 0 {
+                let text = format!("a line of {node} is too long to compare; print a digest of its value");
+                set_aside.push(
+                    SetAside::new(table::LONG_LINE, text)
+                        .at([node])
+                        .times(output.truncated),
+                );
+            }
+            if let Some(time_us) = output.last_value_us.filter(|_| !output.is_buffered) {
+                last_value_us.insert(node.clone(), time_us);
+            }
+        }
+        Comparison {
+            patterns: std::mem::replace(&mut state.counts, zero_counts(&self.patterns)),
+            disagreements: Vec::from_iter(findings.disagreements.first().map(|it| self.stored(it))),
+            is_only_check: self.is_only_check,
+            is_stepped: Some(false),
+            set_aside,
+            last_value_us,
+        }
+    }
+
+    fn excused(&self, node: usize, excuse: Excuse, difference: &Difference) -> SetAside {
+        let [first, second] = &difference.lines;
+        let (own, other) = if second.node == node {
+            (second, first)
+        } else {
+            (first, second)
+        };
+        let (name, line) = (&self.nodes[node], visible(&own.text, 100));
+        match excuse {
+            Excuse::Mixed => SetAside::new(
+                table::MIXED_LINE,
+                format!("threads of {name} mixed a line with other output, so it was not compared: `{line}`"),
+            ),
+            Excuse::MayBeMixed => SetAside::new(
+                table::UNCERTAIN_LINE,
+                format!(
+                    "{name} printed `{line}` and {} printed `{}`, but threads may have mixed one of these lines",
+                    self.nodes[other.node],
+                    visible(&other.text, 100)
+                ),
+            ),
+        }
+        .at([name])
+    }
+
+    fn stored(&self, difference: &Difference) -> Disagreement {
+        let [first, second] = difference
+            .lines
+            .each_ref()
+            .map(|it| it.value.as_deref().unwrap_or_default());
+        let common = first
+            .chars()
+            .zip(second.chars())
+            .take_while(|(a, b)| a == b)
+            .count();
+        let skipped = if common + CONTEXT_CHARS > STORED_CHARS_MAX {
+            common - CONTEXT_CHARS
+        } else {
+            0
+        };
+        let part = |text: &str, skipped| String::from_iter(text.chars().skip(skipped).take(STORED_CHARS_MAX));
+        Disagreement {
+            pattern: self.patterns[difference.lines[0].pattern].source().to_owned(),
+            position: part(&difference.position, 0),
+            lines: difference.lines.each_ref().map(|line| PrintedLine {
+                node: self.nodes[line.node].clone(),
+                text: part(&line.text, 0),
+                value: line.value.as_ref().map(|value| part(value, skipped)),
+                time_us: line.time_us,
+            }),
         }
     }
 }
 
 impl LineFollower for AgreementMonitor {
-    fn line(&self, node: usize, line: &[u8], at: Duration) {
-        let node = &self.nodes[node];
-        let time_us = at.as_micros() as u64;
-        // A pattern may contain the tabs that `without_terminal_codes` expands.
-        let line = String::from_utf8_lossy(line);
-        let line = Vec::from_iter(
-            line.trim_end_matches('\r')
-                .split('\t')
-                .map(without_terminal_codes),
-        )
-        .join("\t");
-        if line.is_empty() {
-            let mut state = lock(&self.state);
-            state.empty_line_us.insert(node.clone(), time_us);
-            return state.excuse_merged_lines();
+    fn line(&self, node: usize, stream: LogStream, line: Line<'_>) {
+        let decoded = decode(line.text);
+        let masked = protocols::secret::mask(&decoded);
+        let text = match decoded {
+            Cow::Borrowed(_) => Cow::Borrowed(&*masked),
+            Cow::Owned(_) => Cow::Owned(without_terminal_codes(&masked)),
+        };
+        let patterns = self.patterns.iter().enumerate();
+        let matches = Vec::from_iter(patterns.filter_map(|(index, it)| Some((index, it.find(&masked)?))));
+        let time_us = line.at.as_micros() as u64;
+        let mut chatter = lock(&self.chatter[node]);
+        if matches.is_empty() {
+            chatter.push((stream, text.into_owned(), line.at));
+            if chatter.len() == CHATTER_LINES_MAX {
+                lock(&self.state).add_chatter(node, &mut chatter);
+            }
+            return;
         }
-        let line = protocols::secret::mask(&line);
-        for (index, pattern) in self.patterns.iter().enumerate() {
-            if let Some((position, value)) = pattern.find(&line) {
-                let printed = PrintedLine {
-                    node: node.clone(),
-                    text: without_terminal_codes(&line),
-                    value: value.map(without_terminal_codes),
-                    time_us,
-                };
-                lock(&self.state).add(index, without_terminal_codes(position), printed);
+        let state = &mut *lock(&self.state);
+        state.add_chatter(node, &mut chatter);
+        let output = &mut state.nodes[node];
+        output.count_line(line.at);
+        for &(pattern, (position, value)) in &matches {
+            let count = &mut state.counts[pattern];
+            count.matched += 1;
+            if line.is_truncated {
+                output.truncated += 1;
+                continue;
+            }
+            let value = value.map(without_terminal_codes);
+            let printed = Printed {
+                pattern,
+                node,
+                stream: stream as usize,
+                writes: line.writes,
+                text: text.clone().into_owned(),
+                value: value.clone(),
+                time_us,
+            };
+            let agrees = state
+                .positions
+                .add_match(without_terminal_codes(position), printed);
+            count.compared += usize::from(agrees);
+            if let Some(value) = value {
+                output.last_value_us = Some(time_us);
+                output.is_buffered |= output.last_read.1 >= BLOCK_LINES_MIN;
+                if agrees {
+                    count.add_value(&value);
+                }
             }
         }
+        state.positions.add_line(node, stream as usize, &text, true);
     }
 
     fn reset(&self) {
-        let mut state = lock(&self.state);
-        state.decided.clear();
-        state.older.clear();
-        state.decided_bytes = 0;
+        self.state().positions.reset();
     }
 }
 
 impl State {
-    fn add(&mut self, pattern: usize, position: String, line: PrintedLine) {
-        let key = (pattern, position);
-        let first = self.decided.get(&key).or_else(|| self.older.get(&key));
-        let is_other_node = first.is_some_and(|first| first.node != line.node);
-        let count = &mut self.counts[pattern];
-        count.matched += 1;
-        count.compared += usize::from(is_other_node || line.value.is_none());
-        let Some(first) = first else {
-            self.decided_bytes += POSITION_BYTES + 2 * line.text.len();
-            self.decided.insert(key, line);
-            if self.decided_bytes > REMEMBERED_BYTES {
-                self.older = std::mem::take(&mut self.decided);
-                self.decided_bytes = 0;
-            }
-            return;
-        };
-        let differs = first.value != line.value || line.value.is_none() && is_other_node;
-        if differs && self.conflicts.len() < CONFLICTS_MAX {
-            self.conflicts.push(Disagreement {
-                pattern: count.pattern.clone(),
-                position: key.1,
-                lines: [first.clone(), line],
-            });
-            self.excuse_merged_lines();
+    fn add_chatter(&mut self, node: usize, lines: &mut Vec<(LogStream, String, Duration)>) {
+        for (stream, text, at) in lines.drain(..) {
+            self.nodes[node].count_line(at);
+            self.positions.add_line(node, stream as usize, &text, false);
         }
     }
+}
 
-    /// Python's `print` and C++'s `endl` write the newline separately. The text of another thread can come first and
-    /// extend the value, and the newline then makes an empty line.
-    fn excuse_merged_lines(&mut self) {
-        let is_merged = |long: &PrintedLine, short: &PrintedLine| {
-            let values = long.value.as_ref().zip(short.value.as_ref());
-            values.is_some_and(|(long, short)| long.starts_with(short))
-                && self.empty_line_us.get(&long.node) >= Some(&long.time_us)
-        };
-        self.conflicts
-            .retain(|Disagreement { lines: [a, b], .. }| !is_merged(a, b) && !is_merged(b, a));
+impl NodeOutput {
+    fn count_line(&mut self, at: Duration) {
+        let (read_at, lines) = self.last_read;
+        self.last_read = (at, if read_at == at { lines + 1 } else { 1 });
     }
+}
+
+/// The text without colours. Tabs stay, because a pattern may contain them, and different invalid bytes stay different.
+fn decode(line: &[u8]) -> Cow<'_, str> {
+    if let Ok(text) = str::from_utf8(line)
+        && !(line.contains(&0x1b) || line.contains(&b'\t') || line.ends_with(b"\r"))
+    {
+        return Cow::Borrowed(text);
+    }
+    let mut text = String::with_capacity(line.len());
+    for chunk in line.utf8_chunks() {
+        text += chunk.valid();
+        for byte in chunk.invalid() {
+            // A write to a string cannot fail.
+            let _ = write!(text, "\\x{byte:02x}");
+        }
+    }
+    let parts = text.trim_end_matches('\r').split('\t');
+    Cow::Owned(Vec::from_iter(parts.map(without_terminal_codes)).join("\t"))
 }
 
 fn zero_counts(patterns: &[AgreementPattern]) -> Vec<PatternCount> {
     let count = |pattern: &AgreementPattern| PatternCount {
         pattern: pattern.source().to_owned(),
-        matched: 0,
-        compared: 0,
+        ..PatternCount::default()
     };
     patterns.iter().map(count).collect()
 }
@@ -193,21 +337,31 @@ fn zero_counts(patterns: &[AgreementPattern]) -> Vec<PatternCount> {
 mod tests {
     use super::*;
 
-    /// Each line of `output` begins with the index of its node, or is a reset.
-    fn compare(output: &str) -> Comparison {
+    fn monitor(has_threads: bool) -> AgreementMonitor {
         let patterns =
-            serde_json::json!([{"log": r"state\s(?<at>\d+) (?<value>.*)"}, {"log": r"^leader (?<at>\d+)$"}]);
+            serde_json::json!([{"log": r"state\s(?<at>\d+) (?<value>.*)"}, {"log": r"^leader (?<at>\d+)"}]);
         let patterns: Vec<AgreementPattern> = serde_json::from_value(patterns).unwrap();
         let monitor = AgreementMonitor::new(&patterns, &["n1".to_owned(), "n2".to_owned()], false);
+        (0..2).for_each(|node| lock(&monitor.state).positions.set_threads(node, has_threads));
+        monitor
+    }
+
+    /// Each line of `output` begins with the index of its node, or is a reset. `^` separates the writes of a line.
+    fn compare(output: &str, has_threads: bool) -> Comparison {
+        let monitor = monitor(has_threads);
         for (time, line) in (0..).zip(output.split('|')) {
-            match line.split_once(':') {
-                Some((node, text)) => {
-                    monitor.line(node.parse().unwrap(), text.as_bytes(), Duration::from_secs(time))
-                }
-                None => monitor.reset(),
-            }
+            let Some((node, pieces)) = line.split_once(':') else {
+                monitor.reset();
+                continue;
+            };
+            let text = pieces.replace('^', "");
+            let line = Line {
+                writes: pieces.split('^').count() as u32,
+                ..Line::whole(text.as_bytes(), Duration::from_secs(time))
+            };
+            monitor.line(node.parse().unwrap(), LogStream::Stdout, line);
         }
-        monitor.take()
+        monitor.take_comparison()
     }
 
     #[test]
@@ -218,34 +372,122 @@ mod tests {
             "0:state 1 a|1:state\t1 b|0:|1:|reset",
             "1:|0:state 1 1|1:state 1 12|0:",
             "0:state 1 |1:state 1 b",
+            "0:state 1 a|0:|1:state 1 a|1:|0:state 2 ab|0:|1:state 2 a|1:",
+            "0:state ^1^ a^|1:state ^1^ b^",
             "0:leader 1\r|1:\x1b[1mleader\x1b[0m 1",
+            "0:state 1 a|1:state 1 atimeout|1:|0:leader ^1|1:leader 1",
         ] {
-            assert_eq!(compare(output).disagreements.len(), 1, "{output}");
+            for has_threads in [false, true] {
+                assert_eq!(compare(output, has_threads).disagreements.len(), 1, "{output}");
+            }
         }
     }
 
     #[test]
-    fn replays_resets_colours_and_merged_lines_accuse_no_node() {
+    fn replays_resets_and_colours_are_no_difference() {
         for output in [
             "0:state 1 a|0:state 2 b|1:state 2 b|1:state 1 a|0:state 1 a",
             "0:leader 1|0:leader 1|1:leader 2|1:state 1 a",
             "0:state 1 a|0:leader 1|reset|1:state 1 b|1:leader 1",
             "0:n1 state 1 \x1b[31ma\x1b[0m|1:n2 state 1 \x1b[32ma \r",
-            "0:state 2 abc|1:state 2 astate 1 x",
-            "0:state 1 a|1:state 1 atimeout|1:",
-            "1:state 1 atimeout|1:|0:state 1 a",
         ] {
-            assert_eq!(compare(output).disagreements, [], "{output}");
+            let comparison = compare(output, true);
+            assert!(
+                comparison.disagreements.is_empty() && comparison.set_aside.is_empty(),
+                "{output}"
+            );
         }
     }
 
     #[test]
-    fn a_value_is_compared_only_if_another_node_prints_its_position() {
-        let gaps = compare("0:state 1 a|0:state 1 a|1:state 2 b").gaps();
+    fn a_line_that_may_be_mixed_is_set_aside_but_only_if_it_can_be_mixed() {
+        for (output, excuse) in [
+            ("0:state 1 a|1:state 1 atimeout|1:", table::MIXED_LINE),
+            ("1:state 1 atimeout|1:|0:state 1 a", table::MIXED_LINE),
+            ("0:state 2 abc|1:state 2 astate 1 x|1:bc", table::MIXED_LINE),
+            ("0:state 2 abc|1:state 2 astate 1 x", table::UNCERTAIN_LINE),
+            ("0:state 1 atick|0:|1:state 1 atock|1:", table::UNCERTAIN_LINE),
+        ] {
+            let comparison = compare(output, true);
+            assert_eq!(
+                (comparison.disagreements.len(), comparison.patterns[0].compared),
+                (0, 0),
+                "{output}"
+            );
+            assert_eq!(
+                Vec::from_iter(comparison.set_aside.iter().map(|it| &it.excuse)),
+                [excuse],
+                "{output}"
+            );
+            assert_eq!(compare(output, false).disagreements.len(), 1, "{output}");
+        }
+        let pieces = "0:state 1 a^|1:state 1 a^x^";
+        assert_eq!(compare(pieces, true).set_aside[0].nodes.len(), 1);
+        assert_eq!(compare(pieces, false).disagreements.len(), 1);
+    }
+
+    #[test]
+    fn long_lines_and_invalid_bytes_are_compared_and_truncated_lines_are_named() {
+        let start = format!("state 1 {}", "x".repeat(100_000));
+        let monitor = monitor(true);
+        for (node, byte) in [(0, 0xfe), (1, 0xff)] {
+            let text = [start.as_bytes(), &[byte]].concat();
+            let line = Line::whole(&text, Duration::ZERO);
+            monitor.line(node, LogStream::Stdout, line);
+            monitor.line(
+                node,
+                LogStream::Stdout,
+                Line {
+                    is_truncated: true,
+                    ..line
+                },
+            );
+        }
+        let comparison = monitor.take_comparison();
+        let value = comparison.disagreements[0].lines[1].value.as_ref().unwrap();
+        assert!(value.ends_with(r"x\xff") && value.len() < 200, "{value}");
+        assert_eq!(comparison.set_aside[1].excuse, table::LONG_LINE);
+    }
+
+    #[test]
+    fn the_time_of_a_buffered_line_is_not_the_time_of_its_node() {
+        let monitor = monitor(true);
+        for at in 0..40 {
+            let text = format!("state {at} a");
+            monitor.line(
+                0,
+                LogStream::Stdout,
+                Line::whole(text.as_bytes(), Duration::from_secs(at)),
+            );
+            monitor.line(
+                1,
+                LogStream::Stdout,
+                Line::whole(text.as_bytes(), Duration::from_secs(40)),
+            );
+        }
+        let times = monitor.take_comparison().last_value_us;
+        assert_eq!(Vec::from_iter(times), [("n1".to_owned(), 39_000_000)]);
+    }
+
+    #[test]
+    fn a_pattern_is_named_if_it_compares_nothing_or_always_the_same_value() {
+        let gaps = compare("0:state 1 a|0:state 1 a|1:state 2 b", true).gaps();
         assert!(
             gaps[0].contains("no two nodes") && gaps[1].contains("matched no line"),
             "{gaps:?}"
         );
-        assert!(compare("0:state 1 a|1:state 1 a|0:leader 1").gaps().is_empty());
+        assert!(
+            compare("0:state 1 a|1:state 1 a|0:leader 1", true)
+                .gaps()
+                .is_empty()
+        );
+        let braces = String::from_iter((0..20).map(|at| format!("0:state {at} {{|1:state {at} {{|")));
+        let gaps = compare(&format!("{braces}0:leader 1"), true).gaps();
+        assert!(gaps[0].contains("always `{`"), "{gaps:?}");
+        assert!(
+            compare(&format!("{braces}0:state 99 a|1:state 99 a|0:leader 1"), true)
+                .gaps()
+                .is_empty()
+        );
     }
 }

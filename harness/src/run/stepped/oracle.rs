@@ -8,8 +8,8 @@ use crate::run::finished;
 use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::Cluster;
-use evidence::agreement::Comparison;
-use evidence::crashes;
+use evidence::agreement::{Comparison, describe};
+use evidence::{SetAside, crashes, table};
 use history::exit::{ExitRecord, NodeExit};
 use results::document::crash_signature;
 use std::sync::Arc;
@@ -39,19 +39,31 @@ impl<'a> Oracle<'a> {
     /// Forgets the output of the last round, after a reset of the nodes.
     pub fn forget_lines(&self) {
         if let Some(monitor) = &self.agreement {
-            monitor.take();
+            monitor.take(self.cluster);
         }
     }
 
     /// Adds the comparison of the round's lines to the history.
     pub fn record_lines(&self, trace: &Trace) {
-        if let Some(monitor) = &self.agreement {
-            let comparison = Comparison {
-                disagreements: Vec::from_iter(trace.disagreement.clone()),
-                ..monitor.take()
-            };
-            self.spec.recorder.note_extension(Comparison::NOTE, &comparison);
+        let Some(monitor) = &self.agreement else {
+            return;
+        };
+        let mut comparison = monitor.take(self.cluster);
+        comparison.is_stepped = Some(true);
+        comparison.last_value_us.clear();
+        if let Some(disagreement) = &trace.disagreement {
+            comparison.disagreements = vec![disagreement.clone()];
+        } else if !trace.is_violation
+            && let Some(late) = comparison.disagreements.pop()
+        {
+            // No step file shows this disagreement, and a thread may still have been in the middle of a line.
+            let text = format!("{} after the last complete step of a round", describe(&late));
+            let nodes = late.lines.map(|line| line.node);
+            comparison
+                .set_aside
+                .push(SetAside::new(table::UNCERTAIN_LINE, text).at(nodes));
         }
+        self.spec.recorder.note_extension(Comparison::NOTE, &comparison);
     }
 
     /// Forgets the operations of the last round.
@@ -125,7 +137,11 @@ impl<'a> Oracle<'a> {
     }
 
     fn check_lines(&mut self, trace: &mut Trace) {
-        for disagreement in self.agreement.iter().flat_map(|it| it.disagreements()) {
+        for disagreement in self
+            .agreement
+            .iter()
+            .flat_map(|it| it.disagreements(self.cluster))
+        {
             let violation = Violation::Lines {
                 pattern: disagreement.pattern.clone(),
             };

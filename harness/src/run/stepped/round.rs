@@ -69,6 +69,8 @@ pub struct PlayedRound {
     pub has_suspected_stall: bool,
     pub interruption: Option<Interruption>,
     pub found: Option<Found>,
+    /// The name and the content of a step file for each exception.
+    pub exception_steps: Vec<(String, String)>,
     /// The round's part of the history, which is not in the file yet.
     pub lines: Vec<Line>,
 }

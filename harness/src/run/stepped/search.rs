@@ -249,6 +249,9 @@ impl<'a, 'b> Hunt<'a, 'b> {
     }
 
     fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {
+        if let Some(directory) = self.directory {
+            stored::save_exception_steps(&round.exception_steps, directory);
+        }
         self.has_served |= round.has_served;
         self.has_suspected_stall |= round.has_suspected_stall;
         self.setbacks.after(round)?;

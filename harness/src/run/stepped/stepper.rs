@@ -8,6 +8,7 @@ mod start;
 
 use super::calls::Calls;
 use super::doubts;
+use super::exceptions::Exceptions;
 use super::nodes::Nodes;
 use super::operator::OperatorCalls;
 use super::oracle::Oracle;
@@ -41,6 +42,7 @@ pub struct ClusterStepper<'a> {
     calls: Calls<'a>,
     operator: OperatorCalls,
     oracle: Oracle<'a>,
+    exceptions: Exceptions,
     options: Options,
     /// Becomes true when no further step may begin.
     stop: watch::Receiver<bool>,
@@ -78,6 +80,7 @@ impl<'a> ClusterStepper<'a> {
             nodes: Nodes::new(cluster, &spec.framing)?,
             calls: Calls::new(plan, stepping.update, cluster, spec, clients)?,
             oracle: Oracle::new(plan, cluster, spec),
+            exceptions: Exceptions::new(cluster),
             operator: OperatorCalls::default(),
             can_join: true,
             rounds: 0,
@@ -122,6 +125,7 @@ impl<'a> ClusterStepper<'a> {
             self.end_round();
             if self.round.has_begun {
                 self.oracle.record_lines(&self.trace);
+                self.round.exception_steps = self.exceptions.record(self.recorder());
             }
             result
         });
@@ -384,6 +388,7 @@ impl<'a> ClusterStepper<'a> {
     }
 
     fn restart(&mut self, node: usize) -> Stepped {
+        self.exceptions.unchecked.remove(&node);
         let is_retired = self.trace.allows(MemberStep::Join, node) || self.trace.has_finished(node);
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
@@ -463,6 +468,10 @@ impl Stepper for ClusterStepper<'_> {
 
     fn stores_state(&self, node: usize) -> bool {
         self.cluster.node_files().stores_state(node)
+    }
+
+    fn needs_progress_check(&self, node: usize) -> bool {
+        self.exceptions.unchecked.contains(&node)
     }
 
     fn is_paused(&self, node: usize) -> bool {

@@ -75,6 +75,15 @@ pub fn save_other(kept: &Kept, number: usize, plan: &Plan, directory: &RunDir) -
     })
 }
 
+/// Saves the steps to each exception that no earlier round has printed. They are not shrunk.
+pub fn save_exception_steps(steps: &[(String, String)], directory: &RunDir) {
+    for (file, json) in steps.iter().filter(|(file, _)| !directory.file(file).exists()) {
+        if let Err(error) = directory.write(file, json.as_bytes()) {
+            tracing::warn!("cannot save the steps of an exception: {error}");
+        }
+    }
+}
+
 /// The step file and the history of a round whose finding is in doubt.
 pub struct Unconfirmed([PathBuf; 2]);
 

@@ -125,7 +125,7 @@ fn a_position_that_two_nodes_claim_stops_a_timed_run() {
 #[ignore = "needs namespaces, Python"]
 fn cut_lines_and_new_rounds_accuse_no_node_and_an_unused_pattern_is_named() {
     let place = Place::new();
-    // Each kill leaves half a line on stderr, and the long line is truncated at another place on each node.
+    // Each kill leaves half a line on stderr, and the long line has another length on each node.
     let statement = format!(
         "{PRINT}; sys.stderr.write(('b\\n' if self.commit_index > 1 else '') + 'applied 0: a'); \
          print(' ' * int(sys.argv[1]), 'applied 9999:', 'x' * 17000) if self.commit_index == 1 else 0"

@@ -124,7 +124,7 @@ impl DecreeSearch {
         if let Theme::Plan(_) = theme {
             self.agenda.trials.record(trial);
         }
-        if is_complete {
+        if !service::check_after_exceptions(stepper, options, majorities)? || is_complete {
             Ok(())
         } else {
             conclude(stepper, options)

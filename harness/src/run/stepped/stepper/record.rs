@@ -117,6 +117,8 @@ impl ClusterStepper<'_> {
             waiting: Vec::new(),
         });
         tracing::trace!("{}", self.describe_last_step());
+        self.exceptions
+            .collect(&self.trace, &self.setup.purpose, self.plan);
         self.round.has_served = self.round.has_served
             || self
                 .trace

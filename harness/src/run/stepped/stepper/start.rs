@@ -81,6 +81,8 @@ impl ClusterStepper<'_> {
         self.events = HoldEvents::default();
         self.ids.clear();
         self.receipts = Receipts::default();
+        self.exceptions
+            .collect(&self.trace, &self.setup.purpose, self.plan);
         self.nodes.take_log();
         self.nodes.take_elapsed();
         Ok(())
@@ -108,6 +110,7 @@ impl ClusterStepper<'_> {
         self.nodes.reset(self.setup.seed, self.setup.rules.conditions)?;
         self.recorder().take_exits();
         self.oracle.forget_lines();
+        self.exceptions.forget_output();
         self.nodes.start_all(self.setup.rules.starts_cold)?;
         self.oracle.begin_round()
     }

@@ -78,3 +78,34 @@ impl DecreeSearch {
         Ok(true)
     }
 }
+
+/// Checks a bare majority with the nodes that have survived an exception. Returns whether the round may go on.
+pub(super) fn check_after_exceptions(
+    stepper: &mut dyn Stepper,
+    options: &Options,
+    majorities: &mut Majorities,
+) -> Result<bool, Stopped> {
+    let mut nodes = Vec::from_iter(0..stepper.trace().nodes.len());
+    nodes.sort_by_key(|&node| !stepper.needs_progress_check(node));
+    let is_due = stepper.needs_progress_check(nodes[0])
+        && majorities.report.passed > 0
+        && options.learners.is_empty()
+        && !stepper.trace().has_finding();
+    let Some(quorums) = options.quorums.as_ref().filter(|_| is_due) else {
+        return Ok(true);
+    };
+    let Some(members) = quorums.majority(&nodes, stepper) else {
+        return Ok(true);
+    };
+    let (start, span_ms) = (stepper.trace().steps.len(), quorums.span_ms(TIMEOUT_MS));
+    let service = progress::check(
+        stepper,
+        &members,
+        span_ms,
+        None,
+        Rigour::CONFIRMED,
+        &majorities.known_symptoms,
+    )?;
+    majorities.record(service, stepper.trace().steps.len() - start);
+    Ok(matches!(service, Service::Prompt(_)))
+}

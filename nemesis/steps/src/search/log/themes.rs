@@ -34,7 +34,10 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
         Err(End::Over) if !round.player.trace().has_finding() => round.player.steps_max *= 2,
         played => played?,
     }
-    if round.needs_checks || round.majorities.are_due() {
+    // Each node is a member of one of the bare majorities.
+    let has_exception =
+        (0..round.profile.nodes).any(|node| round.player.stepper().needs_progress_check(node));
+    if round.needs_checks || has_exception || round.majorities.are_due() {
         round.check_majorities(1)
     } else {
         Ok(())
