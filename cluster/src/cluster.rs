@@ -45,6 +45,7 @@ pub use errors::{ReadinessError, StartError};
 pub use idle::Tick;
 pub use launchers::RunningProgram;
 pub use lifecycle::NodeState;
+pub use named_paths::protect_named_paths;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
 };

@@ -1,4 +1,4 @@
-//! Keeps the programs of a cluster from changing the user's entries in `/tmp` and `/dev/shm` that the nodes name.
+//! Keeps the programs of a cluster from changing the user's entries in `/tmp` and `/dev/shm` that a descriptor names.
 //!
 //! Nodes, hooks and client programs read those entries, and share one copy of what they change. A reset discards that copy.
 //! [`crate::sandbox::Needs`] decides which entries are named.
@@ -10,10 +10,11 @@ use crate::kernel::trace::Tracing;
 use crate::machine::local::guard::{Guard, Protected};
 use crate::network::{CLIENT, Network};
 use crate::process::reaper;
-use crate::sandbox::{TEMPORARY, is_shared};
+use crate::sandbox::{Needs, TEMPORARY, is_shared};
 use crate::threads::lock;
 use crate::tracer::paths::{Copies, PathMap};
 use crate::view::{NamedOverlays, View};
+use descriptor::System;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
@@ -47,6 +48,31 @@ pub fn create_copies(network: &Network) -> Result<Option<Arc<Copies>>, Error> {
     )))
 }
 
+/// The entries that a descriptor names anywhere, also for hooks and client programs.
+fn named_in(system: &System) -> Needs {
+    let mut needs = Needs::default();
+    needs.keep(Path::new(&system.dir));
+    needs.name(system.settings.values().chain([&system.text]).cloned());
+    needs
+}
+
+/// Makes the named entries read-only for a program that runs outside any cluster, as long as the result lives.
+pub fn protect_named_paths(system: &System, command: &mut std::process::Command) -> impl Send + use<> {
+    let mut needs = named_in(system);
+    needs.name([command.get_program().to_string_lossy().into_owned()]);
+    let entries = Vec::from_iter(needs.protected_entries().cloned());
+    let start = || {
+        Guard::start(
+            "a program",
+            Protected::Entries(entries.clone()),
+            needs.kept.clone(),
+        )
+        .ok()?
+    };
+    let guard = if entries.is_empty() { None } else { start() };
+    guard.inspect(|guard| guard.tracing.apply_to(command))
+}
+
 impl NamedPaths {
     pub fn new(
         spec: &ClusterSpec,
@@ -57,7 +83,17 @@ impl NamedPaths {
         let needs = || nodes.iter().filter_map(|node| node.machine.needs());
         let sorted = |paths: BTreeSet<&PathBuf>| Vec::from_iter(paths.into_iter().cloned());
         let kept = sorted(needs().flat_map(|it| &it.kept).collect());
-        let mut entries = sorted(needs().flat_map(|it| it.protected_entries()).collect());
+        let of_clients = needs().next().map(|_| named_in(&spec.system)).unwrap_or_default();
+        // Only a node would replace a socket or a pipe, so a hook keeps those that no node names.
+        let of_clients = of_clients
+            .protected_entries()
+            .filter(|it| (it.is_dir() || it.is_file()) && !kept.contains(it));
+        let mut entries = sorted(
+            needs()
+                .flat_map(|it| it.protected_entries())
+                .chain(of_clients)
+                .collect(),
+        );
         // A small file beside a descriptor in `/tmp` follows the rule of the descriptor's directory.
         let descriptor_dir = Path::new(&spec.system.dir).canonicalize().ok();
         entries.retain(|entry| {

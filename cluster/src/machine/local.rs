@@ -26,6 +26,14 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+/// Parts of the texts of `EXDEV`, `EOVERFLOW`, `EBUSY` and `EROFS`, with which the overlay of a named path refuses a change.
+const OVERLAY_ERRORS: [&str; 4] = [
+    "cross-device",
+    "too large for",
+    "resource busy",
+    "read-only file system",
+];
+
 /// A node in the sandbox.
 #[derive(Debug)]
 pub struct Local {
@@ -121,6 +129,22 @@ impl Machine for Local {
 
     fn needs(&self) -> Option<&Needs> {
         Some(&self.needs)
+    }
+
+    fn explain_exit(&self, output: &[String]) -> Option<String> {
+        let is_refusal = |line: &&String| {
+            let line = line.to_lowercase();
+            OVERLAY_ERRORS.iter().any(|error| line.contains(error))
+        };
+        let mut refusals = output.iter().filter(is_refusal);
+        let is_named = |line: &String, entry: &Path| entry.to_str().is_some_and(|entry| line.contains(entry));
+        let entry =
+            refusals.find_map(|line| self.needs.protected_entries().find(|entry| is_named(line, entry)))?;
+        Some(format!(
+            "the nodes have a copy of {}, an overlay that does not allow this change; pass --network proxy, or let the \
+             program write to {{data}}",
+            entry.display()
+        ))
     }
 
     fn disk(&self) -> Option<&dyn NodeDisk> {

@@ -70,7 +70,7 @@ impl PrivateViews {
                 .take(NAMED_FILES_MAX)
                 .map(|path| visible(&path.to_string_lossy(), 160)),
         );
-        let hint = "if that is state, delete it before a test, and let the program write to {data} or /tmp";
+        let hint = "if that is state, delete it before a test, and let the program write to {data}";
         report.heading("files");
         report.warn(
             &format!(

@@ -14,8 +14,10 @@ use crate::threads::announcement::await_input;
 use crate::threads::lock;
 use history::text::visible;
 use nix::errno::Errno;
+use nix::fcntl::AT_FDCWD;
 use nix::libc;
-use nix::sys::stat::{Mode, SFlag, mknod};
+use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
+use nix::sys::time::TimeSpec;
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
@@ -224,7 +226,7 @@ impl Copies {
         copy_permissions(&original, &place)
     }
 
-    /// A link and a pipe have no content, so their copies are complete at once. Devices are left out.
+    /// A link, a pipe and an empty file have no content, so their copies are complete at once. Devices are left out.
     fn create_stub(&self, path: &Path) -> io::Result<()> {
         let place = self.place(path);
         let original = match path.symlink_metadata() {
@@ -248,7 +250,10 @@ impl Copies {
                 0,
             )?;
         }
-        if kind.is_fifo() {
+        // Programs often lock an empty file through a descriptor for reading, and all locks must be on the same file.
+        if kind.is_fifo() || kind.is_file() && original.len() == 0 {
+            let time = TimeSpec::new(original.mtime(), original.mtime_nsec());
+            utimensat(AT_FDCWD, &place, &time, &time, UtimensatFlags::NoFollowSymlink)?;
             return copy_permissions(&original, &place);
         }
         fs::set_permissions(place, Permissions::from_mode(STUB_PERMISSIONS))

@@ -8,7 +8,7 @@ use crate::plan::Plan;
 use crate::plan::systems::image;
 use crate::process;
 use cluster::digest;
-use descriptor::CommandLine;
+use descriptor::{CommandLine, System};
 use results::ProgramFile;
 use results::text::visible;
 use std::ffi::OsString;
@@ -43,17 +43,18 @@ pub fn identify(plan: &Plan) -> JoinHandle<Option<ProgramFile>> {
                 .is_some_and(|own| *own == Path::new(&command.argv[0]))
     };
     let command = commands.into_iter().next().filter(is_here);
-    let version_args = plan.system.version_args.clone();
-    tokio::spawn(async move { identify_command(command?, &version_args).await })
+    let system = plan.system.clone();
+    tokio::spawn(async move { identify_command(command?, &system).await })
 }
 
-async fn identify_command(command: CommandLine, version_args: &[String]) -> Option<ProgramFile> {
+async fn identify_command(command: CommandLine, system: &System) -> Option<ProgramFile> {
     let path = find_program(&command)?;
     let file = File::open(&path).ok()?;
     let digest = tokio::task::spawn_blocking(|| digest(file));
-    let version = match version_args {
-        [] => None,
-        arguments => version(&path, arguments, &command).await,
+    let version = if system.version_args.is_empty() {
+        None
+    } else {
+        version(&path, system, &command).await
     };
     let (bytes, sha256) = digest.await.ok()?.ok()?;
     Some(ProgramFile {
@@ -85,11 +86,12 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
 /// Runs a program with its version arguments, and returns the first line of its output that is not
 /// blank. `None` if the program fails without printing a version number. Some programs, such as Mosquitto, only
 /// print their version in a usage text, and then exit with an error.
-async fn version(program: &Path, arguments: &[String], command: &CommandLine) -> Option<String> {
+async fn version(program: &Path, system: &System, command: &CommandLine) -> Option<String> {
     let mut isolated = std::process::Command::new(program);
     cluster::sandbox::leave_network(&mut isolated);
+    let _guard = cluster::cluster::protect_named_paths(system, &mut isolated);
     let mut child = Command::from(isolated)
-        .args(arguments)
+        .args(&system.version_args)
         .envs(&command.env)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -161,8 +163,9 @@ mod tests {
     #[tokio::test]
     async fn a_version_is_a_printable_line_from_a_program_that_succeeds() {
         let version_of = async |script: &str| {
-            let arguments = ["-c", script].map(str::to_owned);
-            version(Path::new("/bin/sh"), &arguments, &command("sh", "/bin:/usr/bin")).await
+            let mut system = crate::plan::systems::find("paxos").unwrap();
+            system.version_args = ["-c", script].map(str::to_owned).into();
+            version(Path::new("/bin/sh"), &system, &command("sh", "/bin:/usr/bin")).await
         };
         assert_eq!(
             version_of(r"printf '\n mydb \033[31m3.1 \nmore'")

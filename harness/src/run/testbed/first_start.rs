@@ -6,7 +6,7 @@ use crate::process::{error_text, redaction};
 use crate::run::RunContext;
 use crate::run::files::RunFiles;
 use crate::ui::log;
-use anyhow::Result;
+use anyhow::{Result, bail};
 use evidence::Fallback;
 use results::RunDir;
 use results::text::visible;
@@ -45,12 +45,13 @@ impl Testbed {
             return Err(error);
         };
         let started = testbed.start(&fallback).await;
+        if let Err(guard) = testbed.check_guards() {
+            bail!(
+                "{}\nA second start, without the tracer, failed too: {guard}",
+                error_text(&error)
+            );
+        }
         let first_error = summary(&error);
-        testbed.check_guards().map_err(|guard| {
-            anyhow::anyhow!(
-                "{guard}\nThat was without the tracer. The start with the tracer had failed: {first_error}"
-            )
-        })?;
         started.map_err(|_| error)?;
         let cause = format!(
             "the nodes started only without the tracer, so they share the machine's /tmp and host name. The first start \

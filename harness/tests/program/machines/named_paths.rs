@@ -186,3 +186,56 @@ fn a_small_file_is_private_to_each_node_and_the_run_says_so() {
         }
     }
 }
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_hook_and_the_version_command_only_read_the_paths_that_they_name() {
+    let place = prepared();
+    let entries = Entries::new(&place);
+    let file = format!("/tmp/{}-directory/state", entries.0);
+    expect(
+        &place,
+        "open",
+        0,
+        &format!("sh -c 'mkdir $(dirname {file}); echo mine >{file}'"),
+    );
+    let before = entries.describe(&place);
+    let test = naming(
+        &place,
+        "",
+        "",
+        &hook(
+            "ready",
+            "command",
+            &format!("echo hook >>{file}; grep -q mine {file}"),
+        ),
+    );
+    shell(
+        &place,
+        &format!(
+            "sed -i '/^version_args/d; 1i version_args = [\"-c\", \"echo 1.5; echo >>{file}\"]' system.toml"
+        ),
+    );
+    for machine in ["open", "docker"] {
+        let text = expect(&place, machine, 0, &format!("{test} {TIMED}"));
+        assert!(text.contains("(1.5)"), "{text}");
+        assert_eq!(entries.describe(&place), before, "{machine}");
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn the_remedy_for_a_change_that_an_overlay_refuses_works() {
+    let place = prepared();
+    let entries = Entries::new(&place);
+    let dir = format!("/tmp/{}-directory", entries.0);
+    expect(&place, "open", 0, &format!("mkdir -p {dir}/old"));
+    let rename = r#"python3 -S -c 'import os, sys; os.rename(*sys.argv[1:])' $NAMED/old $NAMED/new"#;
+    let test = naming(&place, &dir, &format!("[ $NODE != n1 ] || {rename}"), "");
+    let text = expect(&place, "open", 255, &format!("{test} {TIMED}"));
+    assert!(
+        text.contains("does not allow this change; pass --network proxy"),
+        "{text}"
+    );
+    expect(&place, "open", 0, &format!("{test} {TIMED} --network proxy"));
+}
