@@ -118,6 +118,21 @@ fn served_address(socket: &Socket) -> Option<SocketAddr> {
     socket.local_addr().ok()?.as_socket().filter(|_| is_server)
 }
 
+/// The paths at which a process has bound Unix sockets. `entry` is its directory in `/proc`.
+pub fn unix_paths(entry: &Path) -> BTreeSet<PathBuf> {
+    let own: BTreeSet<String> = sockets(entry).map(|(_, inode)| inode).collect();
+    let table = fs::read(entry.join("net/unix")).unwrap_or_default();
+    let path_of_own = |line: &str| {
+        let (fields, path) = line.split_at(line.find(" /")?);
+        own.contains(fields.split_ascii_whitespace().nth(6)?)
+            .then(|| PathBuf::from(&path[1..]))
+    };
+    String::from_utf8_lossy(&table)
+        .lines()
+        .filter_map(path_of_own)
+        .collect()
+}
+
 /// The descriptors and inodes of a process's sockets.
 fn sockets(entry: &Path) -> impl Iterator<Item = (RawFd, String)> {
     let descriptors = fs::read_dir(entry.join("fd")).into_iter().flatten();

@@ -51,6 +51,14 @@ impl Unsupported {
         }
     }
 
+    /// Puts a remedy before the others, if the error is about one of these faults.
+    pub fn with_remedy_for(mut self, faults: &[&str], remedy: &str) -> Unsupported {
+        if faults.contains(&self.subject.as_str()) {
+            self.remedy = format!("{remedy}, or {}", self.remedy);
+        }
+        self
+    }
+
     /// Drops the suggestion of another network, for a machine that has none.
     pub fn omit_alternative(&mut self) {
         self.alternative = None;

@@ -65,6 +65,21 @@ impl Operations {
         matches!(self, Operations::Text(operations) if operations.values().any(TextOperation::is_command))
     }
 
+    /// The words of the client program or of the commands, with variables unexpanded. Empty for other protocols.
+    pub fn program_words(&self) -> Vec<String> {
+        match self {
+            Operations::Program(command) => command.words(),
+            Operations::Text(operations) => {
+                let commands = operations.values().filter(|it| it.is_command());
+                commands
+                    .flat_map(TextOperation::templates)
+                    .map(ToString::to_string)
+                    .collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Whether any request is a datagram.
     pub fn use_udp(&self) -> bool {
         matches!(self, Operations::Text(operations) if operations.values().any(TextOperation::uses_udp))

@@ -5,8 +5,9 @@
 
 use super::node::Node;
 use super::{Cluster, ClusterSpec};
-use crate::error::{Context, Error};
+use crate::error::{Context, Error, failure};
 use crate::kernel::trace::Tracing;
+use crate::listening;
 use crate::machine::local::guard::{Guard, Protected};
 use crate::network::{CLIENT, Network};
 use crate::process::reaper;
@@ -14,8 +15,9 @@ use crate::sandbox::{Needs, TEMPORARY, is_shared};
 use crate::threads::lock;
 use crate::tracer::paths::{Copies, PathMap};
 use crate::view::{NamedOverlays, View};
-use descriptor::System;
-use std::collections::BTreeSet;
+use descriptor::{Operations, System};
+use history::text::visible;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read;
 use std::os::fd::OwnedFd;
@@ -183,6 +185,55 @@ impl NamedPaths {
 }
 
 impl Cluster {
+    /// Fails if client programs use a Unix socket in a shared directory on which several nodes listen. Only the last of
+    /// those nodes would get any request.
+    pub(super) fn check_client_sockets(&self, operations: &Operations) -> Result<(), Error> {
+        let words = operations.program_words();
+        if words.is_empty() {
+            return Ok(());
+        }
+        let addresses_node = |word: &String| {
+            ["{ip", "{port", "{node", "{index"]
+                .iter()
+                .any(|it| word.contains(it))
+        };
+        let has_only_sockets = operations.are_commands() && !words.iter().any(addresses_node);
+        let copies = self.shared.named_paths.copies().map(Copies::root);
+        let mut owners = BTreeMap::new();
+        for node in &self.shared.nodes {
+            let (Some(needs), Some(process)) = (node.machine.needs(), node.lock().process.clone()) else {
+                continue;
+            };
+            for real in process
+                .members()
+                .iter()
+                .flat_map(|entry| listening::unix_paths(entry))
+            {
+                let path = Path::new("/").join(
+                    copies
+                        .and_then(|root| real.strip_prefix(root).ok())
+                        .unwrap_or(&real),
+                );
+                let is_used =
+                    has_only_sockets || words.iter().any(|word| word.contains(&*path.to_string_lossy()));
+                let is_in_named = needs
+                    .entries
+                    .iter()
+                    .any(|entry| path.parent().is_some_and(|it| it.starts_with(entry)));
+                let first = *owners.entry(path.clone()).or_insert(&node.name);
+                if is_used && is_in_named && *first != node.name {
+                    return Err(failure!(
+                        "{first} and {} both listen on {}, in a directory that they share, so all clients would reach the \
+                         same node; put {{node}} into the name of the socket",
+                        node.name,
+                        visible(&path.to_string_lossy(), 160)
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// A Unix socket directly in the private `/tmp` of a running node in the sandbox. Client programs cannot reach it there.
     pub fn private_socket(&self) -> Option<PathBuf> {
         let mut nodes = self

@@ -133,8 +133,9 @@ impl Cluster {
     /// ready. Other errors are left to the operations.
     ///
     /// # Errors
-    /// The first rejection, with its node.
+    /// The first rejection, with its node. Also if several nodes listen on the Unix socket that the clients use.
     pub async fn check_access(&self, operations: &Operations) -> Result<(), Error> {
+        self.check_client_sockets(operations)?;
         let servers = self.shared.nodes.iter().filter(|node| node.info.serves_clients);
         try_join_all(servers.map(|node| self.shared.check_access(node, operations)))
             .await

@@ -157,7 +157,11 @@ fn find_shim(command: &CommandLine, dir: &Path) -> Option<(Vec<String>, usize, P
 }
 
 fn is_shim(program: &Path) -> bool {
-    program.parent().is_some_and(|dir| dir.ends_with("shims"))
+    // `start.sh` is a script of the user, but `python3.11` is not.
+    let has_type = program
+        .extension()
+        .is_some_and(|it| it.as_encoded_bytes().iter().all(u8::is_ascii_alphabetic));
+    !has_type && program.parent().is_some_and(|dir| dir.ends_with("shims"))
 }
 
 fn find_program(word: &str, command: &CommandLine, dir: &Path) -> Option<PathBuf> {

@@ -3,7 +3,7 @@
 use super::config::{Nemesis, RunConfig};
 use super::stepping::Stepping;
 use anyhow::{Context, Result};
-use cluster::{Backend, Capabilities, HostList, Placement};
+use cluster::{Backend, Capabilities, HostList, Need, Placement};
 use descriptor::System;
 use descriptor::text_file::read_text;
 use nemesis::availability::{self, Unsupported};
@@ -87,7 +87,12 @@ impl FaultChoice {
             self != FaultChoice::Named && fault != "upgrade" || takes_any_form && fault.starts_with("packet:")
         };
         let is_stepped = |fault: &str| stepping.is_some() && STEPPED_PACKET_FAULTS.contains(&fault);
-        selection.check(capabilities, |fault| may_omit(fault) || is_stepped(fault))?;
+        let can_step = capabilities.obstacle(Need::HeldMessages).is_none();
+        let checked = selection.check(capabilities, |fault| may_omit(fault) || is_stepped(fault));
+        checked.map_err(|error| {
+            let faults = if can_step { &STEPPED_PACKET_FAULTS[..] } else { &[] };
+            error.with_remedy_for(faults, "pass --steps on, because stepped rounds have this fault")
+        })?;
         if selection.unavailable.is_empty() {
             return Ok(None);
         }

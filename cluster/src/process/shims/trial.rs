@@ -10,6 +10,7 @@ use nix::libc;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
@@ -70,6 +71,17 @@ pub fn run(command: &CommandLine, spec: &ProcessSpec<'_>) -> io::Result<Launch> 
         kill(threads);
         found
     })?;
+    let stem = |name: Option<&OsStr>| {
+        name.and_then(OsStr::to_str)?
+            .split(|c: char| c.is_ascii_digit())
+            .next()
+            .map(str::to_owned)
+    };
+    if stem(name) != stem(Path::new(&program.path).file_name()) {
+        return Err(io::Error::other(
+            "it starts a program with another name, as a start script does",
+        ));
+    }
     if let Some(name) = before.keys().find(|name| !program.env.contains_key(*name)) {
         return Err(io::Error::other(format!("it removes the variable {name}")));
     }

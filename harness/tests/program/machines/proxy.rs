@@ -184,7 +184,7 @@ fn unsupported_faults_are_refused_with_the_supported_ones() {
     refused(
         &place,
         &["--nemesis", "packet:duplicate", "--steps", "off"],
-        &["packet:duplicate", "nothing arrives twice"],
+        &["packet:duplicate", "nothing arrives twice", "--steps on"],
     );
     refused(
         &place,

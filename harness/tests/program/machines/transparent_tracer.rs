@@ -86,3 +86,41 @@ print('right' if node.recv(9).decode() == sys.argv[1] else 'wrong')",
     );
     assert!(text.contains(".sock is in a node's own /tmp"), "{text}");
 }
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_socket_on_which_all_nodes_listen_in_a_shared_directory_is_refused() {
+    let place = prepared();
+    place.write(
+        "server.py",
+        "import os, socket, sys, time
+server = socket.socket(socket.AF_UNIX)
+while True:
+    try:
+        os.path.exists(sys.argv[1]) and os.unlink(sys.argv[1])
+        server.bind(sys.argv[1])
+        break
+    except OSError:
+        pass
+print('listening')
+time.sleep(600)",
+    );
+    place.write(
+        "system.toml",
+        r#"name = "sockets"
+        description = "all nodes listen on one path"
+        nodes = 2
+        node = { command = ["python3", "-S", "{dir}/server.py", "{dir}/socket"], ports = [7000], ready.log = "listening" }
+        workload.register.write = { command = ["echo", "{key}", "{value}"], answers = [{ match = ".", outcome = "ok" }] }
+        workload.register.read = { command = ["echo", "{key}"], answers = [{ match = ".", outcome = "ok", empty = true }] }"#,
+    );
+    for machine in ["open", "docker"] {
+        let text = expect(
+            &place,
+            machine,
+            255,
+            &format!("./harness test system.toml {TIMED}"),
+        );
+        assert!(text.contains("n1 and n2 both listen on"), "{text}");
+    }
+}
