@@ -309,9 +309,12 @@ fn active(faults: &[FaultSpan], names: &FaultNames, kind: &str, end_ns: u64) -> 
     merged(of_kind.filter_map(|span| span.active_ns(end_ns)).collect())
 }
 
-/// Like [`active`], but each fault ends when its healing begins.
+/// Like [`active`], but each fault ends when its healing begins. Flapping faults are left out, because an operation can succeed
+/// between their phases.
 fn fully_active(faults: &[FaultSpan], names: &FaultNames, kind: &str) -> Vec<(u64, u64)> {
-    let of_kind = faults.iter().filter(|span| names.kind(span) == kind);
+    let of_kind = faults
+        .iter()
+        .filter(|span| names.kind(span) == kind && span.fault.flap().is_none());
     merged(of_kind.filter_map(fully_active_ns).collect())
 }
 

@@ -10,7 +10,7 @@ use history::text::{seconds, visible};
 use history::{History, Outcome, Phase, timeline};
 use std::collections::BTreeMap;
 
-/// A node has stopped if the others have worked without it for this long, without a fault and beyond the failover time.
+/// A node has stopped if the others have worked without it for this long, beyond its faults and the failover time.
 const CALM_NS_MIN: u64 = 3_000_000_000;
 /// For so long after an exception, other threads of the node may still finish earlier work.
 const BACKLOG_NS: u64 = 1_000_000_000;
@@ -61,7 +61,7 @@ pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
 }
 
 /// The failed rule if a node has stopped working after an exception, while the other nodes went on.
-pub(crate) fn stopped_node(history: &History) -> Option<Rule> {
+pub fn stopped_node(history: &History) -> Option<Rule> {
     aftermaths(history)
         .into_iter()
         .find_map(|(exception, aftermath)| {
@@ -69,7 +69,7 @@ pub(crate) fn stopped_node(history: &History) -> Option<Rule> {
                 return None;
             };
             let value = format!(
-                "{} {symptom} after its exception at {:.1} s, while other nodes did: {}",
+                "node {} {symptom} after its exception at {:.1} s, while other nodes did: {}",
                 visible(&exception.node, 40),
                 seconds(exception.last_us.saturating_mul(1000)),
                 visible(&exception.text, 300)
@@ -118,7 +118,9 @@ fn aftermath(history: &History, exception: &Exception) -> Aftermath {
     }
     let from_ns = first_ns.max(since_ns.unwrap_or(0));
     let failures = own.iter().filter(|it| it.start_ns > from_ns).count();
-    let outlasts = |until_ns: Option<u64>| until_ns.is_some_and(|it| has_calm_span(history, from_ns, it));
+    let outlasts = |until_ns: Option<u64>| {
+        until_ns.is_some_and(|it| has_calm_span(history, &exception.node, from_ns, it))
+    };
     if history.setup.rounds {
         // Each round has new processes, and its own check of the recovery.
         Aftermath::Worked
@@ -137,12 +139,13 @@ fn aftermath(history: &History, exception: &Exception) -> Aftermath {
     }
 }
 
-/// Whether the time between the last fault and `until_ns` was long enough for a node to catch up.
-fn has_calm_span(history: &History, from_ns: u64, until_ns: u64) -> bool {
+/// Whether the time between the last fault of a node and `until_ns` was long enough for the node to catch up. The other nodes
+/// have worked until then, so their faults explain nothing.
+fn has_calm_span(history: &History, node: &str, from_ns: u64, until_ns: u64) -> bool {
     let faults = timeline::faults(history);
     let faults = faults
         .iter()
-        .filter(|it| it.installed_ns.is_some_and(|ns| ns < until_ns));
+        .filter(|it| it.fault.nodes().contains(&node) && it.installed_ns.is_some_and(|ns| ns < until_ns));
     let healed_ns = faults.map(|it| it.healed_ns.unwrap_or(u64::MAX)).max();
     let failover_ns = history.header.as_ref().and_then(|it| it.failover_ns);
     let calm_ns = until_ns.saturating_sub(from_ns.max(healed_ns.unwrap_or(0)));
@@ -202,11 +205,18 @@ mod tests {
     fn a_node_that_stops_working_after_an_exception_is_a_stall() {
         let stall = judge(&run(), 5_000).0.unwrap();
         assert!(
-            stall.starts_with("n3 completed no operation after its exception at 5.0 s"),
+            stall.starts_with("node n3 completed no operation after its exception at 5.0 s"),
             "{stall}"
         );
         let stall = judge(&with_lines(run().served_by_primary(), 4), 0).0.unwrap();
-        assert!(stall.starts_with("n3 printed no compared line"), "{stall}");
+        assert!(stall.starts_with("node n3 printed no compared line"), "{stall}");
+    }
+
+    #[test]
+    fn a_fault_of_another_node_does_not_excuse_a_node_that_has_stopped() {
+        let pause = json!({"kind": "pause", "nodes": ["n2"]});
+        let run = with_lines(run().served_by_primary(), 4).fault(&pause, 4_500, 23_000);
+        assert!(judge(&run, 0).0.is_some());
     }
 
     #[test]

@@ -7,7 +7,9 @@ use evidence::{SetAside, table};
 
 /// Says in the summary that a node's exit does not count.
 pub fn note(recorder: &Recorder, node: &str) {
-    let text = format!("{node} exited with status 0 after its decision, and stayed down for that round");
+    let text = format!(
+        "a node, first {node}, exited with status 0 after its decision, and stayed down for that round"
+    );
     recorder.note_extension(SetAside::NOTE, &SetAside::new(table::FINISHED_NODE, text));
 }
 

@@ -208,6 +208,7 @@ impl Run<'_> {
                 "correct the messages in the step file, or put the bug back and record new steps with --steps only",
             )),
             table::PROGRESS | table::WORKED_UNDER_FAULTS => stalls::in_main_phase(self, rule),
+            table::RECOVERED if evidence::exceptions::stopped_node(self.history).is_some() => None,
             table::RECOVERED | table::FINAL_READS | table::OBJECTS_ANSWERED => stalls::at_the_end(self),
             // A run without a final phase was cut off.
             table::RUN_FINISHED if self.results.stopped.is_none() => stalls::at_the_end(self),

@@ -291,6 +291,18 @@ mod tests {
             (r#"kill {"n1" :killed}; stop-partition :ok"#, "kill 1-99, ? 2-2"),
             (r#"pause {"n1" :paused}; unpause :all"#, "pause 1-2"),
             (r#"cut [:isolated {"n1" ["n2"]}]; heal nil"#, "partition 1-2"),
+            (
+                r#"cut [:isolated {"n1" ["n2"]}]; clear-partition :ok"#,
+                "partition 1-2",
+            ),
+            (
+                r#"cut [:isolated {"n1" ["n2"]}]; heal "permission denied""#,
+                "partition 1-99, ? 2-2",
+            ),
+            (
+                r#"cut [:isolated {"n1" ["n2"]}]; heal {:ok false}"#,
+                "partition 1-99, ? 2-2",
+            ),
             (r#"cut [:isolated {"n1" ["n2"]}]; cut-end :ok"#, "partition 1-2"),
             (
                 r#"start [:isolated {"n1" ["n2"]}]; stop :healed"#,

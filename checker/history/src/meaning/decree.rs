@@ -65,9 +65,16 @@ pub fn interpret(
     is_valid: &dyn Fn(&History) -> bool,
 ) -> Result<Vec<String>, ReadError> {
     let proposed = proposals::proposed_values(history);
-    let has_only_words = !stated.has_proposal_meaning && proposals_return_words(history, &proposed);
+    let repeats_arguments = proposals::completed(history).all(|it| it.output == it.input);
+    // The success of a write usually repeats its argument.
+    let has_only_words = !stated.has_proposal_meaning
+        && (proposals_return_words(history, &proposed)
+            || stated.has_writes && repeats_arguments && !is_valid(history));
     let (doubts, mut remarks) = find_doubts(history, &proposed, stated, has_only_words);
     if doubts.is_empty() && !has_only_words {
+        if !stated.has_proposal_meaning {
+            remarks.extend(other_reading(history, repeats_arguments, is_valid));
+        }
         return Ok(remarks);
     }
     let recorded = history.operations.clone();
@@ -107,6 +114,28 @@ pub fn interpret(
         return Ok(remarks);
     }
     Err(refuse_doubts(history, &doubts, &proposed))
+}
+
+/// A remark if the results of the proposals are a violation as values, but may be acknowledgements or flags instead.
+fn other_reading(
+    history: &History,
+    repeats_arguments: bool,
+    is_valid: &dyn Fn(&History) -> bool,
+) -> Option<String> {
+    let (meaning, condition) = if repeats_arguments {
+        (Meaning::Done, "only repeats its argument")
+    } else if proposals::are_flags(history) {
+        (Meaning::Applied, "says whether its own value was chosen")
+    } else {
+        return None;
+    };
+    let mut other = (!is_valid(history)).then(|| history.clone())?;
+    (proposals::apply(&mut other, meaning).is_ok() && is_valid(&other)).then(|| {
+        format!(
+            "The result of a proposal counts as the decision. If it {condition}, pass {}.",
+            option(meaning)
+        )
+    })
 }
 
 /// Whether there are completed proposals, and none of them returns anything like a decision.
@@ -292,7 +321,18 @@ fn refuse_doubts(history: &History, doubts: &Doubts, proposed: &FxHashSet<Value>
             option(Meaning::Applied)
         );
     }
-    if !has_decisions && of_proposals().next().is_some() {
+    let quotes_value = |operation: &Operation| {
+        let text = history.values.json(operation.output);
+        let mut words = text.split(|it: char| !it.is_alphanumeric());
+        words.any(|word| {
+            proposed
+                .iter()
+                .any(|it| history.values.json(*it).trim_matches('"') == word)
+        })
+    };
+    if of_proposals().any(quotes_value) {
+        choices += "\n  record only the value  if the result contains the decision";
+    } else if !has_decisions && of_proposals().next().is_some() {
         choices += &format!(
             "\n  {}  if it only says that some value was chosen",
             option(Meaning::Done)

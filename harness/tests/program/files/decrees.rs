@@ -31,6 +31,30 @@ fn assert_cases(cases: &[(&str, &str, i32, &str)]) {
 }
 
 #[test]
+fn a_result_that_may_repeat_the_argument_or_be_a_flag_names_its_option() {
+    let (done, applied) = ("--map propose.result=done", "--map propose.result=applied");
+    assert_cases(&[
+        ("write a a; write b b; read _ a", "", REFUSED, done),
+        ("write a a; write b b; read _ a", done, VALID, ""),
+        ("write a a; read _ a; write b b; read _ b", "", INVALID, ""),
+        ("propose a a; propose b b; read _ a", "", INVALID, done),
+        ("propose 0 1; propose 1 0; read _ 0", "", INVALID, applied),
+        (
+            "propose false true; propose true false; read _ false",
+            applied,
+            VALID,
+            "",
+        ),
+        (
+            "propose 7 CHOSEN:7; propose 8 CHOSEN:8",
+            "",
+            REFUSED,
+            "record only the value",
+        ),
+    ]);
+}
+
+#[test]
 fn a_proposal_may_return_the_decision_an_acknowledgement_or_nothing() {
     assert_cases(&[
         ("propose a a; propose b a; read _ a", "", VALID, "3 ok"),

@@ -6,8 +6,8 @@ use crate::Fault;
 use serde_json::Value as Json;
 
 /// These words end whichever fault the rest of the name refers to.
-const ENDINGS: [&str; 10] = [
-    "stop", "end", "heal", "reset", "recover", "restore", "repair", "fix", "undo", "remove",
+const ENDINGS: [&str; 12] = [
+    "stop", "end", "heal", "reset", "recover", "restore", "repair", "fix", "undo", "remove", "clear", "lift",
 ];
 /// These words say nothing about the kind of a fault.
 const NEUTRAL: [&str; 10] = [
@@ -15,7 +15,7 @@ const NEUTRAL: [&str; 10] = [
 ];
 
 const NETWORK_NOUNS: [&str; 6] = ["partition", "partitions", "network", "net", "link", "links"];
-const RECONNECTS: [&str; 4] = ["heal", "reconnect", "rejoin", "unpartition"];
+const RECONNECTS: [&str; 5] = ["heal", "mend", "reconnect", "rejoin", "unpartition"];
 const RESTARTS: [&str; 3] = ["restart", "revive", "recover"];
 const RESUMES: [&str; 4] = ["resume", "unpause", "continue", "unfreeze"];
 
@@ -26,10 +26,10 @@ fn words(function: &str) -> Vec<String> {
 /// Whether the name of a function suggests the end of some fault.
 pub fn is_suggested_by(function: &str) -> bool {
     let known = [&ENDINGS[..], &RECONNECTS, &RESTARTS, &RESUMES].concat();
-    // To remove a node is a fault.
+    // To remove a node, or to clear its data, is a fault.
     words(function)
         .iter()
-        .any(|it| it != "remove" && known.contains(&it.as_str()))
+        .any(|it| it != "remove" && it != "clear" && known.contains(&it.as_str()))
 }
 
 /// Whether an action ends a fault that `installer` has begun. `restarts` is whether its function starts processes.
@@ -56,8 +56,9 @@ pub fn ends(fault: &Fault, installer: &str, action: &NemesisEvent, restarts: boo
     let is_meant = is_opposite
         || restarts && name[0] == "start" && matches!(fault, Fault::Kill { .. })
         || has_no_other_topic && (has(verbs) || has(&ENDINGS) && names_fault);
-    // A map has a result for each node.
-    is_meant && action.f != installer && (action.value.is_object() || !is_failure(&action.value))
+    // A map has a result for each node, but a partition ends only as a whole.
+    let is_by_node = action.value.is_object() && matches!(fault, Fault::Kill { .. } | Fault::Pause { .. });
+    is_meant && action.f != installer && (is_by_node || !is_failure(&action.value))
 }
 
 /// Whether the result of a healing applies to a node: it names that node, or no node at all.

@@ -54,7 +54,21 @@ pub fn is_host(text: &str) -> bool {
 
 /// Whether the result of an action says that the action has not worked.
 pub fn is_failure(result: &Json) -> bool {
-    const FAILURES: [&str; 6] = ["error", "fail", "exception", "timeout", "timed", "skip"];
+    const FAILURES: [&str; 13] = [
+        "error",
+        "fail",
+        "exception",
+        "timeout",
+        "timed",
+        "skip",
+        "denied",
+        "refused",
+        "cannot",
+        "could not",
+        "unable",
+        "unreachable",
+        "false",
+    ];
     let text = result.to_string().to_lowercase();
     FAILURES.iter().any(|word| text.contains(word))
 }

@@ -1,8 +1,8 @@
 //! Applies `--map propose.result=MEANING`. In the model of a decree, every proposal returns the decision.
 
 use super::words::Word;
-use crate::error::printable;
 use crate::functions::PROPOSE;
+use crate::text::visible;
 use crate::{History, NEVER, Operation, Outcome, ReadError, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -54,6 +54,12 @@ pub fn are_bits(history: &History) -> bool {
     completed(history).all(|it| matches!(it.output.as_integer(), Some(0 | 1)))
 }
 
+/// Whether every result of a proposal is a bit, or every result is a Boolean.
+pub fn are_flags(history: &History) -> bool {
+    are_bits(history)
+        || completed(history).all(|it| matches!(&*history.values.json(it.output), "true" | "false"))
+}
+
 /// Unlike [`History::set_unknown`], records no error, because the client saw none.
 pub fn forget_completion(operation: &mut Operation) {
     operation.outcome = Outcome::Info;
@@ -68,11 +74,11 @@ pub fn forget_completion(operation: &mut Operation) {
 pub fn apply(history: &mut History, meaning: Meaning) -> Result<(), ReadError> {
     let propose = history.function(PROPOSE);
     let proposed = proposed_values(history);
-    let are_bits = are_bits(history);
+    let are_flags = are_flags(history);
     let decisions = decisions(history);
     let proposals = history.operations.iter_mut();
     for proposal in proposals.filter(|it| Some(it.f) == propose && it.outcome == Outcome::Ok) {
-        let is_value = proposed.contains(&proposal.output) && !are_bits;
+        let is_value = proposed.contains(&proposal.output) && !are_flags;
         let word = match proposal.output.as_integer() {
             _ if is_value => None,
             Some(0) if meaning == Meaning::Applied => Some(Word::Refused),
@@ -95,7 +101,7 @@ pub fn apply(history: &mut History, meaning: Meaning) -> Result<(), ReadError> {
                 let problem = format!(
                     "cannot apply --map propose.result=applied: the result {} is neither an acknowledgement nor a \
                      refusal; pass --map propose.result:RESULT=fail for a refusal, and =ok for a success",
-                    printable(&history.values.json(proposal.output))
+                    visible(&history.values.json(proposal.output), 60)
                 );
                 return Err(ReadError::at(proposal.complete as usize + 1, problem));
             }

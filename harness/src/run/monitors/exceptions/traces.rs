@@ -54,6 +54,8 @@ pub struct TraceReader {
     open: Option<(Format, StackTrace)>,
     /// The lines since the last line of the open trace.
     gap: usize,
+    /// The text before the last `Traceback`. Some loggers repeat it on each line, with other digits.
+    prefix: String,
 }
 
 /// What a line adds.
@@ -66,6 +68,7 @@ pub enum Event {
 impl TraceReader {
     /// `line` has spaces in place of tabs.
     pub fn read(&mut self, line: &str) -> Option<Event> {
+        let line = self.without_prefix(line);
         let text = line.trim();
         if text.starts_with("During handling of the above exception")
             || text.starts_with("The above exception was the direct cause")
@@ -100,6 +103,25 @@ impl TraceReader {
             return self.end().map(Event::Trace);
         }
         None
+    }
+
+    fn without_prefix<'a>(&mut self, line: &'a str) -> &'a str {
+        if let Some((prefix, _)) = line.split_once("Traceback (most recent call last):") {
+            let is_of_logger = prefix.contains(char::is_alphanumeric) && !prefix.contains("Exception Group");
+            self.prefix = if is_of_logger {
+                prefix.to_owned()
+            } else {
+                String::new()
+            };
+            return line;
+        }
+        let is_alike =
+            |(own, other): (u8, u8)| own == other || own.is_ascii_digit() && other.is_ascii_digit();
+        let has_prefix = matches!(self.open, Some((Format::Python, _)))
+            && line.bytes().zip(self.prefix.bytes()).all(is_alike);
+        line.get(self.prefix.len()..)
+            .filter(|_| has_prefix)
+            .unwrap_or(line)
     }
 
     pub fn has_open_trace(&self) -> bool {
