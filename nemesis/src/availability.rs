@@ -228,7 +228,7 @@ mod tests {
         assert!(
             all.ends_with(
                 "use --nemesis \
-                 partition,kill,pause,packet:delay+rate+stutter+hold+reset,terminate,client-pause,client-kill,upgrade, \
+                 partition,kill,pause,packet:delay+rate+stutter+hold+reset,terminate,member,client-pause,client-kill,upgrade, \
                  or use --network switch"
             ),
             "{all}"

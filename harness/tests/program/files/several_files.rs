@@ -6,9 +6,13 @@ use serde_json::Value;
 
 /// A valid, an invalid and an unreadable history.
 fn files(place: &Place) -> [String; 3] {
+    // If all results repeated their arguments, a remark would say that they may be acknowledgements.
+    let loser = r#"{"index":4,"time":20000000,"process":2,"type":"invoke","f":"propose","key":1,"value":19}
+{"index":5,"time":21000000,"process":2,"type":"ok","f":"propose","key":1,"value":18}
+"#;
     [
         ("valid.jsonl", AGREED),
-        ("invalid.jsonl", TWICE),
+        ("invalid.jsonl", &format!("{TWICE}{loser}")),
         ("broken.jsonl", "{nonsense\n{}\n"),
     ]
     .map(|(name, text)| place.write(name, text))
