@@ -30,6 +30,33 @@ impl OperatorNote {
     pub const NOTE: &str = "operator";
 }
 
+/// What a run has done without, after an attempt had failed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Fallback {
+    /// Completes "the run had", such as `no stepped rounds`.
+    pub lacks: String,
+    /// The first error, unless the run's coverage names it.
+    pub cause: Option<String>,
+}
+
+impl Fallback {
+    /// The kind of the note.
+    pub const NOTE: &str = "fallback";
+
+    /// See the fields.
+    pub fn new(lacks: &str, cause: Option<String>) -> Fallback {
+        Fallback {
+            lacks: lacks.to_owned(),
+            cause,
+        }
+    }
+
+    /// The first fallback of a run.
+    pub fn of(history: &History) -> Option<Fallback> {
+        FALLBACK.all(history).next()
+    }
+}
+
 /// The result of comparing the lines of a stepped round, or of the timed part of a run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Comparison {
@@ -144,7 +171,7 @@ kinds! {
     EXCEPTION: Exception = Exception::NOTE;
     EXIT: ExitRecord = ExitRecord::NOTE;
     FAILOVER: u64 = "measured_failover_ns";
-    FALLBACK: crate::Fallback = crate::Fallback::NOTE;
+    FALLBACK: Fallback = Fallback::NOTE;
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
     MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;

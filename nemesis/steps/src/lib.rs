@@ -10,7 +10,9 @@
 
 mod content;
 mod fill;
+mod finished;
 mod handshake;
+mod named_votes;
 pub mod payload;
 mod progress;
 mod recovery;

@@ -3,7 +3,6 @@
 mod call;
 mod disagreement;
 mod finding;
-mod finished;
 mod message;
 mod operator;
 mod repetition;
@@ -20,7 +19,6 @@ pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub use repetition::{Conditions, Reliability};
-pub(crate) use vote::BALLOT_MIN;
 pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.

@@ -4,7 +4,7 @@ use super::verdict::FINDING;
 use super::{Outcome, Results, ViolationRow};
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
-use checker::{AnyModel, Model};
+use checker::{AnyModel, Capability};
 use evidence::crashes;
 use history::exit::NodeExit;
 use std::io::ErrorKind;
@@ -186,14 +186,17 @@ impl Results {
 
     /// `Register k7, step by step`
     pub(crate) fn story_title(&self, story: &Story<'_>) -> String {
+        let model = AnyModel::from_name(&self.model);
         match story.trace.finding() {
             Some(Finding::Stall) => return "The stall, step by step".to_owned(),
             Some(Finding::Crash) => return "The crash, step by step".to_owned(),
             _ if story.trace.disagreement.is_some() => return "The disagreement, step by step".to_owned(),
-            _ if self.model == Model::Decree.name() => return "The violation, step by step".to_owned(),
+            _ if model.is_some_and(|it| it.has(Capability::DecidedOnce)) => {
+                return "The violation, step by step".to_owned();
+            }
             Some(Finding::Violation) | None => {}
         }
-        let noun = AnyModel::from_name(&self.model).map_or("key", AnyModel::noun);
+        let noun = model.map_or("key", AnyModel::noun);
         let key = story::keys::name(story.trace, story.trace.violated_key);
         format!("{} {key}, step by step", capitalized(noun))
     }

@@ -340,8 +340,8 @@ impl Positions {
 
         let mut is_disagreement = !a.may_be_mixed && !b.may_be_mixed;
         for (own, other) in &suspects {
-            let is_trusted = other.is_confirmed()
-                || !other.remains.exist() && !(self.program_mixes && other.remains.has_value_near);
+            let is_doubtful = other.remains.exist() || self.program_mixes && other.remains.has_value_near;
+            let is_trusted = other.is_confirmed() || !is_doubtful;
             let (unexplained, others) = findings.tallies.entry(own.value.line.node).or_default();
             if is_trusted && !own.remains.exist() && !own.remains.has_value_near {
                 *unexplained += 1;

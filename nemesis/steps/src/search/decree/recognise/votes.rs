@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use super::profile::{ACCEPT, PREPARE, Profile};
 use super::traffic::{Broadcast, Role, Traffic};
 use crate::content::Content;
+use crate::named_votes::BALLOT_MIN;
 use crate::search::decree::ledger::{Input, Ledger, Meaning};
-use crate::trace::{BALLOT_MIN, Fate, Trace, Vote, VoteEvidence};
+use crate::trace::{Fate, Trace, Vote, VoteEvidence};
 
 pub(super) struct Votes<'a> {
     pub(super) trace: &'a Trace,

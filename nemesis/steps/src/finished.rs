@@ -1,7 +1,7 @@
 //! Nodes that exit after their decision. Such a node stays down for the rest of its round.
 
-use super::{Action, Call, Fate, Trace};
 use crate::content::Content;
+use crate::trace::{Action, Call, Fate, Trace};
 
 /// A node learns of a vote after a request for promises, a promise and a request for votes.
 const MESSAGES_BEFORE_DECISION: usize = 3;
