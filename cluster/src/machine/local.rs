@@ -98,6 +98,12 @@ impl Machine for Local {
         commands: &[&CommandLine],
     ) -> Result<(), Error> {
         complete_needs(&mut self.needs, recipe, variables, commands);
+        // A copy of the clock's directory would hide the changes of the clock from the node.
+        for directory in self.devices.clock.iter().flat_map(|clock| clock.directories()) {
+            if directory.machine.starts_with(sandbox::SHARED_MEMORY) {
+                self.needs.keep(&directory.machine);
+            }
+        }
         self.user = recipe.user.as_deref().map(maps_of_user).transpose()?;
         self.use_view(None)
     }

@@ -28,7 +28,7 @@ pub struct Needs {
     pub texts: Vec<String>,
     /// The entries directly in `/tmp` and `/dev/shm` that existed before the first start, and that `texts` name.
     pub entries: BTreeSet<PathBuf>,
-    /// The directories in there whose real files a node may change: the run's and the descriptor's.
+    /// The directories in there whose real files a node may change: the run's, the descriptor's and its clock's.
     pub kept: Vec<PathBuf>,
     /// Whether the node's programs run as another user, who must then own the service directories.
     pub has_user: bool,
