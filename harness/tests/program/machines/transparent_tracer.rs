@@ -78,12 +78,7 @@ print('right' if node.recv(9).decode() == sys.argv[1] else 'wrong')",
     let ops = &place.results()["ops"];
     assert!(ops["ok"].as_u64() >= Some(3) && ops["info"] == 0, "{ops}");
     assert!(!place.read("history.jsonl").contains("wrong"));
-    let text = expect(
-        &place,
-        "open",
-        2,
-        &format!("./harness test system.toml {options} --evidence relaxed"),
-    );
+    let text = expect(&place, "open", 255, "./harness doctor system.toml");
     assert!(text.contains(".sock is in a node's own /tmp"), "{text}");
 }
 
