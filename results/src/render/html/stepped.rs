@@ -13,6 +13,9 @@ use crate::document::phases::SHRINK;
 use crate::highlight::span::StyledSpan;
 use crate::text::visible;
 
+/// The diagram of a Paxos with so many steps fits on the first screen, unless the main events stand above it.
+const SHORT_ROUND_STEPS: usize = 20;
+
 /// The section's content.
 pub struct SteppedView {
     pub title: String,
@@ -23,7 +26,7 @@ pub struct SteppedView {
     pub lane_names: String,
     /// The diagram in horizontal slices, so that a printed page can end between two steps.
     pub slices: Vec<String>,
-    /// The main events of a replicated log.
+    /// The main events. Empty for a short round of a Paxos.
     pub outline: Vec<Vec<StyledSpan>>,
     pub notes: Vec<String>,
     pub lines: Vec<Vec<StyledSpan>>,
@@ -41,6 +44,8 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
         ", no violation"
     };
     let lines = story.lines();
+    let is_short = !story.trace.has_keys() && story.trace.steps.len() <= SHORT_ROUND_STEPS;
+    let outline = if is_short { Vec::new() } else { story.outline() };
     let mut notes = story.notes();
     if results.phase_s(SHRINK).is_some() {
         notes.push(
@@ -55,7 +60,7 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
         }),
         lane_names: draw::lane_names(&diagram),
         slices: draw::slices(&diagram, &story),
-        outline: story.outline().iter().map(|line| draw::styled(line)).collect(),
+        outline: outline.iter().map(|line| draw::styled(line)).collect(),
         notes,
         lines: lines.iter().map(|line| draw::styled(line)).collect(),
     })
