@@ -42,7 +42,7 @@ pub enum Watcher {
     /// The channel that takes the [`Listener`] of each process.
     Guard(Arc<UnixStream>),
     /// The process only enters the mounts.
-    Nobody,
+    Unwatched,
 }
 
 impl Tracing {
@@ -59,7 +59,7 @@ impl Tracing {
     }
 
     pub fn unwatched() -> Tracing {
-        Tracing::new(Watcher::Nobody, Vec::new())
+        Tracing::new(Watcher::Unwatched, Vec::new())
     }
 
     /// Adds bits to the number that the tracer can [ask for](super::trace::Tracee::tag) at each call of the program and of
@@ -101,7 +101,7 @@ impl Tracing {
     fn enter(&self) -> io::Result<()> {
         let socket = match &self.watcher {
             Watcher::Tracer(socket) => socket,
-            Watcher::Nobody => return Ok(()),
+            Watcher::Unwatched => return Ok(()),
             Watcher::Guard(channel) => return Ok(Listener::of_new_filter(&self.filter)?.pass_to(channel)?),
         };
         // With Yama, only an ancestor may trace this process otherwise.

@@ -66,7 +66,7 @@ pub(super) fn has_had_threads(processes: &[PathBuf]) -> Option<bool> {
     let stat = |directory: &Path| fs::read(directory.join("stat")).ok().map(Stat::new);
     let all = stat(process)?;
     let main = stat(&process.join("task").join(process.file_name()?))?;
-    // The page faults of a process include those of its ended threads. Emulated kernels count none.
+    // The page faults of a process include those of its ended threads. Emulated kernels do not count page faults.
     let (faults, main_faults) = (all.number::<u64>(10)?, main.number::<u64>(10)?);
     Some(all.number::<u64>(20)? > 1 || faults > main_faults || faults == 0)
 }

@@ -151,7 +151,7 @@ fn proposals_return_words(history: &History, proposed: &FxHashSet<Value>) -> boo
     !results.is_empty() && results.iter().all(is_word) && !history.operations.iter().any(is_also_read)
 }
 
-/// Returns the doubts, and a remark if another text that nobody proposed counts as a value.
+/// Returns the doubts, and a remark if another text that was never proposed counts as a value.
 fn find_doubts(
     history: &History,
     proposed: &FxHashSet<Value>,
@@ -161,7 +161,7 @@ fn find_doubts(
     let propose = history.function(PROPOSE);
     let completed = || history.operations.iter().filter(|it| it.outcome == Outcome::Ok);
     let read = FxHashSet::from_iter(completed().filter(|it| Some(it.f) != propose).map(|it| it.output));
-    // A 1 beside a 0 that nobody proposed may be a flag, even if somebody proposed 1.
+    // A 1 beside a 0 that was never proposed may be a flag, even if 1 was proposed.
     let are_flags = proposals::are_bits(history)
         && proposals::completed(history).any(|it| !proposed.contains(&it.output));
     let only_reads_show_decisions =

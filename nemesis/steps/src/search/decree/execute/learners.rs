@@ -1,4 +1,4 @@
-//! Learners whose reads ask nobody, but whose timers ask the acceptors for their votes.
+//! Learners whose reads are local, but whose timers ask the acceptors for their votes.
 
 use crate::search::Played;
 use crate::search::decree::recognise::Role;

@@ -200,7 +200,7 @@ fn underbid(it: &Assignment<'_>) -> Moves {
 /// An old vote of a minority meets the chosen value. Exposes a wrong choice among the reported votes, and a node
 /// that takes its own vote for the decision.
 fn minority_vote(it: &Assignment<'_>) -> Moves {
-    // A read that asks nobody changes nothing.
+    // A local read sends no message and changes no state.
     let readers = it.left.iter().filter(|_| it.profile.reads_locally());
     let reads = Vec::from_iter(readers.map(|&node| StartRead(node)));
     let old_requests = vec![
