@@ -1,11 +1,11 @@
-# The tests of .ci/kubernetes. They use the generated Job and the manifests in docs/how-to/hosts.md.
+# The tests of .ci/kubernetes. They use the generated Job and the manifests in docs/examples.
 
 image=localhost/harness:1
 light="--rate 50 --concurrency 3 --evidence off"
 
 # Prints a manifest of the manual.
 manifest() {
-    sed -n "/^\`\`\`yaml file=$1\$/,/^\`\`\`\$/p" hosts.md | sed -e '/^```/d' -e "s|image: .*|image: $image|"
+    sed "s|image: .*|image: $image|" "kubernetes-$1"
 }
 
 # expect CODE COMMAND...: checks the exit code of a command, and keeps its output for `has` and `lacks`.

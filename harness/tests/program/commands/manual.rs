@@ -339,24 +339,19 @@ fn the_key_reference_has_exactly_the_keys_of_the_descriptor_schema() {
         .split("\n\n")
         .map(str::trim_start)
         .filter(|block| block.starts_with("| key |"));
-    let rows = Vec::from_iter(tables.flat_map(|table| table.lines().skip(2)));
-    for row in &rows {
+    let mut documented = BTreeSet::new();
+    for row in tables.flat_map(|table| table.lines().skip(2)) {
         let cells = Vec::from_iter(row.split('|').map(str::trim));
-        assert!(
-            cells.len() == 6 && !cells[2].is_empty() && !cells[3].is_empty(),
-            "{row}"
-        );
-        if let Some(example) = cells[3].strip_prefix('`').and_then(|it| it.strip_suffix('`')) {
+        assert!(cells.len() == 4 && !cells[2].is_empty(), "{row}");
+        for key in cells[1].split('`').skip(1).step_by(2) {
+            let example = key.split_once(" = ");
             assert!(
-                toml::from_str::<toml::Value>(&format!("key = {example}")).is_ok(),
+                example.is_none() || toml::from_str::<toml::Table>(key).is_ok(),
                 "{row}"
             );
+            documented.insert(example.map_or(key, |(name, _)| name));
         }
     }
-    let cells = rows.iter().filter_map(|row| row.split('|').nth(1));
-    let documented: BTreeSet<&str> = cells
-        .flat_map(|cell| cell.split('`').skip(1).step_by(2))
-        .collect();
     let different: Vec<&&str> = documented.symmetric_difference(&in_schema).collect();
     assert!(different.is_empty() && in_schema.len() > 50, "{different:?}");
 }
