@@ -11,10 +11,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from mutants import Mutant, read_list
-from runners import Bug, Job, Real, Result, Simulated
+from runners import DEEP_SETS, Bug, Job, Real, Result, Simulated
 from thresholds import print_errors, print_thresholds
 
-SETS = ("tuning", "held-out", "surplus", "styles", "stalls", "crashes", "tutorials", "planted", "deep", "deep-held-out")
+SETS = ("tuning", "held-out", "surplus", "styles", "stalls", "crashes", "tutorials", "planted", *DEEP_SETS)
 MARKS = (30, 100, 300)
 # The work of each run in a comparison of parts: about 100 rounds of a log.
 COMPARED_STEPS = 15_000

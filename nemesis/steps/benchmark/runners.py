@@ -37,7 +37,8 @@ def planted_groups(name: str) -> dict[str, dict[str, Any]]:
     return {f"{it['descriptor'].split('/')[0]}/{bug}": it for it in PLANTED[name] for bug in it["bugs"].split()}
 
 
-DEEP = planted_groups("deep") | planted_groups("deep-held-out")
+DEEP_SETS = ("deep", "deep-held-out", "deep-reported")
+DEEP = {bug: group for name in DEEP_SETS for bug, group in planted_groups(name).items()}
 
 
 @dataclass(frozen=True)

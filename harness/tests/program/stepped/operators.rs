@@ -1,6 +1,6 @@
 //! Requests of an operator, changes of membership, retries and fills, in steps and under timed faults.
 
-use crate::place::{Place, out};
+use crate::place::{Place, ROOT, out};
 use crate::stepped::logs::{changed, example, fixed_program, saved_steps, subject, tutorial};
 use serde_json::{Value, json};
 use std::collections::HashSet;
@@ -56,6 +56,38 @@ fn soak_bugs_in_retries_transfers_and_removals_get_stories_that_the_correct_prog
         );
         assert!(place.schema("results").is_valid(&place.results()));
         place.expect(0, &format!("{test} {}", saved_steps(&place)));
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Go"]
+fn soak_the_step_file_of_each_reported_bug_fails_only_with_that_bug() {
+    let place = Place::new();
+    let test = operated(&place);
+    for (bug, code, verdict) in [
+        ("pre-vote-hides-term", 2, "STALL"),
+        ("change-before-empty-entry", 1, "INVALID"),
+        ("leaving-candidate-counts-itself", 1, "INVALID"),
+        ("transfer-blocks-next-term", 2, "STALL"),
+        ("read-joins-round", 1, "INVALID"),
+        ("lease-on-rejection", 1, "INVALID"),
+        ("sessions-expire", 1, "INVALID"),
+        ("restart-revives-tail", 1, "INVALID"),
+        ("install-lowers-term", 1, "INVALID"),
+        ("install-keeps-conflict", 2, "STALL"),
+        ("lost-snapshot-pauses", 2, "STALL"),
+        ("compacted-heartbeat", 2, "CRASH"),
+    ] {
+        let file = format!("{ROOT}/harness/tests/subjects/raft/steps/{bug}.json");
+        let reads = if bug.starts_with("lease-") {
+            "lease"
+        } else {
+            "index"
+        };
+        let replay = format!("{test} --no-shrink --set reads={reads} --schedule {file}");
+        place.expect(0, &replay);
+        let text = place.expect_words(code, &format!("{replay} --set bug={bug}"));
+        assert!(text.contains(verdict), "{bug}: {text}");
     }
 }
 
