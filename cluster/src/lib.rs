@@ -46,6 +46,7 @@ pub mod probe;
 pub mod process;
 mod procfs;
 pub mod sandbox;
+pub mod saves;
 mod site;
 mod syscalls;
 mod threads;

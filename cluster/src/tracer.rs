@@ -9,7 +9,8 @@
 //!
 //! Read next: `handler` for a stop, `syscalls` and `calls` for the system calls that cause one, `page` for the state that the harness
 //! shares, `redirect` and `kernel::arch` for the changes to a program, `translate` for timed waits, `emulation` for a clock
-//! that stands still, `file_calls` and `caller` for the calls that name a file, `translation` for nodes without namespaces.
+//! that stands still, `file_calls` and `caller` for the calls that name a file, `saves` for held writes and syncs,
+//! `translation` for nodes without namespaces.
 
 mod addresses;
 mod buffer;
@@ -30,6 +31,7 @@ pub mod paths;
 mod processes;
 mod random;
 mod redirect;
+pub mod saves;
 pub mod seccomp;
 mod signals;
 pub mod sources;
@@ -78,6 +80,9 @@ const USE_PAGE: u8 = u8::MAX;
 const USE_REPORTS: u8 = u8::MAX - 1;
 const USE_ROUTER: u8 = u8::MAX - 2;
 const USE_COPIES: u8 = u8::MAX - 3;
+const USE_SAVES: u8 = u8::MAX - 4;
+/// The only other request without a file.
+const RELEASE_SAVE: u8 = u8::MAX - 5;
 
 /// A new address that needs no directory.
 pub fn abstract_socket() -> io::Result<SocketAddr> {
@@ -208,6 +213,19 @@ impl Tracer {
         self.send(USE_REPORTS, &[ControlMessage::ScmRights(&[reports.as_raw_fd()])])
     }
 
+    /// Makes the tracer ask this socket about each call that may belong to a save, or closes the last such socket.
+    pub fn report_saves_to(&mut self, watcher: Option<&UnixStream>) -> io::Result<()> {
+        match watcher {
+            Some(watcher) => self.send(USE_SAVES, &[ControlMessage::ScmRights(&[watcher.as_raw_fd()])]),
+            None => self.send(USE_SAVES, &[]),
+        }
+    }
+
+    /// Waits until the thread of a held save runs again.
+    pub fn release_save(&mut self) -> io::Result<()> {
+        self.send(RELEASE_SAVE, &[])
+    }
+
     /// Waits until the tracer has ended these overdue timeouts, and has published the deadlines.
     pub fn expire(&mut self, expiry: Expiry) -> io::Result<()> {
         self.send(expiry as u8, &[])
@@ -287,6 +305,11 @@ fn run<'a>(
             request = Expiry::ALL.into_iter().find(|it| *it as u8 == byte);
             if byte == USE_REPORTS {
                 handler.reports = file.map(UnixStream::from);
+            } else if byte == USE_SAVES {
+                handler.saves.harness = file.map(UnixStream::from);
+            } else if byte == RELEASE_SAVE {
+                // Fails if the thread was killed meanwhile.
+                let _ = handler.release_save();
             } else if let (USE_ROUTER, Some(addresses)) = (byte, &mut handler.addresses) {
                 addresses.harness = file.map(UnixStream::from);
             } else if let (USE_COPIES, Some(paths)) = (byte, &mut handler.paths) {

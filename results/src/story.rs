@@ -5,7 +5,7 @@
 //!
 //! Read next: `labels` for the short form of messages, `outline` and `votes` for the main events, `values` for colours,
 //! `keys` for the names of keys, `log` for the nodes' output, `text` for the numbered list, `operator` for its requests,
-//! `ending` for stalls and crashes, `folds` for long stories. `render::html::stepped` draws the diagram.
+//! `saves` for held calls on files, `ending` for stalls and crashes, `folds` for long stories. `render::html::stepped` draws the diagram.
 
 mod check;
 mod ending;
@@ -18,6 +18,7 @@ mod log_prefix;
 mod operator;
 mod outline;
 mod phases;
+mod saves;
 mod shorten;
 mod text;
 mod times;

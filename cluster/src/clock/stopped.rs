@@ -160,12 +160,20 @@ impl NodeTime {
         Ok((!super::is_exempt(spec.command)).then(|| Tracing {
             has_one_processor: all.has_one_processor,
             pid_per_mille: spec.companion.is_none().then_some(pid_per_mille as u32),
-            ..node.clock.tracing().clone()
+            ..node.clock.tracing()
         }))
     }
 
     pub fn report_to(&self, reports: &UnixStream) -> io::Result<()> {
         self.all().nodes[self.node].clock.report_to(reports)
+    }
+
+    pub fn report_saves_to(&self, watcher: Option<&UnixStream>) -> io::Result<()> {
+        self.all().nodes[self.node].clock.report_saves_to(watcher)
+    }
+
+    pub fn release_save(&self) -> io::Result<()> {
+        self.all().nodes[self.node].clock.release_save()
     }
 
     /// Lets the syncs of later processes succeed without waiting for the disk.

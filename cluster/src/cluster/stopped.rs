@@ -8,6 +8,7 @@ use super::{Cluster, NodeState, Shared};
 use crate::clock::stopped::{self, Clocks, NodeTime};
 use crate::error::{Context, Error, failure};
 use crate::process::ThreadTimes;
+use crate::saves::SaveWatcher;
 use crate::threads::lock;
 use crate::tracer::counter_patches::CounterPatches;
 use std::io;
@@ -129,6 +130,18 @@ impl StoppedClocks {
         if let Some(time) = self.nodes.first() {
             time.all().has_one_processor = has_one;
         }
+    }
+
+    /// Lets the later processes of a node stop at each sync and each change of a file, until the result is dropped. That
+    /// slows down all their writes. The node has to be down, now and then.
+    ///
+    /// # Errors
+    /// If the node's tracer has died.
+    pub fn watch_saves(&self, node: usize) -> Result<SaveWatcher, Error> {
+        SaveWatcher::start(self.nodes[node].clone(), self.shared.spec.disks.is_none()).context(format_args!(
+            "cannot watch the files of {}",
+            self.shared.nodes[node].name
+        ))
     }
 
     /// Like [`StoppedClocks::next_timer`], for the node's *pollers*. In runtimes such as Go's and tokio, these threads

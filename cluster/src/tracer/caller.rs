@@ -150,6 +150,11 @@ impl Caller {
         }
     }
 
+    /// The file behind a descriptor.
+    pub fn open_file(&self, descriptor: i32) -> io::Result<Metadata> {
+        self.0.join(format!("fd/{descriptor}")).metadata()
+    }
+
     /// The executable of the process.
     pub fn program(&self) -> Option<PathBuf> {
         fs::read_link(self.0.join("exe")).ok()
@@ -203,7 +208,7 @@ fn is_deleted(target: &Path) -> bool {
     target.as_os_str().as_bytes().ends_with(b" (deleted)") && !target.exists()
 }
 
-fn is_virtual(path: &Path) -> bool {
+pub fn is_virtual(path: &Path) -> bool {
     ["/proc", "/sys", "/dev"].iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/dev/shm")
 }
 

@@ -35,7 +35,7 @@ pub enum Handled {
     UntilEnd,
     /// The thread stays stopped.
     Never(TimeSource),
-    /// The thread stays stopped, and the private view knows why.
+    /// The thread stays stopped, for the private view or in a held save.
     Held,
 }
 

@@ -114,45 +114,62 @@ pub enum Decision {
 
 /// Returns a socket for [`report`]. Until the socket is closed, a thread lets `decide` respond to each call.
 pub fn serve(mut decide: impl FnMut(Tracee, Request) -> Decision + Send + 'static) -> io::Result<UnixStream> {
+    serve_reports("file calls", move |report| {
+        let request = report.request();
+        request.map_or(Decision::Proceed, |request| decide(report.thread, request)) as u8
+    })
+}
+
+/// Returns a socket for [`ask`], and starts a thread with this name that responds.
+pub(super) fn serve_reports(
+    name: &str,
+    mut respond: impl FnMut(&Report) -> u8 + Send + 'static,
+) -> io::Result<UnixStream> {
     let (mut socket, tracer_end) = request_channel()?;
-    std::thread::Builder::new()
-        .name("file calls".to_owned())
-        .spawn(move || {
-            while let Some(report) = Report::receive(&socket) {
-                let response = report
-                    .request()
-                    .map_or(Decision::Proceed, |request| decide(report.thread, request));
-                // If the tracer has exited, the next read ends the loop.
-                let _ = socket.write_all(&[response as u8]);
-            }
-        })?;
+    std::thread::Builder::new().name(name.to_owned()).spawn(move || {
+        while let Some(report) = Report::receive(&socket) {
+            // If the tracer has exited, the next read ends the loop.
+            let _ = socket.write_all(&[respond(&report)]);
+        }
+    })?;
     Ok(tracer_end)
 }
 
 /// Waits until the harness has decided about the thread's call. Does not allocate.
-pub fn report(mut harness: &UnixStream, thread: Tracee, registers: &Registers) -> Decision {
+pub fn report(harness: &UnixStream, thread: Tracee, registers: &Registers) -> Decision {
+    if !is_relevant(thread, registers) {
+        return Decision::Proceed;
+    }
+    let response = ask(harness, thread, registers);
+    // Without a response, the call is held.
+    [Decision::Proceed, Decision::Deny]
+        .into_iter()
+        .find(|decision| response == Some(*decision as u8))
+        .unwrap_or(Decision::Hold)
+}
+
+pub(super) fn is_relevant(thread: Tracee, registers: &Registers) -> bool {
     let arguments = registers.arguments();
-    let is_relevant = match registers.call as u32 {
+    match registers.call as u32 {
         sys::openat if arguments[2] as i32 & WRITING_FLAGS == 0 => !names_no_state(thread, arguments[1]),
         sys::connect | sys::bind => !thread
             .read(arguments[1])
             .is_ok_and(|start| i32::from(start as u16) != libc::AF_UNIX),
         sys::ioctl => CHANGING_IOCTLS.contains(&(arguments[1] as u32)),
         call => syscalls::has_class(call, FILES | UNSUPPORTED),
-    };
-    if !is_relevant {
-        return Decision::Proceed;
     }
+}
+
+/// Sends a call to the harness, and waits for the response.
+pub(super) fn ask(mut harness: &UnixStream, thread: Tracee, registers: &Registers) -> Option<u8> {
     let mut words = [thread.id().as_raw() as u64, registers.call, 0, 0, 0, 0, 0, 0];
-    words[2..].copy_from_slice(&arguments);
-    let mut response = [Decision::Hold as u8];
-    let sent = harness.write_all(words.map(u64::to_ne_bytes).as_flattened());
-    // Without a response, the call is held.
-    let _ = sent.and_then(|()| harness.read_exact(&mut response));
-    let mut others = [Decision::Proceed, Decision::Deny].into_iter();
-    others
-        .find(|decision| response == [*decision as u8])
-        .unwrap_or(Decision::Hold)
+    words[2..].copy_from_slice(&registers.arguments());
+    harness
+        .write_all(words.map(u64::to_ne_bytes).as_flattened())
+        .ok()?;
+    let mut response = [0];
+    harness.read_exact(&mut response).ok()?;
+    Some(response[0])
 }
 
 /// Whether the path at this address is certainly no file with state. Runtimes open hundreds of those while they load.

@@ -7,6 +7,7 @@ use super::file_calls::{self, Decision};
 use super::ignored_signals::{Continuation, IgnoredSignals};
 use super::page::PageReader;
 use super::paths::{self, Paths};
+use super::saves::{Ruling, Saves};
 use super::sources::TimeSource;
 use super::table::{insert, table, take};
 use super::translation::{Translation, show_host_name};
@@ -25,6 +26,7 @@ pub struct StopHandler<'a> {
     pub clock: Option<ClockCalls<'a>>,
     /// Leads to the private view.
     pub reports: Option<UnixStream>,
+    pub saves: Saves,
     pub addresses: Option<Addresses>,
     pub paths: Option<Paths>,
     host_name: Option<String>,
@@ -60,6 +62,7 @@ impl StopHandler<'_> {
         StopHandler {
             clock: None,
             reports: None,
+            saves: Saves::default(),
             paths: translation
                 .router
                 .is_some()
@@ -74,6 +77,8 @@ impl StopHandler<'_> {
     /// Handles a wait status, and lets the thread continue.
     pub fn handle(&mut self, tracee: Tracee, status: i32) -> Result<(), Errno> {
         let call = take(&mut self.in_call, |call| call.thread == tracee);
+        // Only a kill ends the stop of a held thread.
+        self.saves.held.take_if(|(thread, _)| *thread == tracee);
         match self.hide_ignored_signal(tracee, status) {
             Some(Continuation::Freely) => return tracee.resume(0),
             Some(Continuation::UntilNextCall) => return tracee.finish_call(),
@@ -134,6 +139,20 @@ impl StopHandler<'_> {
             (libc::PTRACE_EVENT_SECCOMP, _) => self.begin_call(tracee, tracee.registers()?),
             _ => None,
         };
+        self.continue_thread(tracee, handled)
+    }
+
+    /// Lets a held call begin again. Its paths may lead to other files by now, so the private view has to decide anew.
+    pub fn release_save(&mut self) -> Result<(), Errno> {
+        let Some((thread, original)) = self.saves.held.take() else {
+            return Ok(());
+        };
+        thread.set_registers(original)?;
+        let handled = self.begin_call(thread, original);
+        self.continue_thread(thread, handled)
+    }
+
+    fn continue_thread(&mut self, tracee: Tracee, handled: Option<Handled>) -> Result<(), Errno> {
         match handled {
             _ if self.report_refusal() => Ok(()),
             Some(Handled::Completely) | None => tracee.resume(0),
@@ -211,8 +230,8 @@ impl StopHandler<'_> {
             .map_or(Handled::Held, |()| Handled::Completely)
     }
 
-    /// Offers a call to the clock, to the translation of paths, to the private view, and to the translation of addresses.
-    /// The error becomes the result of the call.
+    /// Offers a call to the clock, to the translation of paths, to the private view, to the watcher of saves, and to the
+    /// translation of addresses. The error becomes the result of the call.
     fn offer(&mut self, call: &mut OpenCall) -> Result<Option<Handled>, Errno> {
         let thread = call.thread;
         let number = call.original.call as u32;
@@ -248,6 +267,16 @@ impl StopHandler<'_> {
             .reports
             .as_ref()
             .map(|view| file_calls::report(view, thread, &registers));
+        if decision.is_none_or(|it| it == Decision::Proceed) {
+            match self.saves.ask(thread, &registers) {
+                Ruling::Proceed => {}
+                Ruling::Skip => return thread.skip_call(registers, 0).map(|()| Some(Handled::Completely)),
+                Ruling::Hold => {
+                    self.saves.held = Some((thread, call.original));
+                    return Ok(Some(Handled::Held));
+                }
+            }
+        }
         match (decision, &mut self.addresses) {
             _ if syscalls::has_class(number, UNSUPPORTED) => Err(Errno::ENOSYS),
             (Some(Decision::Deny), _) if number == sys::io_uring_setup => Err(Errno::ENOSYS),

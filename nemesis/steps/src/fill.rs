@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, LogLine, Message, Step, Trace};
+use crate::trace::{Action, Fate, Hold, LogLine, Message, Step, Trace};
 
 /// The most writes of a fill.
 pub(crate) const COUNT_MAX: usize = 1000;
@@ -58,6 +58,8 @@ fn complete_write(stepper: &mut dyn Stepper, nodes: &[usize], first_step: usize)
             && nodes.contains(&message.to)
             && (message.connection.is_some() || message.sent >= first_step)
     };
+    // The write may be waiting for that call, and timeouts would end the reign.
+    let is_new_hold = |hold: &Hold| hold.held.as_ref().is_some_and(|it| it.step >= first_step);
     let mut waits = 0..WAITS_PER_WRITE_MAX;
     for _ in 0..STEPS_PER_WRITE_MAX {
         let trace = stepper.trace();
@@ -67,6 +69,7 @@ fn complete_write(stepper: &mut dyn Stepper, nodes: &[usize], first_step: usize)
         }
         match trace.messages.iter().position(is_due) {
             Some(message) => stepper.perform(Action::Deliver { message })?,
+            None if trace.holds.iter().any(is_new_hold) => break,
             None if waits.next().is_some() => stepper.wait_together(nodes, WAIT_MS)?,
             None => break,
         }
@@ -108,6 +111,7 @@ impl Trace {
                 .chain([&mut call.started])
                 .for_each(renumber);
         }
+        self.holds.iter_mut().for_each(|hold| hold.renumber(renumber));
         self.operator_calls
             .iter_mut()
             .flat_map(|call| &mut call.ended)

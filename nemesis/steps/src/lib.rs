@@ -37,7 +37,7 @@ pub use search::{
     FewerMoves, Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude,
 };
 pub use shrink::{FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies};
-pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
+pub use stepper::{Options, Quorums, RequestKind, Saves, Sighting, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome,
     Step, Trace,
@@ -46,6 +46,7 @@ pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, MemberStep, OperatorCall, OtherFinding, PrintedLine,
     ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
+pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use trial::{Clusters, Trial, TrialResult};
 
 /// The kind of the note in a history that describes a finding whose doubt has remained.

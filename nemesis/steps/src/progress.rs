@@ -1,7 +1,7 @@
 //! The progress check: some nodes run without faults while the others stay silent, and have to complete an update.
 //! A store then has to complete a read too.
 //!
-//! The check is fair. Messages among the nodes arrive before more time passes, timers fire in the order of their
+//! The check is fair. Held saves complete first, messages among the nodes arrive before more time passes, timers fire in the order of their
 //! deadlines, and clients retry at every node. If the first span brings no success, the check *confirms* the stall with
 //! everything that a correct system may be waiting for:
 //!
@@ -27,7 +27,7 @@ pub(crate) use symptoms::KnownSymptoms;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::stepper::{Stepper, Stopped};
+use crate::stepper::{Stepper, Stopped, complete_saves};
 use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
 use offers::Offers;
 
@@ -93,6 +93,7 @@ pub(crate) fn check(
     rigour: Rigour,
     known: &KnownSymptoms,
 ) -> Result<Service, Stopped> {
+    complete_saves(stepper)?;
     members::confirm_removals(stepper, nodes)?;
     let trace = stepper.trace();
     if trace.has_finding() {

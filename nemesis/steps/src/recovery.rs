@@ -37,6 +37,12 @@ impl Recovery {
     pub fn find_servers(&mut self, stepper: &mut dyn Stepper) -> Result<Vec<usize>, Stopped> {
         let key = u64::from(stepper.trace().violated_key == 0);
         let (nodes, store) = (stepper.options().proposers.clone(), self.store.clone());
+        // The round has its finding already.
+        for node in 0..self.order.len() {
+            if stepper.trace().open_hold(node).is_some() {
+                stepper.perform(Action::Complete { node })?;
+            }
+        }
         for _ in 0..ATTEMPTS_MAX {
             self.run_until(stepper, |_| false)?;
             let servers = self.call(stepper, &nodes, |trace| store.write(trace, key))?;

@@ -86,7 +86,11 @@ fn follow(
     rigour: Rigour,
     stepper: &mut dyn Stepper,
 ) -> Result<Replayed, Stopped> {
-    stepper.begin_round()?;
+    if script.holds_saves() {
+        stepper.begin_round_with_saves()?;
+    } else {
+        stepper.begin_round()?;
+    }
     let mut replay = Replay {
         script,
         changed,
@@ -158,7 +162,15 @@ impl Replay<'_> {
                 };
                 self.stepper.operate(node, &request)
             }
-            Instruction::Crash { kind, .. } => self.perform(Action::Crash { node, kind }),
+            Instruction::Crash { kind, .. } => {
+                self.note_missed_save(node);
+                self.perform(Action::Crash { node, kind })
+            }
+            Instruction::Hold { ref place, .. } => self.stepper.hold(node, place),
+            Instruction::Complete { .. } => {
+                self.note_missed_save(node);
+                self.perform(Action::Complete { node })
+            }
             Instruction::Wait { limit_ms: 0, .. } => self.fire_overdue_timer(node),
             Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
@@ -176,6 +188,14 @@ impl Replay<'_> {
                 }
                 Ok(())
             }
+        }
+    }
+
+    /// A fix may have removed the place, so the steps go on.
+    fn note_missed_save(&mut self, node: usize) {
+        let trace = self.stepper.trace();
+        if let Some(hold) = trace.open_hold(node).filter(|it| it.held.is_none()) {
+            self.note_substitution(Kind::NoSave(trace.nodes[node].clone(), hold.place.phrase()));
         }
     }
 

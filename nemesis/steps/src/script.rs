@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::content::Content;
 use crate::stepper::RequestKind;
-use crate::trace::{Action, Conditions, Crash, Message, Operation, Outcome, Reliability, Trace};
+use crate::trace::{Action, Conditions, Crash, Message, Operation, Outcome, Reliability, SavePlace, Trace};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,6 +100,13 @@ pub(crate) enum Instruction {
         nodes: Vec<String>,
         limit_ms: u64,
     },
+    Hold {
+        node: String,
+        place: SavePlace,
+    },
+    Complete {
+        node: String,
+    },
     Handle(Handling, Pattern),
 }
 
@@ -177,6 +184,15 @@ impl Script {
                         node: name(node),
                         kind,
                     },
+                    Action::Hold { node } => Instruction::Hold {
+                        node: name(node),
+                        place: trace
+                            .hold_begun_in(index)
+                            .expect("the step has begun a hold")
+                            .place
+                            .clone(),
+                    },
+                    Action::Complete { node } => Instruction::Complete { node: name(node) },
                     Action::Deliver { message } => handle(Handling::Deliver, message),
                     Action::Duplicate { message } => handle(Handling::Duplicate, message),
                     Action::Drop { message } => handle(Handling::Drop, message),
@@ -285,6 +301,13 @@ impl Script {
         })
     }
 
+    /// Whether the round has to [begin with saves](crate::Stepper::begin_round_with_saves).
+    pub(crate) fn holds_saves(&self) -> bool {
+        self.steps
+            .iter()
+            .any(|step| matches!(step.instruction, Instruction::Hold { .. }))
+    }
+
     /// The proposed or written values.
     pub(crate) fn values(&self) -> Vec<i64> {
         let value = |step: &ScriptStep| match &step.instruction {
@@ -312,6 +335,8 @@ impl Instruction {
             | Instruction::Read { node }
             | Instruction::Call { node, .. }
             | Instruction::Wait { node, .. }
+            | Instruction::Hold { node, .. }
+            | Instruction::Complete { node }
             | Instruction::Crash { node, .. } => vec![node],
             Instruction::WaitTogether { nodes, .. }
             | Instruction::Serve { nodes, .. }

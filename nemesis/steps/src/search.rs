@@ -26,7 +26,7 @@ use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
 
-use crate::stepper::{Options, Stepper, Stopped};
+use crate::stepper::{Options, Stepper, Stopped, complete_saves};
 use crate::trace::{Finding, Symptom, Trace};
 use crate::trial::Clusters;
 use coverage::{Copies, Standing};
@@ -119,6 +119,7 @@ type Played<T = ()> = Result<T, End>;
 
 /// Ends a round without faults, until clients have seen its outcome: the value of a decree twice, or each key of a store.
 pub fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<(), Stopped> {
+    complete_saves(stepper)?;
     match &options.store {
         None => decree::conclude(stepper, options),
         Some(_) => log::conclude(stepper, options),

@@ -189,6 +189,7 @@ fn size(trace: &Trace) -> usize {
             kind: Crash::PowerFailure,
             ..
         } => 5,
+        Action::Hold { .. } | Action::Complete { .. } => 2,
         Action::Operate { .. } => 4,
         Action::Fill { count, .. } => 4 + count / 8,
         Action::DeliverAndCutPower { .. } => 7,

@@ -1,10 +1,12 @@
 //! The interface between the code that chooses steps and the nodes that perform them.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, Operation, Request, Trace};
+use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, Operation, Request, SavePlace, Trace};
 
 /// A system that runs one step at a time.
 pub trait Stepper {
@@ -14,7 +16,7 @@ pub trait Stepper {
     /// Performs a step, waits until the nodes are idle, and appends the step to the trace.
     ///
     /// A message in `action` must be [ready](Trace::is_ready). Messages that a node sends to itself are delivered
-    /// within the step. Calls, fills and requests of the operator have their own functions.
+    /// within the step. Calls, fills, holds and requests of the operator have their own functions.
     ///
     /// Any input may be preceded by a further step, for the [overdue timers](Trace::is_overdue_timer) of its node.
     fn perform(&mut self, action: Action) -> Result<(), Stopped>;
@@ -43,6 +45,26 @@ pub trait Stepper {
         Err(Stopped)
     }
 
+    /// Whether the nodes may have saves, and the stepper can hold them.
+    fn can_hold_saves(&self) -> bool {
+        false
+    }
+
+    /// Like [`Stepper::begin_round`], for a round that sees the saves of the nodes, and can hold them. Such nodes run more slowly.
+    fn begin_round_with_saves(&mut self) -> Result<(), Stopped> {
+        self.begin_round()
+    }
+
+    /// Performs an [`Action::Hold`], after completing an earlier hold of the node.
+    fn hold(&mut self, _node: usize, _place: &SavePlace) -> Result<(), Stopped> {
+        Err(Stopped)
+    }
+
+    /// The saves of the current round. `None` unless it has [begun with saves](Stepper::begin_round_with_saves).
+    fn saves(&self) -> Option<&Saves> {
+        None
+    }
+
     /// Whether a node spins, and was paused at the end of its last step. It may not have finished its work.
     fn is_paused(&self, _node: usize) -> bool {
         false
@@ -57,6 +79,36 @@ pub trait Stepper {
     fn stores_state(&self, _node: usize) -> bool {
         true
     }
+}
+
+/// Completes all held calls, and holds no further call.
+pub(crate) fn complete_saves(stepper: &mut dyn Stepper) -> Result<(), Stopped> {
+    for node in 0..stepper.trace().nodes.len() {
+        if stepper.trace().open_hold(node).is_some() && !stepper.trace().has_finding() {
+            stepper.perform(Action::Complete { node })?;
+        }
+    }
+    Ok(())
+}
+
+/// How the nodes have saved in a round, apart from their starts.
+#[derive(Debug, Default)]
+pub struct Saves {
+    /// In the order of the steps.
+    pub sightings: Vec<Sighting>,
+    /// The ways of writing that cannot be held, such as `mmap of data.db`.
+    pub bypasses: BTreeSet<String>,
+}
+
+/// A node has passed a place of saving.
+#[derive(Debug)]
+pub struct Sighting {
+    /// The node.
+    pub node: usize,
+    /// The place.
+    pub place: SavePlace,
+    /// Whether the node had already changed a file in the same step.
+    pub follows_change: bool,
 }
 
 /// The stepper performs no more steps: the time is up, or a node cannot be stepped. The stepper knows the reason.

@@ -6,6 +6,7 @@ mod finding;
 mod message;
 mod operator;
 mod repetition;
+mod saves;
 mod vote;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub use repetition::{Conditions, Reliability};
+pub use saves::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.
@@ -61,6 +63,9 @@ pub struct Trace {
     /// The requests of the operator, in the order in which they started.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operator_calls: Vec<OperatorCall>,
+    /// The waits for a sync or a change of a file, in the order in which they started.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holds: Vec<Hold>,
     /// If the system does not accept numbers: the value that it got in place of each number in `calls`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<i64, String>,
@@ -200,6 +205,16 @@ pub enum Action {
         /// Index of the message.
         message: usize,
     },
+    /// The harness will hold a node's next call at a place of saving. `holds` has the details. No time passes.
+    Hold {
+        /// The node that saves.
+        node: usize,
+    },
+    /// The held call of a node completes. If the node has not reached the place, the harness stops waiting for that.
+    Complete {
+        /// The node that saves.
+        node: usize,
+    },
 }
 
 impl Action {
@@ -212,6 +227,8 @@ impl Action {
             | Action::Fill { node, .. }
             | Action::Operate { node }
             | Action::Wait { node, .. }
+            | Action::Hold { node }
+            | Action::Complete { node }
             | Action::Crash { node, .. } => Some(node),
             Action::Deliver { .. }
             | Action::Duplicate { .. }
@@ -350,7 +367,11 @@ impl Trace {
 
     /// The step with the input that a step has handled. That is the step itself, unless it is a short wait of a node
     /// that has just got input, and reacts only when a timer wakes it. Another timer may have ended one wait before.
-    pub fn input_step(&self, step: usize) -> usize {
+    /// A step that completes a held call continues the step of that call.
+    pub fn input_step(&self, mut step: usize) -> usize {
+        if let (Action::Complete { .. }, Some(held)) = (self.steps[step].action, self.call_ended_in(step)) {
+            step = held.step;
+        }
         let Action::Wait {
             node,
             limit_ms: limit_ms @ 1..=SLOW_POLL_MS,
@@ -360,7 +381,10 @@ impl Trace {
         };
         let is_input = |&previous: &usize| {
             self.actor(previous) == Some(node)
-                && !matches!(self.steps[previous].action, Action::Wait { .. })
+                && !matches!(
+                    self.steps[previous].action,
+                    Action::Wait { .. } | Action::Hold { .. }
+                )
                 && (limit_ms <= POLL_MS || self.sent_in(previous).next().is_none())
         };
         let is_interrupted_wait = |previous: usize| {

@@ -1,6 +1,6 @@
 //! Checks that a trace is consistent, and small enough to be shown.
 
-use steps::{Fate, Trace};
+use steps::{Action, Fate, Trace};
 
 const NODES_MAX: usize = 64;
 const STEPS_MAX: usize = 2_000;
@@ -15,6 +15,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         ("messages", messages, MESSAGES_MAX),
         ("calls", trace.calls.len(), STEPS_MAX),
         ("operator_calls", trace.operator_calls.len(), STEPS_MAX),
+        ("holds", trace.holds.len(), STEPS_MAX),
         ("votes", trace.votes.len(), MESSAGES_MAX),
         ("anomalies", trace.anomalies.len(), 2 * STEPS_MAX),
     ] {
@@ -67,6 +68,27 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         place.refers_to("node", [call.node], 0..nodes)?;
         place.refers_to("step", [call.started], 0..steps)?;
         place.refers_to("step", call.ended, call.started..steps)?;
+    }
+    for (index, hold) in trace.holds.iter().enumerate() {
+        let place = Place("holds", index);
+        let held = hold.held.as_ref().map(|it| it.step);
+        place.refers_to("node", [hold.node], 0..nodes)?;
+        place.refers_to(
+            "step",
+            held.into_iter().chain([hold.started]),
+            hold.started..steps,
+        )?;
+        place.refers_to("step", hold.ended, held.unwrap_or(hold.started)..steps)?;
+        if let (Some(held), Some(ended)) = (held, hold.ended)
+            && matches!(trace.steps[ended].action, Action::Complete { .. })
+        {
+            place.refers_to("step", [held], 0..ended)?;
+        }
+    }
+    for (index, step) in trace.steps.iter().enumerate() {
+        if matches!(step.action, Action::Hold { .. }) && trace.hold_begun_in(index).is_none() {
+            return Err(format!("steps[{index}] has no entry in holds"));
+        }
     }
     for (index, anomaly) in trace.anomalies.iter().enumerate() {
         let place = Place("anomalies", index);

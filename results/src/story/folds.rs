@@ -77,6 +77,7 @@ impl Story<'_> {
             if step == trace.lead_up()
                 || step + 1 == trace.steps.len()
                 || trace.is_restart(step)
+                || self.changes_save(step)
                 || matches!(action, Action::Operate { .. } | Action::Fill { .. })
                 || self.reign(step).is_some()
                 || self.mark(step).is_some()

@@ -5,7 +5,7 @@ use super::values::{Span, Style};
 use super::votes;
 use crate::text::listed;
 use std::collections::{BTreeMap, HashSet};
-use steps::{Action, Attempt, Call, Crash, Outcome, Reign, Vote};
+use steps::{Action, Attempt, Call, Outcome, Reign, Vote};
 
 /// The most lines of an outline. The last lines are kept.
 const LINES_MAX: usize = 12;
@@ -32,7 +32,7 @@ impl Story<'_> {
         self.event_lines().into_iter().map(text).collect()
     }
 
-    /// One line for each election, vote, restart, step of the operator, disagreeing line, and response about the key of the
+    /// One line for each election, vote, restart, held save, step of the operator, disagreeing line, and response about the key of the
     /// violation. A stall or an exit is the last line.
     fn event_lines(&self) -> Vec<Vec<Span>> {
         let trace = self.trace;
@@ -97,14 +97,17 @@ impl Story<'_> {
                 }
             }
             if let Some(node) = trace.actor(step).filter(|_| trace.is_restart(step)) {
-                let crash = match trace.steps[step].action {
-                    Action::Crash {
-                        kind: Crash::Kill, ..
-                    } => "is killed",
-                    _ => "loses power",
-                };
-                let text = format!("{} {crash}, and restarts", self.node(node));
-                events.push((step, vec![Span::new(text, Style::Fault)]));
+                events.push((step, vec![Span::new(self.crash_event(step, node), Style::Fault)]));
+            }
+            let completion = match trace.steps[step].action {
+                Action::Complete { node } if self.changes_save(step) => Some((node, self.save_event(step))),
+                _ => None,
+            };
+            for (node, text) in completion.into_iter().chain(self.delays(step)) {
+                events.push((
+                    step,
+                    vec![Span::new(format!("{} {text}", self.node(node)), Style::Fault)],
+                ));
             }
             for line in &trace.steps[step].log {
                 if trace.disagrees(line) && printed.insert((line.node, &line.text)) {

@@ -6,7 +6,7 @@
 use super::values::{Span, Style, columns};
 use super::{Broadcast, Story};
 use crate::text::{count, counted, wrap};
-use steps::{Action, Crash};
+use steps::Action;
 
 const LABEL_COLUMNS_MAX: usize = 160;
 const LOG_COLUMNS_MAX: usize = 80;
@@ -173,6 +173,9 @@ impl Story<'_> {
             let verb = Span::plain(format!("{}to itself: ", self.subject(step, *from)));
             effects.push([vec![verb], self.sequence(messages, LABEL_COLUMNS_MAX)].concat());
         }
+        for (node, delay) in self.delays(step) {
+            effects.push(vec![Span::new(self.subject(step, node) + &delay, Style::Fault)]);
+        }
         if let Action::DeliverAndCutPower { .. } = self.trace.steps[step].action {
             effects.push(vec![Span::new("loses power, and restarts", Style::Fault)]);
         }
@@ -277,14 +280,16 @@ impl Story<'_> {
                     self.wait(step)
                 ))]]
             }
-            Action::Crash { node, kind } => {
-                let crash = match kind {
-                    Crash::Kill => "is killed",
-                    Crash::PowerFailure => "loses power",
+            Action::Crash { node, .. } => vec![vec![Span::new(self.crash_event(step, node), Style::Fault)]],
+            Action::Hold { node } | Action::Complete { node } => {
+                let style = if self.changes_save(step) {
+                    Style::Fault
+                } else {
+                    Style::Quiet
                 };
                 vec![vec![Span::new(
-                    format!("{} {crash}, and restarts", self.node(node)),
-                    Style::Fault,
+                    format!("{} {}", self.node(node), self.save_event(step)),
+                    style,
                 )]]
             }
         }
@@ -320,6 +325,7 @@ impl Story<'_> {
             | Action::Fill { .. }
             | Action::Operate { .. } => self.request(step),
             Action::Wait { .. } => vec![Span::plain("the timeout")],
+            Action::Hold { .. } | Action::Complete { .. } => vec![Span::plain("the save")],
             Action::Crash { .. } | Action::DeliverAndCutPower { .. } => vec![Span::plain("the restart")],
             Action::Deliver { message } | Action::Duplicate { message } | Action::Drop { message } => {
                 self.label(message, REMINDER_COLUMNS_MAX)

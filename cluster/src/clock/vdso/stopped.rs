@@ -15,11 +15,13 @@ pub use crate::tracer::sources::Counter;
 pub use crate::tracer::timeouts::Expiry;
 use crate::tracer::{self, Tracer, Translation};
 use crate::tracer::{Redirection, calls};
+use nix::libc::sock_filter;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::Pid;
 use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
+use std::sync::Arc;
 use std::{fs, io};
 
 const PAGE_FILE: &str = ".harness-clock";
@@ -42,7 +44,7 @@ pub fn prepare() -> Result<Redirection, Error> {
         Translation::default(),
     )
     .context("cannot start a tracer")?;
-    let sample = super::sample(trial.tracing()).context("cannot trace a program")?;
+    let sample = super::sample(&trial.tracing()).context("cannot trace a program")?;
     if !(0..trial.page.usage().spent_ns).contains(&(sample.shown_ns - time.start_wall_ns())) {
         return Err(failure!("a traced program does not see virtual time"));
     }
@@ -81,6 +83,8 @@ pub struct StoppedClock {
     tracer: Tracer,
     page: PageWriter,
     time: StoppedTime,
+    /// Replaces the tracer's filter while the harness watches the saves.
+    saves_filter: Option<Arc<[sock_filter]>>,
 }
 
 impl StoppedClock {
@@ -109,7 +113,12 @@ impl StoppedClock {
             translation,
         )?;
         tracer.tracing.descriptor = descriptor;
-        Ok(StoppedClock { tracer, page, time })
+        Ok(StoppedClock {
+            tracer,
+            page,
+            time,
+            saves_filter: None,
+        })
     }
 
     /// Prepares the start of a node that is down. A node in the sandbox gets a new page in its `/dev/shm`, which a
@@ -189,8 +198,21 @@ impl StoppedClock {
         self.tracer.tracing.filter = tracer::seccomp::skipping_syncs(&self.tracer.tracing.filter).into();
     }
 
-    pub fn tracing(&self) -> &Tracing {
-        &self.tracer.tracing
+    /// Makes later processes stop at each save, and ask this socket. With `None`, they save at full speed.
+    pub fn report_saves_to(&mut self, watcher: Option<&UnixStream>) -> io::Result<()> {
+        self.saves_filter =
+            watcher.map(|_| tracer::saves::stopping_at_saves(&self.tracer.tracing.filter).into());
+        self.tracer.report_saves_to(watcher)
+    }
+
+    pub fn release_save(&mut self) -> io::Result<()> {
+        self.tracer.release_save()
+    }
+
+    pub fn tracing(&self) -> Tracing {
+        let mut tracing = self.tracer.tracing.clone();
+        tracing.filter = self.saves_filter.clone().unwrap_or(tracing.filter);
+        tracing
     }
 
     pub fn tracer(&self) -> Pid {

@@ -11,6 +11,7 @@ use crate::client::Framing;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use backoff::Backoff;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
+use cluster::saves::SaveWatcher;
 use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks};
 use disk::{Aim, LossPolicy};
 use history::exit::ExitRecord;
@@ -34,6 +35,8 @@ pub struct Nodes<'a> {
     cluster: &'a Cluster,
     framing: &'a Framing,
     pub network: HeldNetwork<'a>,
+    /// One for each node, or none if the round does not watch saves.
+    pub watchers: Vec<SaveWatcher>,
     clocks: StoppedClocks,
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
@@ -64,6 +67,7 @@ impl<'a> Nodes<'a> {
             cluster,
             framing,
             network: cluster.network().hold()?,
+            watchers: Vec::new(),
             clocks: cluster.stop_clocks()?,
             elapsed: Duration::ZERO,
             holds_early_messages: false,
@@ -89,6 +93,7 @@ impl<'a> Nodes<'a> {
     /// Kills all nodes, and deletes their data and messages. The seed determines the random bytes of later starts.
     pub fn reset(&mut self, seed: u64, conditions: Conditions) -> Stepped {
         Handle::current().block_on(self.cluster.reset())?;
+        self.watchers.clear();
         self.cluster.check_view()?;
         self.network.clear();
         self.contents.take();
@@ -98,6 +103,18 @@ impl<'a> Nodes<'a> {
         self.clocks.use_one_processor(conditions.one_processor);
         self.cluster.skip_shims(conditions.skips_shims);
         Ok(())
+    }
+
+    /// Watches the saves of the nodes, which are down, until the next reset.
+    pub fn watch_saves(&mut self) -> Stepped {
+        let watchers = (0..self.logs.len()).map(|node| self.clocks.watch_saves(node));
+        self.watchers = watchers.collect::<Result<_, _>>()?;
+        Ok(())
+    }
+
+    /// Completes the held calls of all nodes, without a step.
+    pub fn complete_saves(&self) {
+        self.watchers.iter().for_each(SaveWatcher::complete);
     }
 
     /// Starts all nodes. Unless the round `is_cold`, they then run without faults for a moment.
@@ -278,6 +295,7 @@ impl<'a> Nodes<'a> {
     /// Freezes a node's disk before its next sync, until the result is dropped.
     pub fn freeze_before_sync(&self, node: usize) -> Stepped<Box<dyn NodeBreakpoint>> {
         self.cluster.node_files().end_work();
+        self.watchers.get(node).inspect(|it| it.suspend());
         let disk = self.cluster.disk(&self.cluster.nodes()[node])?;
         Ok(disk.aim(Aim::before_any_sync())?)
     }
@@ -294,6 +312,7 @@ impl<'a> Nodes<'a> {
                 }
             })?;
         }
+        self.watchers.get(node).inspect(|it| it.forget_process());
         self.spinners.get_mut().forget(node);
         self.network.exchange();
         self.network.disconnect(node);
@@ -327,6 +346,7 @@ impl<'a> Nodes<'a> {
     fn exits_despite_peers(&mut self, node: usize) -> Stepped<bool> {
         let (cluster, was_cold) = (self.cluster, std::mem::take(&mut self.is_cold));
         self.network.clear();
+        self.complete_saves();
         self.warm_up()?;
         let started = self.start(cluster.start(&cluster.nodes()[node]), None)?;
         self.is_cold = was_cold;

@@ -1,9 +1,10 @@
-//! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, and `record` adds a step
-//! to the trace. The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
+//! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, `saves` holds calls on
+//! files, and `record` adds a step to the trace. The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
 
 mod operate;
 mod overdue;
 mod record;
+mod saves;
 mod start;
 
 use super::calls::Calls;
@@ -23,8 +24,8 @@ use cluster::Cluster;
 use cluster::network::{HoldEvents, MessageId};
 use std::time::{Duration, Instant};
 use steps::{
-    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, Stepper, Stopped, Trace,
-    WholeTrace,
+    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, SavePlace, Saves, Stepper,
+    Stopped, Trace, WholeTrace,
 };
 use tokio::sync::watch;
 
@@ -63,6 +64,7 @@ pub struct ClusterStepper<'a> {
     receipts: Receipts,
     /// The events of the current step that have been taken from the network.
     events: HoldEvents,
+    saves: Saves,
 }
 
 impl<'a> ClusterStepper<'a> {
@@ -93,6 +95,7 @@ impl<'a> ClusterStepper<'a> {
             ids: Vec::new(),
             receipts: Receipts::default(),
             events: HoldEvents::default(),
+            saves: Saves::default(),
             plan,
             stepping,
             cluster,
@@ -230,6 +233,17 @@ impl<'a> ClusterStepper<'a> {
         }
     }
 
+    fn attempt_round(&mut self, watches_saves: bool) -> Result<(), Stopped> {
+        // A round that cannot begin must not seem to have the finding of the last round.
+        (
+            self.trace.is_violation,
+            self.trace.exit,
+            self.trace.progress_check,
+        ) = (false, None, None);
+        self.trace.disagreement = None;
+        self.attempt(|stepper| stepper.begin(watches_saves))
+    }
+
     fn step(&mut self, action: Action) -> Stepped {
         self.round.has_broken_connection |= match action {
             Action::Crash { .. } | Action::DeliverAndCutPower { .. } => true,
@@ -259,7 +273,7 @@ impl<'a> ClusterStepper<'a> {
                 self.resume_after_input(node)?;
             }
             Action::Read { node } => return self.start_call(node, &self.calls.operation(None), action),
-            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
+            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } | Action::Hold { .. } => {
                 unreachable!("{action:?} has its own function")
             }
             Action::Deliver { message } => return self.deliver(message).and_then(|()| self.record(action)),
@@ -274,10 +288,8 @@ impl<'a> ClusterStepper<'a> {
                     .wait(&[node], Duration::from_millis(limit_ms), has_responded)?;
                 return self.record(action);
             }
-            Action::Crash { node, kind } => {
-                self.nodes.crash(node, kind)?;
-                self.restart(node)?;
-            }
+            Action::Crash { node, kind } => self.crash_and_restart(node, kind)?,
+            Action::Complete { node } => self.complete_save(node),
             Action::DeliverAndCutPower { message } => self.deliver_and_cut_power(message)?,
         }
         self.nodes.settle()?;
@@ -410,14 +422,25 @@ impl<'a> ClusterStepper<'a> {
 
 impl Stepper for ClusterStepper<'_> {
     fn begin_round(&mut self) -> Result<(), Stopped> {
-        // A round that cannot begin must not seem to have the finding of the last round.
-        (
-            self.trace.is_violation,
-            self.trace.exit,
-            self.trace.progress_check,
-        ) = (false, None, None);
-        self.trace.disagreement = None;
-        self.attempt(Self::begin)
+        self.attempt_round(false)
+    }
+
+    fn can_hold_saves(&self) -> bool {
+        // The files within a container are not examined.
+        self.cluster.system().node.image.is_some()
+            || (0..self.plan.nodes.len()).any(|node| self.stores_state(node))
+    }
+
+    fn begin_round_with_saves(&mut self) -> Result<(), Stopped> {
+        self.attempt_round(true)
+    }
+
+    fn hold(&mut self, node: usize, place: &SavePlace) -> Result<(), Stopped> {
+        self.attempt(|stepper| stepper.begin_hold(node, place))
+    }
+
+    fn saves(&self) -> Option<&Saves> {
+        (!self.nodes.watchers.is_empty()).then_some(&self.saves)
     }
 
     fn perform(&mut self, action: Action) -> Result<(), Stopped> {

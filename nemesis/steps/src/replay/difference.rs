@@ -36,6 +36,8 @@ pub(super) enum Kind {
     /// The round had its finding before this step.
     NotReached,
     NotOverdue(String),
+    /// The node has not reached this place of saving.
+    NoSave(String, String),
     /// The message was not sent in the expected step.
     Cause {
         actual: Pattern,
@@ -80,6 +82,7 @@ impl Difference {
             Kind::ShortFill { written, count } => format!("the fill ended after {written} of {count} writes"),
             Kind::NotServed(node) => format!("the descriptor does not let {node} serve the call"),
             Kind::NotOverdue(node) => format!("no timer of {node} was overdue"),
+            Kind::NoSave(node, place) => format!("{node} was not {place}"),
             Kind::NotReached => "the round had already ended in a finding".to_owned(),
             Kind::Missing(message) => format!(
                 "{} had not sent {} to {}",

@@ -15,7 +15,9 @@ use serde_json::{Value, json};
 
 use super::{Handling, Instruction, Pattern, Script, ScriptError, ScriptStep};
 use crate::fill;
-use crate::trace::{Attempt, Conditions, Crash, KEYS_PER_ROUND, Operation, Reliability, WRITES_PER_KEY};
+use crate::trace::{
+    Attempt, Conditions, Crash, FileAction, KEYS_PER_ROUND, Operation, Reliability, SavePlace, WRITES_PER_KEY,
+};
 
 const VERSION: u64 = 1;
 /// The limit of a wait that names none.
@@ -62,6 +64,8 @@ enum Verb {
     Serve,
     Crash,
     DeliverAndCutPower,
+    Hold,
+    Complete,
 }
 
 /// A step with the fields of all verbs, in the order in which they are written.
@@ -101,6 +105,12 @@ struct Line {
     limit_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     kind: Option<Crash>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    call: Option<FileAction>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nth: Option<NonZeroUsize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     from: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -362,6 +372,13 @@ impl Line {
                 kind: Some(kind),
                 ..at(Verb::Crash, node)
             },
+            Instruction::Hold { node, place } => Line {
+                call: Some(place.call),
+                file: (!place.file.is_empty()).then_some(place.file),
+                nth: NonZeroUsize::new(place.nth).filter(|it| it.get() > 1),
+                ..at(Verb::Hold, node)
+            },
+            Instruction::Complete { node } => at(Verb::Complete, node),
             Instruction::Handle(
                 handling,
                 Pattern {
@@ -459,6 +476,24 @@ impl Line {
         })
     }
 
+    fn take_place(&mut self) -> Result<SavePlace, String> {
+        let call = self
+            .call
+            .take()
+            .ok_or(r#"a hold needs a "call", such as "write", "sync" or "rename""#)?;
+        let file = if call == FileAction::SyncDirectory {
+            String::new()
+        } else {
+            let file = self.file.take().filter(|it| !it.is_empty() && !it.contains('/'));
+            file.ok_or(r#"a hold needs the name of a "file", without its directory"#)?
+        };
+        Ok(SavePlace::new(
+            call,
+            &file,
+            self.nth.take().map_or(1, NonZeroUsize::get),
+        ))
+    }
+
     /// Takes the fields that the verb uses out of the line.
     fn take_instruction(&mut self) -> Result<Instruction, String> {
         let name = |field: &mut Option<String>, key: &str| {
@@ -528,6 +563,17 @@ impl Line {
                 return Ok(Instruction::Crash {
                     node: name(&mut self.node, "node")?,
                     kind,
+                });
+            }
+            Verb::Hold => {
+                return Ok(Instruction::Hold {
+                    node: name(&mut self.node, "node")?,
+                    place: self.take_place()?,
+                });
+            }
+            Verb::Complete => {
+                return Ok(Instruction::Complete {
+                    node: name(&mut self.node, "node")?,
                 });
             }
             Verb::Deliver => Handling::Deliver,

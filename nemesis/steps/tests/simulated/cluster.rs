@@ -482,7 +482,11 @@ impl Stepper for Cluster {
                 let call = self.start_call(node, None);
                 self.run(node, |node| node.on_read(call));
             }
-            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
+            Action::Call { .. }
+            | Action::Fill { .. }
+            | Action::Operate { .. }
+            | Action::Hold { .. }
+            | Action::Complete { .. } => {
                 panic!("a decree has only proposals and reads")
             }
             Action::Deliver { message } => self.deliver(message),

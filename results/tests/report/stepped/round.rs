@@ -192,7 +192,7 @@ impl Round {
                 self.contents.push(self.contents[message]);
             }
             Action::Drop { message } => self.trace.messages[message].fate = Fate::Lost(now),
-            Action::Wait { .. } | Action::Crash { .. } => {}
+            Action::Wait { .. } | Action::Crash { .. } | Action::Hold { .. } | Action::Complete { .. } => {}
             Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } => {
                 unreachable!("these rounds only propose and read")
             }

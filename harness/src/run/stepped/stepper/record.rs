@@ -110,6 +110,7 @@ impl ClusterStepper<'_> {
         }
         self.calls.collect(&mut self.trace);
         self.operator.collect(&mut self.trace);
+        self.record_saves(action);
         self.trace.steps.push(Step {
             action,
             elapsed_ms: self.nodes.take_elapsed().as_millis() as u64,

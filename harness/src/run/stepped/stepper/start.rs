@@ -8,7 +8,7 @@ use crate::run::stepped::round::Purpose;
 use crate::ui::log;
 use cluster::network::HoldEvents;
 use std::time::{Duration, Instant};
-use steps::{Fate, Outcome, Trace};
+use steps::{Fate, Outcome, Saves, Trace};
 
 /// A system with keys keeps its nodes if their start takes longer than this. Otherwise each round gets new nodes, as a
 /// replay does: state such as a ballot counter can outlive a key, and make the replay differ.
@@ -19,7 +19,7 @@ const BUILD_TIME_MIN: Duration = Duration::from_millis(500);
 const BUILD_BYTES_MIN: u64 = 1024;
 
 impl ClusterStepper<'_> {
-    pub(super) fn begin(&mut self) -> Stepped {
+    pub(super) fn begin(&mut self, watches_saves: bool) -> Stepped {
         self.end_round();
         tracing::debug!("round {} had {} steps", self.rounds, self.trace.steps.len());
         self.oracle.violation = match &self.setup.purpose {
@@ -37,6 +37,7 @@ impl ClusterStepper<'_> {
             && self.start_time > SLOW_START
             && !self.rounds.is_multiple_of(ROUNDS_PER_START)
             && has_worked
+            && !(watches_saves && self.nodes.watchers.is_empty())
             && self.nodes.are_up();
         let seed = if keeps_nodes {
             self.trace.seed
@@ -44,6 +45,7 @@ impl ClusterStepper<'_> {
             Some(self.setup.seed)
         };
         if keeps_nodes {
+            self.nodes.complete_saves();
             // Messages of the last round must not block their connections.
             let left = self.trace.messages.iter().zip(&self.ids);
             left.filter(|(message, _)| message.fate == Fate::Held)
@@ -52,7 +54,7 @@ impl ClusterStepper<'_> {
             self.oracle.begin_round()?;
         } else {
             let began = Instant::now();
-            let started = self.start_nodes();
+            let started = self.start_nodes(watches_saves);
             self.start_time = began.elapsed();
             self.notice_build();
             started?;
@@ -79,6 +81,8 @@ impl ClusterStepper<'_> {
             ..Trace::default()
         };
         self.events = HoldEvents::default();
+        self.saves = Saves::default();
+        self.nodes.watchers.iter().for_each(|it| drop(it.end_step(true)));
         self.ids.clear();
         self.receipts = Receipts::default();
         self.exceptions
@@ -105,9 +109,12 @@ impl ClusterStepper<'_> {
         }
     }
 
-    fn start_nodes(&mut self) -> Stepped {
+    fn start_nodes(&mut self, watches_saves: bool) -> Stepped {
         self.calls.forget_nodes()?;
         self.nodes.reset(self.setup.seed, self.setup.rules.conditions)?;
+        if watches_saves {
+            self.nodes.watch_saves()?;
+        }
         self.recorder().take_exits();
         self.oracle.forget_lines();
         self.exceptions.forget_output();

@@ -140,7 +140,10 @@ fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row
             vec![Span::plain(story.operator_event(step).unwrap_or_default())],
         ),
         Action::Wait { node, .. } => (node, Kind::Wait, vec![Span::plain(story.wait(step))]),
-        Action::Crash { node, kind } => (node, Kind::Crash, crash_text(kind)),
+        Action::Crash { node, kind } => (node, Kind::Crash, crash_text(kind, &story.crash_moment(step))),
+        Action::Hold { node } | Action::Complete { node } => {
+            (node, Kind::Wait, vec![Span::plain(story.save_event(step))])
+        }
     };
     (row.y, row.bottom) = (top + 13.0, top + 26.0);
     let label = Label::new(kind, spans, row.y, story.sentence(step));
@@ -148,10 +151,10 @@ fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row
     row
 }
 
-fn crash_text(kind: Crash) -> Vec<Span> {
+fn crash_text(kind: Crash, moment: &str) -> Vec<Span> {
     vec![Span::plain(match kind {
-        Crash::Kill => "kill -9, restart",
-        Crash::PowerFailure => "power failure, restart",
+        Crash::Kill => format!("kill -9{moment}, restart"),
+        Crash::PowerFailure => format!("power failure{moment}, restart"),
     })]
 }
 
@@ -177,7 +180,7 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
         .trace
         .actor(step)
         .filter(|_| matches!(action, Action::DeliverAndCutPower { .. }));
-    let crash = crash.map(|node| (node, Kind::Crash, crash_text(Crash::PowerFailure)));
+    let crash = crash.map(|node| (node, Kind::Crash, crash_text(Crash::PowerFailure, "")));
     let responses = story
         .responses(step)
         .into_iter()
@@ -188,7 +191,16 @@ fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row)
         .endings(step)
         .into_iter()
         .map(|(node, text)| (node, Kind::Crash, vec![Span::plain(text)]));
-    for (node, kind, spans) in reign.into_iter().chain(crash).chain(responses).chain(endings) {
+    let delays = story
+        .delays(step)
+        .map(|(node, text)| (node, Kind::Wait, vec![Span::plain(text)]));
+    for (node, kind, spans) in reign
+        .into_iter()
+        .chain(delays)
+        .chain(crash)
+        .chain(responses)
+        .chain(endings)
+    {
         let label = Label::new(kind, spans, row.bottom + 11.0, String::new());
         row.add(diagram.place_on(label, node));
         row.bottom += BOX_LINE;

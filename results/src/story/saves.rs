@@ -1,0 +1,58 @@
+//! The words for held saves, and for crashes during them.
+
+use super::Story;
+use history::text::visible;
+use steps::{Action, Crash};
+
+const PHRASE_CHARS_MAX: usize = 160;
+
+impl Story<'_> {
+    /// What a step that holds or completes a save does to its node, without the node's name.
+    pub fn save_event(&self, step: usize) -> String {
+        let text = match (self.trace.hold_begun_in(step), self.trace.call_ended_in(step)) {
+            (Some(hold), _) => format!("will be slow in {}", hold.place.phrase()),
+            (None, Some(held)) => format!("finishes {}", held.call.phrase()),
+            (None, None) => "will save without delay".to_owned(),
+        };
+        visible(&text, PHRASE_CHARS_MAX)
+    }
+
+    /// The nodes whose calls are held from a step on, each with `is delayed in syncing wal`.
+    pub fn delays(&self, step: usize) -> impl Iterator<Item = (usize, String)> {
+        self.trace.holds.iter().filter_map(move |hold| {
+            let call = &hold.held.as_ref().filter(|it| it.step == step)?.call;
+            Some((
+                hold.node,
+                format!("is delayed in {}", visible(&call.phrase(), PHRASE_CHARS_MAX)),
+            ))
+        })
+    }
+
+    /// Whether a save is held or completed in a step.
+    pub(super) fn changes_save(&self, step: usize) -> bool {
+        self.delays(step).next().is_some() || self.trace.call_ended_in(step).is_some()
+    }
+
+    /// ` after truncating state.json, before writing it`, or nothing for a crash of an idle node.
+    pub fn crash_moment(&self, step: usize) -> String {
+        let held = self.trace.call_ended_in(step);
+        held.map_or_else(String::new, |it| {
+            format!(" {}", visible(&it.moment(), PHRASE_CHARS_MAX))
+        })
+    }
+
+    /// `n2 is killed, and restarts`
+    pub(super) fn crash_event(&self, step: usize, node: usize) -> String {
+        let crash = match self.trace.steps[step].action {
+            Action::Crash {
+                kind: Crash::Kill, ..
+            } => "is killed",
+            _ => "loses power",
+        };
+        format!(
+            "{} {crash}{}, and restarts",
+            self.node(node),
+            self.crash_moment(step)
+        )
+    }
+}
