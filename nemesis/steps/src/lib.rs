@@ -28,7 +28,7 @@ mod trial;
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};
-pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay};
+pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay, replay_with_longer_waits};
 pub use script::{Demand, Script, ScriptError};
 pub use search::{
     Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
@@ -47,6 +47,7 @@ pub use trace::{
     ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
+pub use trace::{OpenWait, Timing};
 pub use trial::{Clusters, Trial, TrialResult};
 
 /// The kind of the note in a history that describes a finding whose doubt has remained.

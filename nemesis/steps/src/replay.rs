@@ -1,11 +1,15 @@
-//! Follows a script as far as the nodes allow, and notes where the execution first differs from it.
+//! Follows a script as far as the nodes allow, and notes where the execution differs from it.
 //!
-//! `matching` finds the message that a step means, `difference` has the wording, and `fit` decides whether the
-//! script still tests anything.
+//! A replay is literal first: on the recorded program, a recorded script gives the recorded trace. Only after a mismatch
+//! does the replay *adapt*, with a further wait or a similar message, and each adaptation counts as a difference.
+//!
+//! `matching` finds the message that a step means, `waits` adds waits, `difference` has the wording, and `fit` decides
+//! whether the script still tests anything.
 
 mod difference;
 mod fit;
 mod matching;
+mod waits;
 
 pub use difference::Difference;
 pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
@@ -14,33 +18,34 @@ use crate::fill::fill;
 use crate::progress::{self, KnownSymptoms, Rigour, Service};
 use crate::script::{Handling, Instruction, Pattern, Script};
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Outcome, Request, Trace};
+use crate::trace::{Action, Fate, Outcome, Request};
 use difference::Kind;
-
-/// The most additional waits for a message that a timer sent in the recorded round. With random back-off, other
-/// timers can fire first.
-const EXTRA_WAITS_MAX: usize = 6;
-/// The longest wait for a message that the recorded round had without a wait.
-const LATE_MESSAGE_MS: u64 = 1000;
 
 /// The result of a replay. The stepper has the trace, which says whether the finding recurred.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replayed {
     differences: Vec<Difference>,
-    /// The first step that was only similar, for example because it has taken a message from another step.
+    /// The first message that had the recorded cause and type, but other numbers or identifiers.
     substitution: Option<Difference>,
     /// The number of steps that have found their message.
     handled: usize,
     /// Whether the first binary message had its recorded tag. Otherwise the tag is a key or an ID, not a type.
     has_stable_tags: Option<bool>,
+    /// Whether a wait without a recorded time may have ended early, so that [`replay_with_longer_waits`] would differ.
+    pub may_need_longer_waits: bool,
     /// For each step of the trace, the position of the script's step that it was performed for.
     pub(crate) origins: Vec<usize>,
 }
 
 impl Replayed {
-    /// `None` if every step has happened, with the recorded kinds of message and the recorded results.
+    /// `None` if exactly the script's steps have happened, with the recorded times, kinds of message and results.
     pub fn first_difference(&self) -> Option<&Difference> {
         self.differences.first()
+    }
+
+    /// The first difference for which no adaptation has made up. After the fix of a bug, this is where the program refuses.
+    pub fn first_failure(&self) -> Option<&Difference> {
+        self.differences.iter().find(|it| !it.kind.is_adaptation())
     }
 
     /// Whether the replay has got as far as the last step of the script.
@@ -55,20 +60,33 @@ impl Replayed {
 
     /// Says how the execution compares with the step file.
     pub fn comparison(&self) -> String {
-        match (self.first_difference(), &self.substitution) {
-            (Some(difference), _) => format!("The execution differed from the step file. {difference}"),
-            (None, Some(substitution)) => {
-                format!("The execution was only similar to the step file. {substitution}")
-            }
-            (None, None) => "Every step happened as in the step file.".to_owned(),
-        }
+        let Some(first) = self.first_difference() else {
+            return match &self.substitution {
+                Some(similar) => format!("The execution was only similar to the step file. {similar}"),
+                None => "Every step happened as in the step file.".to_owned(),
+            };
+        };
+        let differences = match self.first_failure() {
+            Some(failure) if failure.step != first.step => format!("{first} {failure}"),
+            failure => failure.unwrap_or(first).to_string(),
+        };
+        format!("The execution differed from the step file. {differences}")
     }
 }
 
 /// Begins a round and follows the script, until the script ends or the trace has a finding. Skips the steps that
 /// are impossible.
 pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
-    follow(script, &[], Rigour::CONFIRMED, stepper)
+    Replay::new(script, stepper).follow()
+}
+
+/// Like [`replay`], but continues each wait without a recorded time that a heartbeat may have ended early.
+pub fn replay_with_longer_waits(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
+    let replay = Replay {
+        extends_waits: true,
+        ..Replay::new(script, stepper)
+    };
+    replay.follow()
 }
 
 /// Replays a recorded script in which some steps of the `changed` nodes have been removed. A stall is not confirmed.
@@ -77,39 +95,12 @@ pub(crate) fn replay_changed(
     changed: &[usize],
     stepper: &mut impl Stepper,
 ) -> Result<Replayed, Stopped> {
-    follow(script, changed, Rigour::QUICK, stepper)
-}
-
-fn follow(
-    script: &Script,
-    changed: &[usize],
-    rigour: Rigour,
-    stepper: &mut dyn Stepper,
-) -> Result<Replayed, Stopped> {
-    if script.holds_saves() {
-        stepper.begin_round_with_saves()?;
-    } else {
-        stepper.begin_round()?;
-    }
-    let mut replay = Replay {
-        script,
+    let replay = Replay {
         changed,
-        rigour,
-        stepper,
-        position: 0,
-        replayed: Replayed::default(),
+        rigour: Rigour::QUICK,
+        ..Replay::new(script, stepper)
     };
-    while replay.position < script.steps.len() {
-        if replay.stepper.trace().has_finding() {
-            replay.note(Kind::NotReached);
-            break;
-        }
-        replay.follow_step()?;
-        replay.note_origins();
-        replay.check_results();
-        replay.position += 1;
-    }
-    Ok(replay.replayed)
+    replay.follow()
 }
 
 struct Replay<'a> {
@@ -119,10 +110,44 @@ struct Replay<'a> {
     /// The position of the current step in the script.
     position: usize,
     rigour: Rigour,
+    extends_waits: bool,
     replayed: Replayed,
 }
 
-impl Replay<'_> {
+impl<'a> Replay<'a> {
+    fn new(script: &'a Script, stepper: &'a mut dyn Stepper) -> Self {
+        Replay {
+            script,
+            changed: &[],
+            stepper,
+            position: 0,
+            rigour: Rigour::CONFIRMED,
+            extends_waits: false,
+            replayed: Replayed::default(),
+        }
+    }
+
+    fn follow(mut self) -> Result<Replayed, Stopped> {
+        if self.script.holds_saves() {
+            self.stepper.begin_round_with_saves()?;
+        } else {
+            self.stepper.begin_round()?;
+        }
+        while self.position < self.script.steps.len() {
+            if self.stepper.trace().has_finding() {
+                self.note(Kind::NotReached);
+                break;
+            }
+            let first = self.stepper.trace().steps.len();
+            self.follow_step()?;
+            self.note_origins();
+            self.check_steps(first);
+            self.check_results();
+            self.position += 1;
+        }
+        Ok(self.replayed)
+    }
+
     fn follow_step(&mut self) -> Result<(), Stopped> {
         let instruction = &self.script.steps[self.position].instruction;
         let mut nodes = Vec::new();
@@ -151,7 +176,7 @@ impl Replay<'_> {
             } => {
                 let written = fill(self.stepper, &nodes, key, count, per_key)?;
                 if written < count && !self.stepper.trace().has_finding() {
-                    self.note_substitution(Kind::ShortFill { written, count });
+                    self.note(Kind::ShortFill { written, count });
                 }
                 Ok(())
             }
@@ -195,7 +220,7 @@ impl Replay<'_> {
     fn note_missed_save(&mut self, node: usize) {
         let trace = self.stepper.trace();
         if let Some(hold) = trace.open_hold(node).filter(|it| it.held.is_none()) {
-            self.note_substitution(Kind::NoSave(trace.nodes[node].clone(), hold.place.phrase()));
+            self.note(Kind::NoSave(trace.nodes[node].clone(), hold.place.phrase()));
         }
     }
 
@@ -212,55 +237,6 @@ impl Replay<'_> {
             self.note_origins();
         }
         Ok(())
-    }
-
-    /// A random timeout may be longer than in the recorded round, so that the timer is not due yet.
-    fn fire_overdue_timer(&mut self, node: usize) -> Result<(), Stopped> {
-        let known = self.stepper.trace().steps.len();
-        self.perform(Action::Wait { node, limit_ms: 0 })?;
-        if self.stepper.trace().steps.len() > known {
-            return Ok(());
-        }
-        self.note_substitution(Kind::NotOverdue(self.stepper.trace().nodes[node].clone()));
-        if self.changed.is_empty() && self.replayed.differences.is_empty() {
-            self.perform(Action::Wait {
-                node,
-                limit_ms: LATE_MESSAGE_MS,
-            })?;
-        }
-        Ok(())
-    }
-
-    /// Waits until the node has sent the messages that later steps expect from this step.
-    fn wait(&mut self, node: usize, limit_ms: u64) -> Result<(), Stopped> {
-        let open_calls = |trace: &Trace| trace.calls.iter().filter(|call| call.ended.is_none()).count();
-        let (calls, mut elapsed_ms) = (open_calls(self.stepper.trace()), 0);
-        for _ in 0..=EXTRA_WAITS_MAX {
-            let known = self.stepper.trace().messages.len();
-            self.perform(Action::Wait { node, limit_ms })?;
-            let trace = self.stepper.trace();
-            elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
-            let is_futile =
-                trace.messages.len() == known || open_calls(trace) < calls || elapsed_ms >= limit_ms;
-            if is_futile || self.has_expected_messages() && !self.is_interrupted(node, known) {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Waits for the sender of a missing message, if that node has had the same steps as in the recorded round. Many
-    /// runtimes fire a timer that is due whenever a message wakes them. After a random back-off, a message can
-    /// therefore need a wait that the recorded round did not need. Returns whether it waited.
-    fn wait_for_sender(&mut self, pattern: &Pattern) -> Result<bool, Stopped> {
-        let mut nodes = self.stepper.trace().nodes.iter();
-        let sender = nodes.position(|name| *name == pattern.from);
-        let is_expected = pattern.sent_in.is_some() && self.replayed.differences.is_empty();
-        let Some(node) = sender.filter(|node| is_expected && !self.changed.contains(node)) else {
-            return Ok(false);
-        };
-        let limit_ms = LATE_MESSAGE_MS;
-        self.perform(Action::Wait { node, limit_ms }).map(|()| true)
     }
 
     fn handle(&mut self, handling: Handling, pattern: &Pattern) -> Result<(), Stopped> {
@@ -286,14 +262,13 @@ impl Replay<'_> {
                 && (self.has_other_tag(&content, &expected)
                     || expected.differs_from(&content, &self.script.values(), keys))
         });
-        let substitution = self.substitution(&message, pattern);
-        self.replayed.substitution = self.replayed.substitution.take().or(substitution);
+        self.note_substitution(&message, pattern);
         if differs && has_waited {
             self.note(Kind::Missing(pattern.clone()));
         } else if differs {
             self.note(Kind::Content {
                 expected: pattern.clone(),
-                actual: Pattern::of(&message, trace),
+                actual: Pattern::of(&message, self.stepper.trace()),
             });
         }
         self.replayed.handled += 1;
@@ -312,6 +287,37 @@ impl Replay<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Notes how the steps of the trace from index `first` on differ from the one step of the script.
+    fn check_steps(&mut self, first: usize) {
+        let (step, trace) = (&self.script.steps[self.position], self.stepper.trace());
+        let performed = &trace.steps[first..];
+        let is_added = |action: &Action| match (action, &step.instruction) {
+            (Action::Wait { .. }, Instruction::Wait { .. } | Instruction::WaitTogether { .. }) => false,
+            (Action::Wait { .. }, _) => true,
+            // A step that names no cause includes the earlier messages of its connection.
+            _ => performed.len() > 1 && step.pattern().is_some_and(|it| it.sent_in.is_some()),
+        };
+        let added = match step.instruction {
+            Instruction::Fill { .. } | Instruction::Serve { .. } => return,
+            Instruction::Wait { .. } => performed.get(1).map(|it| it.action),
+            _ => performed.iter().map(|it| it.action).find(is_added),
+        };
+        let kind = match (added, performed, step.elapsed_ms) {
+            (Some(Action::Wait { node, limit_ms: 0 }), ..) => Kind::AddedTimer(trace.nodes[node].clone()),
+            (Some(Action::Wait { node, .. }), ..) => Kind::AddedWait(trace.nodes[node].clone()),
+            (Some(_), ..) => Kind::AddedMessage,
+            (None, [], _) => Kind::Skipped,
+            (None, [wait], Some(recorded_ms)) if !waits::is_on_time(wait.elapsed_ms, recorded_ms) => {
+                Kind::Shifted {
+                    elapsed_ms: wait.elapsed_ms,
+                    recorded_ms,
+                }
+            }
+            _ => return,
+        };
+        self.note(kind);
     }
 
     fn check_results(&mut self) {
@@ -340,13 +346,6 @@ impl Replay<'_> {
             .origins
             .get(step)
             .map(|&position| self.script.steps[position].number)
-    }
-
-    fn note_substitution(&mut self, kind: Kind) {
-        let step = self.script.steps[self.position].number;
-        self.replayed
-            .substitution
-            .get_or_insert(Difference { step, kind });
     }
 
     fn note(&mut self, kind: Kind) {

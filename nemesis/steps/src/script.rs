@@ -9,7 +9,9 @@ use serde_json::Value;
 
 use crate::content::Content;
 use crate::stepper::RequestKind;
-use crate::trace::{Action, Conditions, Crash, Message, Operation, Outcome, Reliability, SavePlace, Trace};
+use crate::trace::{
+    Action, Conditions, Crash, Fate, Message, Operation, Outcome, Reliability, SavePlace, Trace,
+};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +56,8 @@ pub(crate) struct ScriptStep {
     /// The number by which other steps and messages to the user refer to this step.
     pub(crate) number: usize,
     pub(crate) instruction: Instruction,
+    /// How long a wait lasted in the recorded round.
+    pub(crate) elapsed_ms: Option<u64>,
     /// The calls that succeed in this step: the number of the step that started each, and its result.
     pub(crate) returns: Vec<(usize, Value)>,
 }
@@ -129,14 +133,20 @@ pub(crate) struct Pattern {
     pub(crate) bytes: Option<usize>,
     /// The number of the step in which the message was sent or copied.
     pub(crate) sent_in: Option<usize>,
+    /// The number of equal messages, such as those on other connections, that are older and stay held.
+    pub(crate) skip: usize,
 }
 
 impl Script {
     /// The script that repeats a round. Steps are numbered from 1.
     pub fn from_trace(trace: &Trace) -> Script {
         let name = |node: usize| trace.nodes[node].clone();
-        let handle = |handling, index: usize| {
-            Instruction::Handle(handling, Pattern::of(&trace.messages[index], trace))
+        let handle = |handling, step: usize, index: usize| {
+            let pattern = Pattern {
+                skip: overtaken_twins(trace, step, index),
+                ..Pattern::of(&trace.messages[index], trace)
+            };
+            Instruction::Handle(handling, pattern)
         };
         let names = |nodes: &[usize]| nodes.iter().copied().map(name).collect();
         let steps = trace.steps[..trace.lead_up()]
@@ -193,11 +203,15 @@ impl Script {
                             .clone(),
                     },
                     Action::Complete { node } => Instruction::Complete { node: name(node) },
-                    Action::Deliver { message } => handle(Handling::Deliver, message),
-                    Action::Duplicate { message } => handle(Handling::Duplicate, message),
-                    Action::Drop { message } => handle(Handling::Drop, message),
-                    Action::DeliverAndCutPower { message } => handle(Handling::DeliverAndCutPower, message),
+                    Action::Deliver { message } => handle(Handling::Deliver, index, message),
+                    Action::Duplicate { message } => handle(Handling::Duplicate, index, message),
+                    Action::Drop { message } => handle(Handling::Drop, index, message),
+                    Action::DeliverAndCutPower { message } => {
+                        handle(Handling::DeliverAndCutPower, index, message)
+                    }
                 },
+                elapsed_ms: matches!(step.action, Action::Wait { limit_ms: 1.., .. })
+                    .then_some(step.elapsed_ms),
                 returns: (trace.calls.iter().filter(|call| call.ended == Some(index)))
                     .filter_map(|call| match &call.outcome {
                         Outcome::Ok(value) if !trace.is_fill(call.started) => {
@@ -214,6 +228,7 @@ impl Script {
                 nodes: names(&check.nodes),
                 limit_ms: check.span_ms,
             },
+            elapsed_ms: None,
             returns: Vec::new(),
         });
         Script {
@@ -319,6 +334,22 @@ impl Script {
     }
 }
 
+/// The number of older messages with the same cause, link and content that are held when a step handles a message.
+fn overtaken_twins(trace: &Trace, step: usize, index: usize) -> usize {
+    let message = &trace.messages[index];
+    let is_twin = |other: &&Message| {
+        (other.from, other.to, &other.text) == (message.from, message.to, &message.text)
+            && (message.text.is_some() || (&other.hex, other.bytes) == (&message.hex, message.bytes))
+    };
+    let is_held = |other: &&Message| match other.fate {
+        Fate::Held => true,
+        Fate::Delivered(end) | Fate::Lost(end) => end >= step,
+    };
+    let older = trace.messages[..index].iter().rev();
+    let siblings = older.take_while(|other| other.sent == message.sent);
+    siblings.filter(is_twin).filter(is_held).count()
+}
+
 impl ScriptStep {
     pub(crate) fn pattern(&self) -> Option<&Pattern> {
         match &self.instruction {
@@ -368,6 +399,7 @@ impl Pattern {
             hex: message.hex.clone().filter(|_| is_binary),
             bytes: is_binary.then_some(message.bytes),
             sent_in: Some(message.sent + 1),
+            skip: 0,
         }
     }
 

@@ -7,6 +7,7 @@ mod message;
 mod operator;
 mod repetition;
 mod saves;
+mod timing;
 mod vote;
 
 use std::collections::BTreeMap;
@@ -19,8 +20,10 @@ pub use disagreement::{Disagreement, PrintedLine};
 pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
+pub(crate) use repetition::JITTER_MS;
 pub use repetition::{Conditions, Reliability};
 pub use saves::{FileAction, FileCall, HeldCall, Hold, SavePlace};
+pub use timing::{OpenWait, Timing};
 pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.
@@ -72,6 +75,9 @@ pub struct Trace {
     /// For a replay of a step file: where the execution first differed from the file, or that it did not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<String>,
+    /// For a replay of a step file: the number of the file's first step that did not happen as recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_difference: Option<usize>,
     /// Whether the calls so far, or the lines in `disagreement`, are a violation.
     pub is_violation: bool,
     /// The offset of the key whose calls are the violation.

@@ -166,19 +166,20 @@ async fn play(entry: &Entry, stop: Stop) -> Option<(&Path, Results)> {
     Some((file, results.unwrap_or_else(|error| failed(&error_text(&error)))))
 }
 
-/// The verdict of a file. A file that has not passed also gets its headline and its report.
+/// The verdict of a file. A file that has not passed also gets its headline and its report, and any other file its first
+/// difference.
 fn lines(file: &Path, results: &Results, directory: Option<&str>) -> String {
     let mut lines = vec![format!(
         " {:<8} {}",
         results.verdict.label(results.failure()),
         visible(&file.to_string_lossy(), 200)
     )];
+    let detail = |text: &str| crate::ui::wrapped(&format!("{:10}{}", "", visible(text, 600)), 10);
     if results.verdict != Outcome::Valid {
-        lines.push(crate::ui::wrapped(
-            &format!("{:10}{}", "", visible(&results.reason.sentence, 600)),
-            10,
-        ));
+        lines.push(detail(&results.reason.sentence));
         lines.extend(directory.map(|directory| format!("{:10}{directory}/report.html", "")));
+    } else if let Some(trace) = results.steps.as_ref().filter(|it| it.first_difference.is_some()) {
+        lines.extend(trace.comparison.as_deref().map(detail));
     }
     lines.join("\n") + "\n"
 }

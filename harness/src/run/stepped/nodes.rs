@@ -17,7 +17,7 @@ use disk::{Aim, LossPolicy};
 use history::exit::ExitRecord;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
-use steps::{Conditions, Crash};
+use steps::{Conditions, Crash, Timing};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -53,6 +53,7 @@ pub struct Nodes<'a> {
     pub start_deadline: Option<Instant>,
     /// Whether the round has had no warm-up.
     is_cold: bool,
+    timing: Timing,
     contents: RefCell<Contents>,
     spinners: RefCell<Spinners>,
 }
@@ -73,6 +74,7 @@ impl<'a> Nodes<'a> {
             holds_early_messages: false,
             start_deadline: None,
             is_cold: false,
+            timing: Timing::default(),
             logged_bytes: 0,
             wall_time_s: 0,
             errors: vec![Vec::new(); cluster.nodes().len()],
@@ -101,6 +103,7 @@ impl<'a> Nodes<'a> {
         self.logged_bytes = 0;
         self.wall_time_s = self.clocks.begin_round(seed, conditions.wall_time_s);
         self.clocks.use_one_processor(conditions.one_processor);
+        self.timing = conditions.timing.unwrap_or_default();
         self.cluster.skip_shims(conditions.skips_shims);
         Ok(())
     }

@@ -9,10 +9,11 @@ use super::setbacks::Setbacks;
 use super::stepper::ClusterStepper;
 use super::{SteppedRounds, stored};
 use results::text::counted;
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 use steps::{
-    Conditions, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Trace, UNRELIABLE_NOTE, WholeTrace,
-    conclude,
+    Conditions, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Timing, Trace, UNRELIABLE_NOTE,
+    WholeTrace, conclude,
 };
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
@@ -25,7 +26,14 @@ struct Execution {
     misfit: Option<String>,
 }
 
-/// The result of all executions under the same conditions.
+/// One way to play a step file.
+#[derive(Clone, Copy)]
+struct Way {
+    conditions: Conditions,
+    extends_waits: bool,
+}
+
+/// The result of all executions in one way.
 enum Tried {
     Failed(Box<Found>),
     Passed(Vec<Execution>),
@@ -37,19 +45,34 @@ impl SteppedRounds<'_> {
     /// Returns the round with a finding. Without a finding, stores the round that has followed the file furthest.
     pub(super) fn replay(&self, stepper: &mut ClusterStepper<'_>, script: &Script) -> Stepped<Option<Found>> {
         self.progress.phase("steps", None);
-        let conditions = Conditions {
-            skips_shims: true,
-            ..script.conditions
+        let mut ways = self.ways(script);
+        let mut rounds = 0;
+        let mut play = |ways: &mut VecDeque<Way>| {
+            let way = ways.pop_front().expect("a way is left");
+            let tried = self.try_file(stepper, script, way, &mut rounds)?;
+            if let Tried::Passed(passes) = &tried
+                && passes.iter().any(|it| it.replayed.may_need_longer_waits)
+            {
+                ways.push_front(Way {
+                    extends_waits: true,
+                    ..way
+                });
+            }
+            Stepped::Ok(tried)
         };
-        let mut outcome = self.try_file(stepper, script, conditions)?;
-        // A file without this condition may have been recorded behind a shim, with the random bytes that the shim had left.
-        let may_need_shims =
-            !script.conditions.skips_shims && script.seed().is_some() && self.cluster.has_shims();
-        if may_need_shims && matches!(outcome, Tried::Passed(_)) {
-            match self.try_file(stepper, script, script.conditions) {
+        let mut outcome = play(&mut ways)?;
+        if let Tried::Passed(passes) = &outcome
+            && passes.iter().any(|it| it.replayed.is_exact())
+        {
+            // The present timing has given the recorded messages.
+            let timing = passes[0].trace.conditions.timing;
+            ways.retain(|way| way.conditions.timing == timing);
+        }
+        while !ways.is_empty() && matches!(outcome, Tried::Passed(_)) {
+            match play(&mut ways) {
                 Ok(found @ Tried::Failed(_)) => outcome = found,
                 Ok(_) => {}
-                Err(obstacle) => tracing::warn!("cannot try the step file with the shims: {obstacle}"),
+                Err(obstacle) => tracing::warn!("cannot try the step file in another way: {obstacle}"),
             }
         }
         match outcome {
@@ -59,26 +82,55 @@ impl SteppedRounds<'_> {
         }
     }
 
+    /// The present way first, and then the ways in which a file that lacks a condition may have been recorded.
+    fn ways(&self, script: &Script) -> VecDeque<Way> {
+        let recorded = script.conditions;
+        let is_recorded = script.seed().is_some();
+        let mut timings = vec![recorded.timing.unwrap_or_default()];
+        // Every version that writes `timers_first` has the slack.
+        if is_recorded && recorded.timing.is_none() && !recorded.timers_first {
+            timings.push(Timing::Punctual);
+        }
+        // A shim draws from the random bytes of its node.
+        let may_need_shims = is_recorded && !recorded.skips_shims && self.cluster.has_shims();
+        let mut ways = VecDeque::new();
+        for timing in timings {
+            for skips_shims in [true].into_iter().chain(may_need_shims.then_some(false)) {
+                ways.push_back(Way {
+                    conditions: Conditions {
+                        skips_shims,
+                        timing: Some(timing),
+                        ..recorded
+                    },
+                    extends_waits: false,
+                });
+            }
+        }
+        ways
+    }
+
+    /// `rounds` counts the rounds in the history, of which each needs its own keys.
     fn try_file(
         &self,
         stepper: &mut ClusterStepper<'_>,
         script: &Script,
-        conditions: Conditions,
+        way: Way,
+        rounds: &mut u64,
     ) -> Stepped<Tried> {
         let mut rules = Rules {
             starts_cold: script.starts_cold(),
-            conditions,
+            conditions: way.conditions,
             ..Rules::default()
         };
         let mut setbacks = Setbacks::new(rules, false);
-        let (start, mut rounds, mut passes, mut may_need_race) = (Instant::now(), 0, Vec::new(), false);
+        let (start, mut passes, mut may_need_race) = (Instant::now(), Vec::new(), false);
         while self.needs_try(script, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
             // A file from a round in which timers raced with input may need the input to win.
             rules.conditions.timers_first = !may_need_race;
             let setup = RoundSetup {
                 purpose: Purpose::Replay,
                 rules,
-                key: self.stepping.key(rounds + 1),
+                key: self.stepping.key(*rounds + 1),
                 // The steps of a file without a seed may need luck, which each replay should try anew.
                 seed: script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
                 deadline: None,
@@ -89,7 +141,7 @@ impl SteppedRounds<'_> {
                 .and_then(Reliability::passes_needed)
                 .is_none_or(|needed| passes.len() + 1 >= needed as usize);
             let start = stepper.now();
-            let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, script, concludes);
+            let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, script, way, concludes);
             let (mut execution, mut round) = stepper.play(setup.clone(), |stepper| play(stepper, 0));
             if round.doubt().is_some() {
                 let budget = Budget::new(self.stepping, &self.plan.config);
@@ -107,7 +159,7 @@ impl SteppedRounds<'_> {
                 }
             }
             let next = setbacks.after(&round);
-            rounds += u64::from(!round.lines.is_empty());
+            *rounds += u64::from(!round.lines.is_empty());
             may_need_race |=
                 execution.is_some() && round.has_fired_timers_first && !script.conditions.timers_first;
             self.spec.recorder.append(round.lines);
@@ -121,7 +173,7 @@ impl SteppedRounds<'_> {
                     let is_early =
                         found.trace().disagreement.is_some() && !execution.replayed.has_reached_end(script);
                     let later =
-                        is_early.then(|| self.find_wrong_response(stepper, script, &found, rounds + 1));
+                        is_early.then(|| self.find_wrong_response(stepper, script, way, &found, *rounds + 1));
                     return Ok(Tried::Failed(Box::new(later.flatten().unwrap_or(found))));
                 }
                 (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
@@ -141,6 +193,7 @@ impl SteppedRounds<'_> {
         &self,
         stepper: &mut ClusterStepper<'_>,
         script: &Script,
+        way: Way,
         first: &Found,
         round: u64,
     ) -> Option<Found> {
@@ -154,7 +207,7 @@ impl SteppedRounds<'_> {
             seed: first.trace().seed?,
             deadline: None,
         };
-        let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, true));
+        let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, way, true));
         let trace = execution?.trace;
         if !trace.is_violation || round.interruption.is_some() {
             return None;
@@ -190,6 +243,7 @@ impl SteppedRounds<'_> {
         let followed = |it: &Execution| {
             (
                 it.replayed.is_exact(),
+                it.replayed.first_failure().map_or(usize::MAX, |it| it.step),
                 it.replayed.first_difference().map_or(usize::MAX, |it| it.step),
             )
         };
@@ -222,8 +276,18 @@ impl SteppedRounds<'_> {
 }
 
 /// `None` if the round was interrupted, or only the next round can be judged.
-fn execute(stepper: &mut ClusterStepper<'_>, script: &Script, concludes: bool) -> Option<Execution> {
-    let (replayed, options) = (steps::replay(script, stepper).ok()?, stepper.options().clone());
+fn execute(
+    stepper: &mut ClusterStepper<'_>,
+    script: &Script,
+    way: Way,
+    concludes: bool,
+) -> Option<Execution> {
+    let replayed = if way.extends_waits {
+        steps::replay_with_longer_waits(script, stepper).ok()?
+    } else {
+        steps::replay(script, stepper).ok()?
+    };
+    let options = stepper.options().clone();
     if stepper.needs_second_round() {
         return None;
     }
@@ -237,6 +301,7 @@ fn execute(stepper: &mut ClusterStepper<'_>, script: &Script, concludes: bool) -
         }
     }
     trace.comparison = Some(replayed.comparison());
+    trace.first_difference = replayed.first_difference().map(|it| it.step);
     Some(Execution {
         trace,
         replayed,

@@ -17,7 +17,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{Conditions, Coverage, Finding, Fork, Script, Search, SearchReport, Stepper, Trace};
+use steps::{Conditions, Coverage, Finding, Fork, Script, Search, SearchReport, Stepper, Timing, Trace};
 
 /// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
@@ -71,6 +71,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             conditions: Conditions {
                 timers_first: true,
                 skips_shims: true,
+                timing: Some(Timing::default()),
                 ..Conditions::default()
             },
             excuses_early_exits: starts_cold,

@@ -38,6 +38,18 @@ pub(super) enum Kind {
     NotOverdue(String),
     /// The node has not reached this place of saving.
     NoSave(String, String),
+    /// The stepper has performed no step.
+    Skipped,
+    /// An overdue timer of the node has fired before the step.
+    AddedTimer(String),
+    AddedWait(String),
+    /// The message was behind another message on its connection.
+    AddedMessage,
+    /// A wait has lasted longer or shorter than in the recorded round.
+    Shifted {
+        elapsed_ms: u64,
+        recorded_ms: u64,
+    },
     /// The message was not sent in the expected step.
     Cause {
         actual: Pattern,
@@ -55,6 +67,22 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    /// Whether the later steps can still go as recorded.
+    pub(super) fn is_adaptation(&self) -> bool {
+        matches!(
+            self,
+            Kind::ShortFill { .. }
+                | Kind::NotOverdue(_)
+                | Kind::NoSave(..)
+                | Kind::Skipped
+                | Kind::AddedTimer(_)
+                | Kind::AddedWait(_)
+                | Kind::AddedMessage
+                | Kind::Shifted { .. }
+                | Kind::Cause { .. }
+        )
+    }
+
     /// Whether no fix of a bug explains the difference.
     pub(super) fn is_impossible(&self) -> bool {
         matches!(
@@ -83,6 +111,14 @@ impl Difference {
             Kind::NotServed(node) => format!("the descriptor does not let {node} serve the call"),
             Kind::NotOverdue(node) => format!("no timer of {node} was overdue"),
             Kind::NoSave(node, place) => format!("{node} was not {place}"),
+            Kind::Skipped => "nothing happened".to_owned(),
+            Kind::AddedTimer(node) => format!("an overdue timer of {node} fired first"),
+            Kind::AddedWait(node) => format!("the replay added a wait of {node}"),
+            Kind::AddedMessage => "an earlier message of the connection came first".to_owned(),
+            Kind::Shifted {
+                elapsed_ms,
+                recorded_ms,
+            } => format!("the wait lasted {elapsed_ms} ms instead of {recorded_ms} ms"),
             Kind::NotReached => "the round had already ended in a finding".to_owned(),
             Kind::Missing(message) => format!(
                 "{} had not sent {} to {}",

@@ -26,7 +26,7 @@ impl Replayed {
             return Some(impossible.clause());
         }
         let patterns = Vec::from_iter(script.steps.iter().filter_map(|step| step.pattern()));
-        let first = differences.find(|difference| !is_extension(difference))?;
+        let first = differences.find(|it| !it.kind.is_adaptation() && !is_extension(it))?;
         if self.handled == 0 && !patterns.is_empty() {
             return Some(format!("none of its messages occurred ({})", first.clause()));
         }

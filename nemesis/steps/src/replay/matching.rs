@@ -12,7 +12,7 @@ use crate::trace::{Action, Fate, Message};
 
 /// How well a message fits a pattern, from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
+pub(super) enum Fit {
     /// The message was sent in another step, and has the shape.
     Shape,
     /// The message was sent in the right step, but has another shape.
@@ -24,7 +24,7 @@ enum Fit {
     CauseAndShape,
 }
 
-fn is_binary(pattern: &Pattern) -> bool {
+pub(super) fn is_binary(pattern: &Pattern) -> bool {
     pattern.text.is_none() && (pattern.hex.is_some() || pattern.bytes.is_some())
 }
 
@@ -37,95 +37,45 @@ pub(super) fn comparable(message: &Message, pattern: &Pattern) -> Content {
 }
 
 impl Replay<'_> {
-    /// The held message that fits best. Among equals, the oldest.
     pub(super) fn find(&self, pattern: &Pattern) -> Option<usize> {
         self.best(pattern).map(|(index, _)| index)
     }
 
-    /// `None` if the message meets every selector of the pattern.
-    pub(super) fn substitution(&self, message: &Message, pattern: &Pattern) -> Option<Difference> {
-        let (actual, sent_in) = (
-            Pattern::of(message, self.stepper.trace()),
-            self.number_of(message.sent),
-        );
-        let kind = if let Some(expected) = pattern.sent_in.filter(|&number| Some(number) != sent_in) {
-            Kind::Cause {
-                actual: Pattern { sent_in, ..actual },
-                expected,
-            }
-        } else if comparable(message, pattern).includes(&pattern.content()?) {
-            return None;
-        } else {
-            Kind::Content {
-                expected: pattern.clone(),
-                actual,
-            }
-        };
-        Some(Difference {
-            step: self.script.steps[self.position].number,
-            kind,
-        })
+    /// Notes a message that does not meet every selector of the pattern.
+    pub(super) fn note_substitution(&mut self, message: &Message, pattern: &Pattern) {
+        let actual = Pattern::of(message, self.stepper.trace());
+        let sent_in = self.number_of(message.sent);
+        let is_included = |expected: Content| comparable(message, pattern).includes(&expected);
+        if let Some(expected) = pattern.sent_in.filter(|&number| Some(number) != sent_in) {
+            let actual = Pattern { sent_in, ..actual };
+            self.note(Kind::Cause { actual, expected });
+        } else if self.replayed.substitution.is_none() && !pattern.content().is_none_or(is_included) {
+            let expected = pattern.clone();
+            self.replayed.substitution = Some(Difference {
+                step: self.script.steps[self.position].number,
+                kind: Kind::Content { expected, actual },
+            });
+        }
     }
 
-    /// Whether the current step has sent all messages that later steps expect from it.
-    pub(super) fn has_expected_messages(&self) -> bool {
-        let number = self.script.steps[self.position].number;
-        let mut expected = self
-            .later_patterns()
-            .filter(|pattern| pattern.sent_in == Some(number));
-        expected.all(|pattern| {
-            self.best(pattern)
-                .is_some_and(|(_, fit)| fit >= Fit::CauseAndWords)
-        })
-    }
-
-    /// Whether a wait for the timeout of a call has ended early, because of a heartbeat: the messages from index
-    /// `first` on are of types that the script does not have, and the next step does not continue the wait.
-    pub(super) fn is_interrupted(&self, node: usize, first: usize) -> bool {
-        let (trace, steps) = (self.stepper.trace(), &self.script.steps);
-        let is_known = |message: &Message| {
-            steps.iter().filter_map(|step| step.pattern()).any(|pattern| {
-                let content = comparable(message, pattern);
-                pattern.content().is_none_or(|known| {
-                    known.resembles(&content) && !self.has_other_tag(&content, &known)
-                        || content.includes(&known)
-                })
-            })
-        };
-        // A file that was written by hand does not list all types.
-        steps
-            .iter()
-            .filter_map(|step| step.pattern())
-            .any(|pattern| pattern.sent_in.is_some())
-            && steps
-                .get(self.position + 1)
-                .is_some_and(|next| next.instruction != steps[self.position].instruction)
-            && trace
-                .calls
-                .iter()
-                .any(|call| call.node == node && call.ended.is_none())
-            && !trace.messages[first..].iter().any(is_known)
-    }
-
-    fn best(&self, pattern: &Pattern) -> Option<(usize, Fit)> {
+    /// The held message that fits best. Among equals, the oldest that the pattern does not skip.
+    pub(super) fn best(&self, pattern: &Pattern) -> Option<(usize, Fit)> {
         let expected = pattern.content();
-        let messages = self.stepper.trace().messages.iter().enumerate().rev();
+        let messages = self.stepper.trace().messages.iter().enumerate();
         let held =
             messages.filter(|(_, message)| message.fate == Fate::Held && self.is_on_link(message, pattern));
-        let rated = held.filter_map(|(index, message)| {
+        let rated = Vec::from_iter(held.filter_map(|(index, message)| {
             let content = comparable(message, pattern);
             let fit = self.fit(message, &content, pattern, expected.as_ref())?;
-            Some((
-                index,
-                fit,
-                expected
-                    .as_ref()
-                    .map_or(0, |expected| expected.similarity(&content)),
-            ))
-        });
-        rated
-            .max_by_key(|&(_, fit, similarity)| (fit, similarity))
-            .map(|(index, fit, _)| (index, fit))
+            let similarity = expected.as_ref().map_or(0, |it| it.similarity(&content));
+            // The similarity ignores punctuation, and the end of a long text.
+            let is_recorded = fit == Fit::CauseAndShape && message.text == pattern.text;
+            Some((index, (fit, similarity, is_recorded)))
+        }));
+        let best = rated.iter().map(|&(_, rating)| rating).max()?;
+        let mut equals = rated.iter().filter(|(_, rating)| *rating == best);
+        let (index, _) = equals.clone().nth(pattern.skip).or(equals.next())?;
+        Some((*index, best.0))
     }
 
     fn fit(
@@ -181,7 +131,7 @@ impl Replay<'_> {
         nodes[message.from] == pattern.from && nodes[message.to] == pattern.to
     }
 
-    fn later_patterns(&self) -> impl Iterator<Item = &Pattern> {
+    pub(super) fn later_patterns(&self) -> impl Iterator<Item = &Pattern> {
         self.script.steps[self.position + 1..]
             .iter()
             .filter_map(|step| step.pattern())

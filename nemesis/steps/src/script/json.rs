@@ -104,6 +104,8 @@ struct Line {
     #[serde(skip_serializing_if = "Option::is_none")]
     limit_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    elapsed_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     kind: Option<Crash>,
     #[serde(skip_serializing_if = "Option::is_none")]
     call: Option<FileAction>,
@@ -117,6 +119,8 @@ struct Line {
     to: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sent_in: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    skip: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -388,6 +392,7 @@ impl Line {
                     hex,
                     bytes,
                     sent_in,
+                    skip,
                 },
             ) => {
                 let verb = match handling {
@@ -404,6 +409,7 @@ impl Line {
                     hex,
                     bytes,
                     sent_in,
+                    skip: (skip > 0).then_some(skip),
                     ..Line::default()
                 }
             }
@@ -415,6 +421,7 @@ impl Line {
             .map(|(call, value)| Return { call, value });
         Line {
             step: Some(step.number),
+            elapsed_ms: step.elapsed_ms,
             returns: returns.collect(),
             ..line
         }
@@ -422,6 +429,7 @@ impl Line {
 
     fn into_step(mut self, number: usize) -> Result<ScriptStep, String> {
         let instruction = self.take_instruction()?;
+        let elapsed_ms = self.elapsed_ms.take_if(|_| self.verb == Verb::Wait);
         let returns = self
             .returns
             .drain(..)
@@ -435,6 +443,7 @@ impl Line {
         Ok(ScriptStep {
             number,
             instruction,
+            elapsed_ms,
             returns,
         })
     }
@@ -597,6 +606,7 @@ impl Line {
             hex: self.hex.take(),
             bytes: self.bytes.take(),
             sent_in: self.sent_in.take(),
+            skip: self.skip.take().unwrap_or(0),
         };
         Ok(Instruction::Handle(handling, pattern))
     }

@@ -145,7 +145,7 @@ fn experiment(trace: &Trace, anomaly: &Anomaly, stepper: &mut impl Stepper) -> R
     let receiver = Vec::from_iter(trace.actor(anomaly.step));
     let replayed = replay_changed(&script, &receiver, stepper)?;
     let is_early = |number: usize| order[..unchanged].contains(&(number - 1));
-    if !stepper.trace().has_finding() && replayed.first_difference().is_some_and(|it| is_early(it.step)) {
+    if !stepper.trace().has_finding() && replayed.first_failure().is_some_and(|it| is_early(it.step)) {
         return Ok(None);
     }
     // The script does not have the messages that the change has caused, and they can bring the finding back.

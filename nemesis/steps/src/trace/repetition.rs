@@ -3,14 +3,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Trace};
+use super::{Action, Timing, Trace};
 
 /// The accepted chance that all replays of a test miss a bug that is still there.
 const RISK: f64 = 0.001;
 /// The most replays that a test may need.
 const REPLAYS_MAX: u32 = 200;
 /// Reads of the clocks can make a step longer by this much.
-const JITTER_MS: u64 = 3;
+pub(crate) const JITTER_MS: u64 = 3;
 
 /// How the nodes of a round run. The default is for a step file that names no conditions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,6 +27,9 @@ pub struct Conditions {
     /// Whether the nodes start without the shims of version managers, which would draw from their random bytes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skips_shims: bool,
+    /// How timers fire within a wait. `None` in the records of older versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timing: Option<Timing>,
 }
 
 impl Conditions {

@@ -132,6 +132,8 @@ pub struct Cluster<R: Replica> {
     /// A removed node that is down until it joins again.
     retired: Option<usize>,
     now_ms: u64,
+    /// The step before which the clocks first jumped in this round.
+    pub first_jump: Option<usize>,
 }
 
 impl<R: Replica> Cluster<R> {
@@ -149,6 +151,16 @@ impl<R: Replica> Cluster<R> {
             streams: Vec::new(),
             retired: None,
             now_ms: 0,
+            first_jump: None,
+        }
+    }
+
+    /// A cluster whose next round has the random choices of this cluster's next round.
+    pub fn twin(&self) -> Self {
+        Cluster {
+            seed: self.seed,
+            options: self.options.clone(),
+            ..Cluster::new(self.setup, 0, i64::MAX)
         }
     }
 
@@ -439,6 +451,7 @@ impl<R: Replica> Stepper for Cluster<R> {
             .collect();
         self.packets.clear();
         self.inputs.clear();
+        self.first_jump = None;
         self.retired = None;
         self.trace = Trace {
             nodes: (1..=nodes).map(|id| format!("n{id}")).collect(),
@@ -533,6 +546,7 @@ impl<R: Replica> Stepper for Cluster<R> {
 
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {
         self.now_ms += ms;
+        self.first_jump.get_or_insert(self.trace.steps.len());
         Ok(())
     }
 

@@ -6,11 +6,14 @@ mod benchmark;
 mod cluster;
 mod coverage;
 mod leaderless;
+#[path = "../simulated/literal.rs"]
+mod literal;
 mod multi_paxos;
 mod parallel;
 mod raft;
 mod rates;
 mod registers;
+mod replays;
 mod run;
 mod search;
 mod styles;

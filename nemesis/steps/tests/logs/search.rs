@@ -280,17 +280,6 @@ fn the_report_has_the_pace_of_the_program() {
 }
 
 #[test]
-fn a_replay_names_a_fill_whose_writes_do_not_succeed() {
-    let json = r#"{"steps": [{"do": "fill", "nodes": ["n1"], "count": 5}]}"#;
-    let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
-    let replayed = steps::replay(&Script::from_json(json).unwrap(), &mut cluster).unwrap();
-    assert_eq!(
-        replayed.comparison(),
-        "The execution was only similar to the step file. In step 1, the fill ended after 0 of 5 writes."
-    );
-}
-
-#[test]
 fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
     let json = r#"{"steps": [{"do": "wait", "node": "n1"}, {"do": "serve", "nodes": ["n1", "n2"]},
         {"do": "fill", "nodes": ["n1", "n2"], "key": 5, "count": 110}, {"do": "call", "node": "n1", "f": "read", "key": 5}]}"#;
@@ -316,23 +305,4 @@ fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
     let script = Script::from_json(&Script::from_trace(&trace).to_json()).unwrap();
     steps::replay(&script, &mut cluster).unwrap();
     assert_eq!(*cluster.trace(), trace);
-}
-
-#[test]
-fn a_replay_is_exact_only_if_each_selector_has_matched() {
-    let comparison = |selector: &str| {
-        let json = format!(
-            r#"{{"steps": [{{"do": "wait", "node": "n1", "limit_ms": 1}}, {{"do": "wait", "node": "n1", "limit_ms": 9000}},
-            {{"do": "deliver", "from": "n1", "to": "n2", {selector}}}]}}"#
-        );
-        let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
-        steps::replay(&Script::from_json(&json).unwrap(), &mut cluster)
-            .unwrap()
-            .comparison()
-    };
-    assert_eq!(
-        comparison(r#""sent_in": 2"#),
-        "Every step happened as in the step file."
-    );
-    assert!(comparison(r#""sent_in": 1"#).ends_with("from step 2, because step 1 had sent no such message."));
 }

@@ -38,6 +38,8 @@ pub struct Cluster {
     /// The sender, the receiver and the content of each message that waits in its sender.
     queued: Vec<(usize, usize, Packet)>,
     now_ms: u64,
+    /// The step before which the clocks first jumped in this round.
+    pub first_jump: Option<usize>,
 }
 
 impl Cluster {
@@ -55,9 +57,20 @@ impl Cluster {
             connections: Vec::new(),
             queued: Vec::new(),
             now_ms: 0,
+            first_jump: None,
         };
         cluster.options = cluster.search_options(false);
         cluster
+    }
+
+    /// A cluster whose next round has the key, the time and the random choices of this cluster's next round.
+    pub fn twin(&self) -> Cluster {
+        let mut twin = Cluster::new(self.style, self.bug, 0);
+        twin.rng = ChaCha8Rng::from_seed(self.rng.get_seed());
+        twin.rng.set_word_pos(self.rng.get_word_pos());
+        twin.now_ms = self.now_ms;
+        twin.trace.key = self.trace.key;
+        twin
     }
 
     pub fn search_options(&self, may_cut_power: bool) -> Options {
@@ -438,6 +451,7 @@ impl Stepper for Cluster {
         };
         self.queued.clear();
         self.votes.clear();
+        self.first_jump = None;
         (self.packets, self.connections) = (Vec::new(), Vec::new());
         for from in ids
             .clone()
@@ -459,6 +473,7 @@ impl Stepper for Cluster {
         };
         if self.style.has(Habit::TimersFirst)
             && let Some(node) = receiver
+            && self.trace.steps.last().map(|step| step.action) != Some(Action::Wait { node, limit_ms: 0 })
         {
             self.perform(Action::Wait { node, limit_ms: 0 })?;
         }
@@ -550,6 +565,7 @@ impl Stepper for Cluster {
 
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {
         self.now_ms += ms;
+        self.first_jump.get_or_insert(self.trace.steps.len());
         Ok(())
     }
 

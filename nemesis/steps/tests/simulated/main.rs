@@ -5,6 +5,7 @@
 mod cluster;
 mod coverage;
 mod labels;
+mod literal;
 mod node;
 mod parallel;
 mod proposer;

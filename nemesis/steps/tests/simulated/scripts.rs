@@ -1,10 +1,27 @@
 //! Scripts: their file format, their replay, and the shrinking that is built on both.
 
-use steps::{Action, Outcome, Script, Stepper, replay, shrink};
+use steps::{Action, Outcome, Script, Search, Stepper, replay, shrink};
 
 use crate::cluster::Cluster;
-use crate::style::{Bug, STYLES};
+use crate::style::{BUGS, Bug, STYLES};
 use crate::{deliveries, find};
+
+#[test]
+fn every_round_of_every_style_replays_to_the_same_trace() {
+    for (style, seed) in STYLES.into_iter().zip(1..) {
+        let mut bugs = BUGS.into_iter().cycle().skip(seed as usize);
+        for bug in [None, bugs.find(|bug| style.admits(*bug))] {
+            let mut cluster = Cluster::new(style, bug, seed);
+            let mut search = Search::new(cluster.search_options(seed % 2 == 0), seed);
+            for round in 1..=40 {
+                let mut twin = cluster.twin();
+                search.run_round(&mut cluster).unwrap();
+                let place = format!("{} {bug:?}, round {round}", style.name);
+                crate::literal::assert_replays(cluster.trace(), cluster.first_jump, &mut twin, &place);
+            }
+        }
+    }
+}
 
 #[test]
 fn a_shrunk_violation_replays_from_its_file_with_other_keys_and_back_offs() {
@@ -67,7 +84,8 @@ fn a_replay_waits_for_a_message_that_a_timer_sent_without_a_wait() {
         format!(r#"{{"steps": [{{"do": "propose", "node": "n3", "value": 7}}, {request}, {request}]}}"#);
     let mut cluster = Cluster::new(STYLES[1], None, 1);
     let replayed = replay(&Script::from_json(&text).unwrap(), &mut cluster).unwrap();
-    assert_eq!(replayed.first_difference().cloned(), None);
+    assert_eq!(replayed.first_failure(), None);
+    assert_eq!(replayed.first_difference().unwrap().step, 3);
     assert!(matches!(cluster.trace().steps[2].action, Action::Wait { .. }));
     assert_eq!(deliveries(cluster.trace()), 2);
 }

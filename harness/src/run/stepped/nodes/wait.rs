@@ -1,4 +1,4 @@
-//! The step in which time passes, and the timers of some nodes fire.
+//! The step in which time passes, and the timers of some nodes fire. [`steps::Timing`] decides when they fire.
 //!
 //! Most timers are *silent ticks*: the node counts, and sleeps again. So after a tick, the test for idle threads covers
 //! only that node, its tracer and the harness. A packet, a line of output or a request to a simulated disk wakes a thread
@@ -8,13 +8,8 @@ use super::{Backoff, Nodes};
 use crate::run::stepped::interruption::Stepped;
 use cluster::Tick;
 use std::time::{Duration, Instant};
+use steps::OpenWait;
 
-/// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
-const SPINNING_TICK: Duration = Duration::from_millis(6);
-/// In a wait of several nodes, a timer is late by at most this part of the limit.
-const FAIR_PAUSES_MIN: u32 = 50;
-/// Timeouts end this much late. Runtimes round them down to milliseconds, and would wake up again for the rest.
-const SLACK: Duration = Duration::from_millis(1);
 /// A node that stays busy for this long after a tick may need assistance, or a pause.
 const SILENT_TICK_MAX: Duration = Duration::from_millis(10);
 
@@ -32,11 +27,6 @@ impl Nodes<'_> {
         let running_before = running(self);
         let sender = |it: &Self| nodes.iter().copied().find(|&node| it.network.has_sent(node));
         let is_over = |it: &Self| sender(it).is_some() || has_responded() || running(it) < running_before;
-        let lateness_max = if nodes.len() > 1 {
-            limit / FAIR_PAUSES_MIN
-        } else {
-            limit
-        };
         while !is_over(self) {
             let mut timers = Vec::from_iter(
                 nodes
@@ -44,21 +34,14 @@ impl Nodes<'_> {
                     .map(|&node| (self.clocks.next_timer(node).unwrap_or(limit), node)),
             );
             timers.sort_by_key(|(left, _)| *left);
-            // Timers may fire late. Growing pauses keep a periodic timer from making a long wait slow.
-            // An election timeout is often a number of ticks, so in a cold round the pauses grow more slowly.
-            let pause_min = (passed / if self.is_cold { 12 } else { 4 }).min(lateness_max);
-            let spins = nodes.iter().any(|&node| self.is_paused(node));
-            let pause = (timers[0].0 + SLACK.min(timers[0].0 / 2).min(lateness_max))
-                .min(if spins {
-                    SPINNING_TICK
-                        .max(passed / 3)
-                        .max((limit / 20).min(8 * SPINNING_TICK))
-                } else {
-                    limit
-                })
-                .max(pause_min)
-                .max(Duration::from_micros(100))
-                .min(limit - passed);
+            let wait = OpenWait {
+                limit,
+                passed,
+                nodes: nodes.len(),
+                is_cold: self.is_cold,
+                spins: nodes.iter().any(|&node| self.is_paused(node)),
+            };
+            let pause = self.timing.pause(wait, timers[0].0);
             let mut is_busy = self.advance(pause);
             for (position, (_, node)) in timers.into_iter().enumerate() {
                 if position == 0 || !is_over(self) {
@@ -100,9 +83,10 @@ impl Nodes<'_> {
 
     /// Fires the timers that input would wake in this step. Returns whether there were any.
     pub fn fire_overdue_timers(&mut self, node: usize) -> Stepped<bool> {
+        let slack = self.timing.slack();
         match self.clocks.next_poller_timeout(node) {
-            Some(left) if left <= SLACK && !self.is_paused(node) => {
-                self.advance(left + SLACK);
+            Some(left) if left <= slack && !self.is_paused(node) => {
+                self.advance(left + slack);
                 self.clocks.wake_pollers(node);
                 self.settle().map(|()| true)
             }

@@ -1,0 +1,134 @@
+//! The waits of a replay. A wait that goes as recorded is one step. After a mismatch, such as another random back-off,
+//! further waits let a node send the messages that the script needs.
+
+use super::Replay;
+use super::difference::Kind;
+use super::matching::{Fit, comparable, is_binary};
+use crate::script::Pattern;
+use crate::stepper::Stopped;
+use crate::trace::{Action, JITTER_MS, Message, Trace};
+
+/// The most additional waits for a message that a timer sent in the recorded round. With random back-off, other
+/// timers can fire first.
+const EXTRA_WAITS_MAX: usize = 6;
+/// The longest wait for a message that the recorded round had without a wait.
+const LATE_MESSAGE_MS: u64 = 1000;
+
+/// Whether a wait has lasted as long as in the recorded round, apart from the jitter of this and the earlier steps.
+pub(super) fn is_on_time(elapsed_ms: u64, recorded_ms: u64) -> bool {
+    elapsed_ms.abs_diff(recorded_ms) <= JITTER_MS + recorded_ms / 50
+}
+
+impl Replay<'_> {
+    /// A random timeout may be longer than in the recorded round, so that the timer is not due yet.
+    pub(super) fn fire_overdue_timer(&mut self, node: usize) -> Result<(), Stopped> {
+        let known = self.stepper.trace().steps.len();
+        self.perform(Action::Wait { node, limit_ms: 0 })?;
+        if self.stepper.trace().steps.len() > known {
+            return Ok(());
+        }
+        self.note(Kind::NotOverdue(self.stepper.trace().nodes[node].clone()));
+        if self.has_recorded_state() {
+            let limit_ms = LATE_MESSAGE_MS;
+            self.perform(Action::Wait { node, limit_ms })?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the node has sent the messages that later steps expect from this step.
+    pub(super) fn wait(&mut self, node: usize, limit_ms: u64) -> Result<(), Stopped> {
+        let open_calls = |trace: &Trace| trace.calls.iter().filter(|call| call.ended.is_none()).count();
+        let calls = open_calls(self.stepper.trace());
+        let mut elapsed_ms = 0;
+        for _ in 0..=EXTRA_WAITS_MAX {
+            let known = self.stepper.trace().messages.len();
+            self.perform(Action::Wait { node, limit_ms })?;
+            let trace = self.stepper.trace();
+            elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
+            let is_futile =
+                trace.messages.len() == known || open_calls(trace) < calls || elapsed_ms >= limit_ms;
+            if is_futile || self.is_complete(node, known, elapsed_ms) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a wait needs no continuation. It has sent the messages from index `first` on.
+    fn is_complete(&mut self, node: usize, first: usize, elapsed_ms: u64) -> bool {
+        let has_expected_types = self.has_sent_all(|_| false);
+        match self.script.steps[self.position].elapsed_ms {
+            // The size of a binary message can vary with its timestamps, so the right time is better evidence.
+            Some(recorded_ms) if is_on_time(elapsed_ms, recorded_ms) => {
+                has_expected_types || self.has_recorded_state() && self.has_sent_all(is_binary)
+            }
+            Some(recorded_ms) if elapsed_ms > recorded_ms => has_expected_types,
+            _ if has_expected_types && !self.is_interrupted(node, first) => true,
+            // Without a recorded time, nothing shows whether the recorded wait also ended here.
+            None if !self.extends_waits && self.has_recorded_state() && self.has_sent_all(|_| true) => {
+                self.replayed.may_need_longer_waits = true;
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether the current step has sent all messages that later steps expect from it. For the patterns that pass
+    /// `needs_only_link`, any content will do.
+    fn has_sent_all(&self, needs_only_link: impl Fn(&Pattern) -> bool) -> bool {
+        let number = self.script.steps[self.position].number;
+        let mut expected = self
+            .later_patterns()
+            .filter(|pattern| pattern.sent_in == Some(number));
+        expected.all(|pattern| {
+            self.best(pattern).is_some_and(|(_, fit)| {
+                fit >= Fit::CauseAndWords || fit == Fit::Cause && needs_only_link(pattern)
+            })
+        })
+    }
+
+    /// Whether a heartbeat seems to have ended a wait for the timeout of a call: the messages from index `first` on are of
+    /// types that the script does not have, and the next step does not continue the wait.
+    fn is_interrupted(&self, node: usize, first: usize) -> bool {
+        let (trace, steps) = (self.stepper.trace(), &self.script.steps);
+        let patterns = || steps.iter().filter_map(|step| step.pattern());
+        let is_known = |message: &Message| {
+            patterns().any(|pattern| {
+                let content = comparable(message, pattern);
+                pattern.content().is_none_or(|known| {
+                    known.resembles(&content) && !self.has_other_tag(&content, &known)
+                        || content.includes(&known)
+                })
+            })
+        };
+        // A file that was written by hand does not list all types.
+        patterns().any(|pattern| pattern.sent_in.is_some())
+            && steps
+                .get(self.position + 1)
+                .is_some_and(|next| next.instruction != steps[self.position].instruction)
+            && trace
+                .calls
+                .iter()
+                .any(|call| call.node == node && call.ended.is_none())
+            && !trace.messages[first..].iter().any(is_known)
+    }
+
+    /// Waits for the sender of a missing message, if that node has had the same steps as in the recorded round. Many
+    /// runtimes fire a timer that is due whenever a message wakes them. After a random back-off, a message can
+    /// therefore need a wait that the recorded round did not need. Returns whether it waited.
+    pub(super) fn wait_for_sender(&mut self, pattern: &Pattern) -> Result<bool, Stopped> {
+        let mut nodes = self.stepper.trace().nodes.iter();
+        let sender = nodes.position(|name| *name == pattern.from);
+        let is_expected = pattern.sent_in.is_some() && self.replayed.first_failure().is_none();
+        let Some(node) = sender.filter(|node| is_expected && !self.changed.contains(node)) else {
+            return Ok(false);
+        };
+        let limit_ms = LATE_MESSAGE_MS;
+        self.perform(Action::Wait { node, limit_ms }).map(|()| true)
+    }
+
+    /// Whether the nodes should be in their recorded state: no step has been removed, and none has failed.
+    fn has_recorded_state(&self) -> bool {
+        self.changed.is_empty() && self.replayed.first_failure().is_none()
+    }
+}
