@@ -1,12 +1,18 @@
 //! The `.proto` files of a system: finds them in a project, and compiles them with protox.
+//!
+//! Read next: `sources` for imports and options.
+
+mod sources;
 
 use crate::error::invalid;
 use crate::{Invalid, suggest};
 use history::text::visible;
-use prost_reflect::{DescriptorPool, MethodDescriptor};
+use prost_reflect::prost::Message;
+use prost_reflect::prost_types::FileDescriptorSet;
+use prost_reflect::{DescriptorPool, Kind, MessageDescriptor, MethodDescriptor};
 use protocols::connector::grpc_path;
-use protox::file::{ChainFileResolver, File, FileResolver, GoogleFileResolver, IncludeFileResolver};
-use std::cell::{Cell, RefCell};
+use sources::{MissingImport, Sources, Usage};
+use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -45,27 +51,19 @@ impl From<Invalid> for ProtoError {
 
 impl ProtoSchema {
     /// Adds a `.proto` file or a descriptor set. Paths are relative to `dir`. Imports are searched in `import_paths`,
-    /// in the file's directory, and in its ancestors up to `dir`.
+    /// in the file's directory, in its ancestors up to `dir`, and in `vendor`; then again without their first directories.
     ///
     /// Each file is compiled alone, because files of one project can import each other under different names.
     ///
     /// # Errors
-    /// If the file or an import is missing or invalid.
+    /// If the file or an import is invalid, or a type is missing.
     pub fn add(&mut self, dir: &Path, file: &str, import_paths: &[&str]) -> Result<(), ProtoError> {
         let dir = std::path::absolute(dir.join(".")).map_err(|error| invalid!("{file}: {error}"))?;
         let path = dir.join(file);
         if !path.is_file() {
             return Err(invalid!("{file} is not a file{}", similar_file(&dir, file)).into());
         }
-        let (pool, paths) = if file.ends_with(".proto") {
-            compile(&dir, &path, import_paths)?
-        } else {
-            let bytes = std::fs::read(&path).map_err(|error| invalid!("cannot read {file}: {error}"))?;
-            let pool = DescriptorPool::decode(&*bytes).map_err(|error| {
-                invalid!("{file} is neither a .proto file nor a descriptor set with all its imports: {error}")
-            })?;
-            (pool, vec![path])
-        };
+        let (pool, paths) = compile(&dir, file, import_paths)?;
         self.files
             .extend(paths.iter().filter_map(|path| relative(&dir, path)));
         for service in pool.services() {
@@ -135,85 +133,88 @@ fn is_unary(method: &MethodDescriptor) -> bool {
     !method.is_client_streaming() && !method.is_server_streaming()
 }
 
-/// The last resolver of a chain. It records the import that no other resolver has.
-struct MissingImport(Rc<Cell<Option<String>>>);
-
-impl FileResolver for MissingImport {
-    fn open_file(&self, name: &str) -> Result<File, protox::Error> {
-        self.0.set(Some(name.to_owned()));
-        Err(protox::Error::file_not_found(name))
-    }
-}
-
-/// A directory with sources. Like `protoc`, it accepts a byte order mark, and comments in other encodings than UTF-8.
-struct Sources {
-    directory: PathBuf,
-    /// The files that have been read.
-    paths: Rc<RefCell<Vec<PathBuf>>>,
-}
-
-impl FileResolver for Sources {
-    fn resolve_path(&self, path: &Path) -> Option<String> {
-        IncludeFileResolver::new(self.directory.clone()).resolve_path(path)
-    }
-
-    fn open_file(&self, name: &str) -> Result<File, protox::Error> {
-        let path = self.directory.join(name);
-        let Some(Ok(bytes)) = path.is_file().then(|| std::fs::read(&path)) else {
-            // This words the error.
-            return File::open(name, &path);
-        };
-        self.paths.borrow_mut().push(path);
-        File::from_source(
-            name,
-            String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}'),
-        )
-    }
-}
-
 /// Returns the definitions, and the paths of all files that were read.
 fn compile(
     dir: &Path,
-    path: &Path,
+    file: &str,
     import_paths: &[&str],
 ) -> Result<(DescriptorPool, Vec<PathBuf>), ProtoError> {
-    let paths = Rc::default();
-    let mut resolver = ChainFileResolver::new();
+    let path = dir.join(file);
+    let usage = Rc::new(RefCell::new(Usage::default()));
+    let mut compiled = Vec::new();
+    let mut names = vec![path.clone()];
+    if !file.ends_with(".proto") {
+        let bytes = std::fs::read(&path).map_err(|error| invalid!("cannot read {file}: {error}"))?;
+        compiled = FileDescriptorSet::decode(&*bytes)
+            .map_err(|error| invalid!("{file} is neither a .proto file nor a descriptor set: {error}"))?
+            .file;
+        names = Vec::from_iter(compiled.iter().map(|file| file.name().into()));
+        usage.borrow_mut().paths.push(path.clone());
+    }
     let ancestors = path.ancestors().skip(2).take_while(|it| it.starts_with(dir));
     let around = path.parent().into_iter().chain(ancestors).map(Path::to_owned);
-    for directory in import_paths.iter().map(|it| dir.join(it)).chain(around) {
-        resolver.add(Sources {
-            directory,
-            paths: Rc::clone(&paths),
-        });
+    let roots = import_paths.iter().map(|it| dir.join(it)).chain(around);
+    let mut compiler = protox::Compiler::with_file_resolver(Sources {
+        dir: dir.to_owned(),
+        roots: roots.chain([dir.join("vendor")]).collect(),
+        compiled,
+        usage: Rc::clone(&usage),
+    });
+    if let Err(error) = compiler.open_files(names) {
+        return Err(explain(&error, dir, &usage.borrow().missing));
     }
-    resolver.add(GoogleFileResolver::new());
-    let missing = Rc::default();
-    resolver.add(MissingImport(Rc::clone(&missing)));
-    let mut compiler = protox::Compiler::with_file_resolver(resolver);
-    if let Err(error) = compiler.open_file(path) {
-        return Err(explain(&error, dir, missing.take()));
+    let pool = compiler.descriptor_pool();
+    if let Some(entry) = pool.all_messages().find(is_damaged_map) {
+        let name = visible(entry.full_name(), 200);
+        return Err(invalid!("{file}: the map {name} has no valid key and value").into());
     }
-    Ok((compiler.descriptor_pool(), paths.take()))
+    Ok((pool, usage.take().paths))
 }
 
-fn explain(error: &protox::Error, dir: &Path, missing_import: Option<String>) -> ProtoError {
-    let import_path = missing_import.as_ref().and_then(|import| {
-        files_below(dir)
-            .iter()
-            .find_map(|file| Some(file.strip_suffix(import)?.strip_suffix('/')?.to_owned()))
-    });
-    let remedy = match (&import_path, missing_import) {
-        (Some(path), _) => format!("; add \"{{dir}}/{path}\" to `proto_paths`"),
-        (None, Some(import)) => format!(
-            "; correct it, or add its directory to `proto_paths`{}",
-            similar_file(dir, &import)
-        ),
-        (None, None) => String::new(),
+/// prost-reflect accepts such a definition, and panics when it is used.
+fn is_damaged_map(message: &MessageDescriptor) -> bool {
+    let is_key = |kind| {
+        !matches!(
+            kind,
+            Kind::Message(_) | Kind::Enum(_) | Kind::Float | Kind::Double | Kind::Bytes
+        )
     };
+    let has_key = message.get_field(1).is_some_and(|key| is_key(key.kind()));
+    message.is_map_entry() && !(has_key && message.get_field(2).is_some())
+}
+
+fn explain(error: &protox::Error, dir: &Path, missing: &[MissingImport]) -> ProtoError {
     // Only the debug form has the file, the line and the column.
-    let reason = Invalid(visible(&format!("{error:?}{remedy}"), 600));
-    ProtoError { reason, import_path }
+    let cause = visible(&format!("{error:?}"), 400);
+    if missing.is_empty() || !cause.contains("is not defined") {
+        return Invalid(cause).into();
+    }
+    // A type can also come through the `import public` of another file.
+    let is_direct = |import: &MissingImport| Some(&*import.importer) == error.file();
+    let has_direct = missing.iter().any(is_direct);
+    let suspects = missing.iter().filter(|import| is_direct(import) || !has_direct);
+    let suspects = Vec::from_iter(suspects.map(|import| import.name.as_str()));
+    let files = files_below(dir);
+    let found = suspects.iter().find_map(|import| {
+        let mut paths = files
+            .iter()
+            .filter_map(|file| file.strip_suffix(import)?.strip_suffix('/'));
+        Some((import, paths.next()?))
+    });
+    let remedy = match found {
+        Some((import, path)) => {
+            format!("import '{import}' not found; add \"{{dir}}/{path}\" to `proto_paths`")
+        }
+        None => format!(
+            "import '{}' not found; add its directory to `proto_paths`, or name a descriptor set with all imports{}",
+            suspects.join("' or '"),
+            similar_file(dir, suspects[0])
+        ),
+    };
+    ProtoError {
+        reason: invalid!("{cause}: {}", visible(&remedy, 600)),
+        import_path: found.map(|(_, path)| path.to_owned()),
+    }
 }
 
 /// A suggestion that can end a message, or nothing.

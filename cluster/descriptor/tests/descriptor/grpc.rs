@@ -99,7 +99,7 @@ fn a_mistake_has_its_line_and_a_remedy() {
             "proto_paths",
             "# ",
             3,
-            "api/types.proto:2:1: import 'x/level.proto' not found; add \"{dir}/third\" to `proto_paths`",
+            "name 'Level' is not defined: import 'x/level.proto' not found; add \"{dir}/third\" to `proto_paths`",
         ),
         ("/third", "/fourth", 4, "fourth is not a directory"),
         ("proto =", "# ", 8, "add proto ="),
@@ -135,5 +135,82 @@ fn a_mistake_has_its_line_and_a_remedy() {
             error.line == line && error.reason.contains(words),
             "{to}: {error}"
         );
+    }
+}
+
+/// Loads the first file, and returns the files that a run has to keep.
+fn load(files: &[(&str, &[u8])]) -> Result<Vec<String>, String> {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, content) in files {
+        let path = dir.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, content).unwrap();
+    }
+    let text = format!(
+        "name = 'a'\ndescription = 'a'\nproto = ['{}']\nnode = {{ command = ['a'], ports = [1] }}",
+        files[0].0
+    );
+    let system = System::parse_in(
+        dir.path().to_str().unwrap(),
+        &text,
+        "a.toml",
+        &Settings::default(),
+    );
+    Ok(Vec::from_iter(
+        system.map_err(|error| error.reason)?.named_files(),
+    ))
+}
+
+#[test]
+fn a_schema_loads_with_the_prefix_of_its_module_and_without_the_imports_for_options() {
+    let service = b"syntax = 'proto3'; option (gogo.all) = true;
+        import 'example.org/store/api/types/pair.proto'; import 'api/reply.proto';
+        import 'gogoproto/gogo.proto'; import 'google/api/annotations.proto'; import 'validate/kv.proto';
+        service S { option (a.b) = 1; rpc Get(Pair) returns (Reply) { option (google.api.http) = { get: '/a' }; } }";
+    let pair = b"syntax = 'proto3'; import 'gogoproto/gogo.proto';
+        message Pair { option (a.c) = 1; string key = 1 [(gogo.name) = 'K']; map<string, Code> all = 2;
+          oneof choice { option (a.d) = true; bool flag = 3; }
+          enum Code { option allow_alias = true; option (a.e) = 1; OK = 0 [(a.f) = 1]; FINE = 0; } }";
+    let reply = b"syntax = 'proto3'; import 'types/pair.proto'; message Reply { Pair pair = 1; }";
+    let kept = load(&[
+        ("api/kv.proto", service),
+        ("api/reply.proto", reply),
+        ("api/types/pair.proto", pair),
+    ]);
+    assert_eq!(
+        kept.unwrap(),
+        ["api/kv.proto", "api/reply.proto", "api/types/pair.proto"]
+    );
+}
+
+#[test]
+fn a_schema_that_cannot_load_names_the_cause() {
+    let cases: [(&str, &[u8], &str); 6] = [
+        (
+            "a.pb",
+            b"\x0a\x0c\x0a\x01a\x22\x07\x0a\x01M\x3a\x02\x38\x01",
+            "the map M has no valid key",
+        ),
+        (
+            "a.proto",
+            b"syntax = 'proto3'; import 'google/rpc/status.proto';\nmessage A { google.rpc.Status s = 1; }",
+            "a.proto:2:13: name 'google.rpc.Status' is not defined: import 'google/rpc/status.proto' not found",
+        ),
+        (
+            "a.proto",
+            b"// A store.\nedition = \"2023\";",
+            "a.proto uses Protobuf editions",
+        ),
+        (
+            "a.pb",
+            b"\x0a\x13\x0a\x07a.proto\x62\x08editions",
+            "a.proto uses Protobuf editions",
+        ),
+        ("a.pb", b"\x0a\x0c\x0a\x07a.proto\x62\x01x", "unknown syntax `x`"),
+        ("a.pb", b"text", "neither a .proto file nor a descriptor set"),
+    ];
+    for (name, content, words) in cases {
+        let error = load(&[(name, content)]).unwrap_err();
+        assert!(error.contains(words), "{error}");
     }
 }
