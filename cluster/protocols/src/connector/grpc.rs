@@ -1,14 +1,14 @@
 //! Unary gRPC calls over hyper's HTTP/2, after gRPC's `PROTOCOL-HTTP2.md`.
 //!
 //! A call is an [`HttpRequest`] with JSON, and returns an [`HttpResponse`] with JSON, so that templates, response rules
-//! and logins need not know the protocol. A call is never retried. It has no `grpc-timeout`, which a server in a stepped
-//! round would count in virtual time.
+//! and logins need not know the protocol. A call is never retried, and has a deadline only if the request has the header
+//! `grpc-timeout`.
 
 mod message;
 #[cfg(test)]
 mod tests;
 
-use super::http::{BODY_BYTES_MAX, io_error};
+use super::http::io_error;
 use super::{Connector, Credentials, Encryption, HttpRequest, HttpResponse};
 use crate::status;
 use http_body_util::{BodyExt, Full};
@@ -184,10 +184,8 @@ async fn read(
             Ok(chunk) => data.extend(chunk),
             Err(frame) => headers.extend(frame.into_trailers().unwrap_or_default()),
         }
-        if data.len() > BODY_BYTES_MAX {
-            return Err(GrpcError::Unreadable(format!(
-                "the response is longer than {BODY_BYTES_MAX} bytes"
-            )));
+        if data.len() > message::PREFIX_BYTES + message::BYTES_MAX {
+            return Err(GrpcError::Unreadable(message::too_long()));
         }
     }
     let mut response = HttpResponse {
@@ -203,7 +201,9 @@ async fn read(
     })?;
     response.body = match output {
         Some(output) if status::is_success(response.status) => {
-            message::decode(&output, &data).map_err(GrpcError::Unreadable)?
+            message::unframed(&data, response.header("grpc-encoding").unwrap_or_default())
+                .and_then(|bytes| message::decode(&output, &bytes))
+                .map_err(|reason| GrpcError::Unreadable(format!("status OK, but {reason}")))?
         }
         _ => percent_decode(response.header("grpc-message").unwrap_or_default()).collect(),
     };

@@ -13,7 +13,7 @@ use std::io;
 use url::Url;
 
 /// Size limit of a response body.
-pub(super) const BODY_BYTES_MAX: usize = 1 << 20;
+const BODY_BYTES_MAX: usize = 1 << 20;
 
 /// An HTTP request, or a gRPC request with its message as JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]

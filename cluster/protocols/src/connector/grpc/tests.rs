@@ -6,9 +6,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 fn method() -> MethodDescriptor {
-    let source = "syntax = 'proto3'; service S { rpc Get(M) returns (M); }
-        message M { bool is_found = 1; uint64 number = 2; string text = 3; }";
-    let mut pool = DescriptorPool::new();
+    let source = "syntax = 'proto3'; import 'google/protobuf/any.proto';
+        service S { rpc Get(M) returns (M); }
+        message M { bool is_found = 1; uint64 number = 2; string text = 3; }
+        message Detailed { repeated google.protobuf.Any details = 1; Detailed cause = 2; bool is_found = 3; }";
+    let mut pool = DescriptorPool::global();
     pool.add_file_descriptor_proto(protox::file::File::from_source("s.proto", source).unwrap().into())
         .unwrap();
     pool.get_service_by_name("S").unwrap().methods().next().unwrap()
@@ -125,4 +127,46 @@ async fn a_malformed_response_is_never_read_as_zero_values() {
         let result = call(frames).await;
         assert!(matches!(result, Err(GrpcError::Unreadable(_))), "{result:?}");
     }
+}
+
+#[test]
+fn a_compressed_response_is_unpacked_up_to_the_limit() {
+    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    use std::io::Read;
+    let level = flate2::Compression::fast();
+    for (length, is_read) in [(message::BYTES_MAX, true), (message::BYTES_MAX + 1, false)] {
+        let plain = vec![7; length];
+        let encoders: [(&str, Box<dyn Read>); 3] = [
+            ("gzip", Box::new(GzEncoder::new(&plain[..], level))),
+            ("deflate", Box::new(ZlibEncoder::new(&plain[..], level))),
+            ("deflate", Box::new(DeflateEncoder::new(&plain[..], level))),
+        ];
+        for (name, mut encoder) in encoders {
+            let mut packed = Vec::new();
+            encoder.read_to_end(&mut packed).unwrap();
+            let mut data = message::framed(&packed).unwrap();
+            data[0] = 1;
+            let unpacked = message::unframed(&data, name.as_bytes());
+            assert_eq!(unpacked.is_ok_and(|it| *it == *plain), is_read, "{name}");
+            assert!(
+                message::unframed(&data, b"snappy")
+                    .unwrap_err()
+                    .contains("`snappy`")
+            );
+        }
+    }
+    for name in ["gzip", "deflate"] {
+        for damaged in [&[1, 0, 0, 0, 0][..], &[1, 0, 0, 0, 2, 0x78, 0x9c]] {
+            assert!(message::unframed(damaged, name.as_bytes()).is_err(), "{name}");
+        }
+    }
+}
+
+#[test]
+fn an_any_of_an_unknown_type_stays_present() {
+    let output = method().parent_pool().get_message_by_name("Detailed").unwrap();
+    let bytes = b"\x12\x07\x0a\x05\x0a\x03a/X\x18\x01";
+    let json: serde_json::Value = serde_json::from_slice(&message::decode(&output, bytes).unwrap()).unwrap();
+    assert_eq!(json["cause"]["details"][0]["@type"], "a/X");
+    assert_eq!(json["is_found"], true);
 }
