@@ -54,8 +54,10 @@ pub enum MemberChange<'a> {
 }
 
 /// Length limit of a member ID. IDs come from the system and are inserted into requests, so they
-/// may contain only letters, digits, `-` and `_`.
+/// may contain only letters, digits and [`ID_PUNCTUATION`].
 const ID_BYTES_MAX: usize = 100;
+/// Enough for `host:port`. None of these ends a JSON string or a part of a URL's path.
+const ID_PUNCTUATION: &[u8] = b"-_.:";
 
 /// How to query and change the membership.
 #[derive(Deserialize, JsonSchema)]
@@ -241,12 +243,13 @@ impl MemberRecipe {
                 ));
             }
         };
-        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-        if !id.is_empty() && id.len() <= ID_BYTES_MAX && id.bytes().all(is_allowed) {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || ID_PUNCTUATION.contains(&byte);
+        // In a path, `..` would name another resource.
+        if id.bytes().any(|byte| byte != b'.') && id.len() <= ID_BYTES_MAX && id.bytes().all(is_allowed) {
             Ok(id)
         } else {
             Err(invalid!(
-                "a member ID must have 1 to {ID_BYTES_MAX} letters, digits, - and _"
+                "a member ID must have 1 to {ID_BYTES_MAX} letters, digits and the characters - _ . :"
             ))
         }
     }
@@ -325,16 +328,18 @@ mod tests {
         let nodes = [node(1), node(2), node(3)];
         let parse = |body: &str| recipe().members(200, body.as_bytes(), &nodes);
         let answer = r#"{"members": [
-            {"ID": "81", "name": "n1", "peerURLs": ["http://10.0.0.1:2380"]},
+            {"ID": "10.0.0.1:2380", "name": "n1", "peerURLs": ["http://10.0.0.1:2380"]},
             {"ID": 7, "peerURLs": ["http://10.0.0.3:2381"]},
             {"ID": 8, "peerURLs": ["http://10.0.0.3:2380"]},
             {"ID": "9", "peerURLs": ["http://10.0.0.9:2380"]}]}"#;
-        let expected = [("n1", "81"), ("n3", "7")].map(|(node, id)| (node.to_owned(), id.to_owned()));
+        let expected =
+            [("n1", "10.0.0.1:2380"), ("n3", "7")].map(|(node, id)| (node.to_owned(), id.to_owned()));
         assert_eq!(parse(answer), Ok(expected.into()));
         for wrong in [
             "",
             "[]",
             r#"{"members": 1}"#,
+            r#"{"members": [{"ID": "..", "peerURLs": ["http://10.0.0.1:2380"]}]}"#,
             r#"{"members": [{"peerURLs": ["http://10.0.0.1:2380"]}]}"#,
             r#"{"members": [{"ID": "1\", \"x\": \"", "peerURLs": ["http://10.0.0.1:2380"]}]}"#,
         ] {
