@@ -152,15 +152,14 @@ macro_rules! kinds {
     ($($constant:ident: $type:ty = $name:expr $(, needs $fields:expr)?;)+) => {
         $(pub(crate) const $constant: Kind<$type> = Kind($name, PhantomData);)+
 
-        /// `None` also for an unknown kind, which a later version may have written, unless it resembles a known kind.
-        fn problem(note: &ExtensionNote) -> Option<String> {
-            $(if note.kind == $constant.0 {
+        const NAMES: &[&str] = &[$($constant.0),+];
+
+        /// Why a note cannot be read as one of this kind.
+        fn problem_as(kind: &str, note: &ExtensionNote) -> Option<String> {
+            $(if kind == $constant.0 {
                 return note.value::<$type>().err().map(|error| error.to_string())$(.or_else(|| missing_field(note, &$fields)))?;
             })+
-            if note.kind.is_empty() {
-                return Some("it has no field `f`".to_owned());
-            }
-            [$($constant.0),+].into_iter().find(|kind| strsim::osa_distance(kind, &note.kind) <= 2).map(|kind| format!("its name resembles `{kind}`"))
+            None
         }
     };
 }
@@ -185,6 +184,21 @@ kinds! {
     UNCONFIRMED: String = steps::UNCONFIRMED_NOTE;
     UNRELIABLE: String = steps::UNRELIABLE_NOTE;
     UNSTEPPED: String = steps::UNSTEPPED_NOTE;
+}
+
+/// `None` also for an unknown kind, which a later version or another program may have written, unless both its name and
+/// its value resemble a known kind.
+fn problem(note: &ExtensionNote) -> Option<String> {
+    if NAMES.contains(&&*note.kind) {
+        return problem_as(&note.kind, note);
+    }
+    if note.kind.is_empty() {
+        return Some("it has no field `f`".to_owned());
+    }
+    NAMES
+        .iter()
+        .find(|kind| strsim::osa_distance(kind, &note.kind) <= 2 && problem_as(kind, note).is_none())
+        .map(|kind| format!("its name and its value resemble `{kind}`"))
 }
 
 /// The types have defaults for the fields that earlier versions lack, but every version has written these.

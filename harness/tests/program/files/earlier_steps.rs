@@ -89,6 +89,27 @@ fn a_damaged_note_is_an_error_that_names_its_line_and_keeps_the_stored_verdict()
 }
 
 #[test]
+fn an_unknown_note_with_a_similar_name_and_another_value_is_no_damage() {
+    let place = Place::new();
+    let run = stored(&place, "stall");
+    let history = fs::read_to_string(run.join("history.jsonl")).unwrap();
+    let stall = history
+        .lines()
+        .find(|line| line.contains(r#""f":"stall""#))
+        .unwrap();
+    let mut note: Value = serde_json::from_str(stall).unwrap();
+    note["f"] = "install".into();
+    note["value"] = serde_json::json!({"version": 2});
+    fs::write(
+        run.join("history.jsonl"),
+        history.replace(stall, &note.to_string()),
+    )
+    .unwrap();
+    let output = place.run(&["check", run.to_str().unwrap()]);
+    assert_ne!(output.status.code(), Some(255), "{output:?}");
+}
+
+#[test]
 fn a_stall_without_its_name_or_a_field_is_an_error() {
     for (intact, damaged) in [
         (r#""f":"stall","#, ""),
