@@ -18,12 +18,10 @@ type server struct {
 	barrierTerm atomic.Value
 }
 
-// execute sends every command through the log, by default also a read.
+// execute sends every command through the log, by default also a read. The library refuses it unless this node leads.
+// Asking State first would hide the mistakes of that check.
 func (s *server) execute(c command) (previous string, err error) {
-	if s.raft.State() != raft.Leader {
-		return "", raft.ErrNotLeader
-	}
-	if *bug == "local-reads" && c.Op == "read" {
+	if *bug == "local-reads" && c.Op == "read" && s.raft.State() == raft.Leader {
 		return s.store.get(c.Key), nil
 	}
 	if *reads == "verify" && c.Op == "read" {
