@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The workspace crates that each crate may depend on, including in tests and benches.
-const ALLOWED: [(&str, &[&str]); 20] = [
+const ALLOWED: [(&str, &[&str]); 21] = [
     ("workspace-hack", &[]),
     ("harness-client", &[]),
     ("test-support", &[]),
@@ -37,10 +37,18 @@ const ALLOWED: [(&str, &[&str]); 20] = [
         &["cluster", "descriptor", "disk", "history", "test-support"],
     ),
     ("paxos", &["test-support"]),
+    ("payload", &[]),
     ("steps", &[]),
     (
         "results",
-        &["history", "checker", "evidence", "steps", "test-support"],
+        &[
+            "history",
+            "checker",
+            "evidence",
+            "payload",
+            "steps",
+            "test-support",
+        ],
     ),
     (
         "harness",
@@ -57,6 +65,7 @@ const ALLOWED: [(&str, &[&str]); 20] = [
             "workspace-hack",
             "nemesis",
             "paxos",
+            "payload",
             "test-images",
             "test-support",
             "results",
@@ -66,7 +75,8 @@ const ALLOWED: [(&str, &[&str]); 20] = [
 ];
 
 /// Crates that must stay plain libraries: no async, no network, no processes.
-const PLAIN: [&str; 6] = [
+const PLAIN: [&str; 7] = [
+    "payload",
     "steps",
     "history",
     "isolation",

@@ -77,9 +77,7 @@ impl<'a> Story<'a> {
         let content = |index: usize| &labels.texts[index];
         for (index, message) in trace.messages.iter().enumerate() {
             let is_loopback = is_loopback(message);
-            if message.copy_of.is_some()
-                || is_loopback && content(index).contains(steps::payload::CONTROL_FRAMES)
-            {
+            if message.copy_of.is_some() || is_loopback && content(index).contains(payload::CONTROL_FRAMES) {
                 continue;
             }
             let of_step = if is_loopback {
@@ -236,7 +234,7 @@ impl<'a> Story<'a> {
             return values::fit(mark(&text), columns_max);
         }
         values::fit(
-            mark(&steps::payload::abridged(&text, LABEL_COLUMNS_LIMIT)),
+            mark(&payload::abridged(&text, LABEL_COLUMNS_LIMIT)),
             LABEL_COLUMNS_LIMIT,
         )
     }

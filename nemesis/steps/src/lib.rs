@@ -13,7 +13,6 @@ mod fill;
 mod finished;
 mod handshake;
 mod named_votes;
-pub mod payload;
 mod progress;
 mod recovery;
 mod reigns;

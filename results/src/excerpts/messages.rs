@@ -21,8 +21,8 @@ use crate::text::{self, count, counted, seconds, visible};
 use assemble::{Assembler, Message};
 use checker::Violation;
 use history::{History, Operation};
+use payload::StartLine;
 use std::collections::{BTreeMap, BTreeSet};
-use steps::payload::{self, StartLine};
 use streams::Streams;
 
 /// Number of exchanges that the operations share, and the smallest share.

@@ -2,7 +2,7 @@
 
 use super::{REDACTED, Redaction};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use steps::{Disagreement, Outcome, Trace, payload};
+use steps::{Disagreement, Outcome, Trace};
 
 impl Redaction {
     /// Also redacts the quoted strings whose match a story would decode.

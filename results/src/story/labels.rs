@@ -16,7 +16,7 @@ use super::shorten::{Constants, is_ballot};
 use super::values::one_line;
 use history::text::{counted, listed, visible};
 use std::collections::{BTreeMap, BTreeSet};
-use steps::{Message, Trace, payload};
+use steps::{Message, Trace};
 
 /// Labels up to this length are not shortened.
 const SHORT_CHARS: usize = 44;

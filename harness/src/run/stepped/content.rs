@@ -1,10 +1,10 @@
-//! The readable form of each message, without secrets. `steps::payload` knows the formats.
+//! The readable form of each message, without secrets. The crate `payload` knows the formats.
 
 use cluster::network::{MessageId, SentMessage};
+use payload::{GrpcCalls, Stream};
 use prost_reflect::MethodDescriptor;
 use protocols::secret::mask;
 use std::collections::HashMap;
-use steps::payload::{self, GrpcCalls, Stream};
 
 /// The most characters of a text that a trace keeps.
 const TEXT_CHARS_MAX: usize = 2000;

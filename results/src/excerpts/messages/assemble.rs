@@ -1,8 +1,8 @@
 //! Turns packets into messages. A message is a datagram, an HTTP/1 message, or a segment of another TCP stream.
 
 use super::packets::{Flow, Packet};
+use payload::StartLine;
 use rustc_hash::{FxHashMap, FxHashSet};
-use steps::payload::StartLine;
 
 /// Maximum number of messages to select from, per operation of the counterexample.
 const MESSAGES_MAX: usize = 2000;

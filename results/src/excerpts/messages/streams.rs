@@ -1,8 +1,8 @@
 //! Follows the TCP connections of a capture from their start, for formats such as gob that describe a type only once.
 
 use super::packets::{Flow, Packet};
+use payload::{GrpcCalls, Stream};
 use rustc_hash::FxHashMap;
-use steps::payload::{GrpcCalls, Stream};
 
 /// A format shows in the first segments of a connection, after a handshake at most.
 const FIRST_SEGMENTS: usize = 4;

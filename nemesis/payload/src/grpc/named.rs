@@ -1,7 +1,7 @@
 //! Protocol Buffers with their schema: field names, types, and the zero values that are not sent.
 
-use crate::payload::value::Value;
-use crate::payload::{body, protobuf};
+use crate::value::Value;
+use crate::{body, protobuf};
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, ReflectMessage, Value as Field};
 
 /// `None` if the bytes do not fit the schema. prost limits the depth of a message, which bounds the recursion here.

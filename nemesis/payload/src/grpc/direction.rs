@@ -1,8 +1,8 @@
 //! Joins the frames of each gRPC call into messages, in one direction of a connection.
 
 use super::{CALLS_MAX, unnamed};
-use crate::payload::reader::big_endian;
-use crate::payload::spelled;
+use crate::reader::big_endian;
+use crate::spelled;
 use flate2::read::{GzDecoder, ZlibDecoder};
 use std::collections::BTreeMap;
 use std::io::Read;
