@@ -36,7 +36,7 @@ pages! {
 }
 
 /// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 27] = [
+const ALIASES: [(&str, &str); 28] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "redis"),
@@ -60,6 +60,7 @@ const ALIASES: [(&str, &str); 27] = [
     ("openraft-omnipaxos", "libraries"),
     ("openraft", "libraries"),
     ("omnipaxos", "libraries"),
+    ("pysyncobj", "libraries"),
     ("rabbitmq", "rabbitmq-mosquitto"),
     ("mosquitto", "rabbitmq-mosquitto"),
     ("scorecard", "measurements"),

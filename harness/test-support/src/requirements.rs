@@ -42,6 +42,8 @@ enum Source {
     CondaForge(&'static str),
     /// A package of npm.
     Npm(&'static str),
+    /// A package of PyPI.
+    Pip(&'static str),
     /// A crate in `cluster/systems`.
     Example(&'static str),
     /// An instruction for configuring the machine.
@@ -114,6 +116,7 @@ requirements! {
     RABBITMQ: "RabbitMQ",
         Function(|| exist(&["/usr/lib/rabbitmq/bin/rabbitmq-server", "/usr/lib/python3/dist-packages/pika"])),
         Debian("rabbitmq-server python3-pika");
+    PYSYNCOBJ: "PySyncObj", Function(|| python_packages().join("pysyncobj").is_dir()), Pip("pysyncobj");
     REDIS: "Redis", Function(|| is_on_path("redis-server") && exist(&["/usr/lib/python3/dist-packages/redis"])),
         Debian("redis-server python3-redis");
     SEAWEEDFS: "SeaweedFS", Program("weed"), CondaForge("seaweedfs");
@@ -164,6 +167,11 @@ pub fn axe_core_script() -> PathBuf {
     std::env::var_os("AXE_CORE").map_or_else(installed, PathBuf::from)
 }
 
+/// The directory with the packages that `.ci/install` gets with pip.
+pub fn python_packages() -> PathBuf {
+    Path::new(PREFIX).join("python")
+}
+
 impl Requirement {
     fn is_met(&self) -> bool {
         match self.probe {
@@ -182,6 +190,9 @@ impl Requirement {
             }
             Source::Npm(package) => {
                 format!("run `npm install --prefix {PREFIX} {package}`, or `.ci/install`")
+            }
+            Source::Pip(package) => {
+                format!("run `pip install --target {PREFIX}/python {package}`, or `.ci/install`")
             }
             Source::Example(name) => {
                 format!("run `cargo install --path cluster/systems/{name}`, or `.ci/install`")
@@ -260,6 +271,7 @@ mod tests {
             if let Source::Debian(names)
             | Source::CondaForge(names)
             | Source::Npm(names)
+            | Source::Pip(names)
             | Source::Example(names) = requirement.source
             {
                 for name in names.split(' ') {

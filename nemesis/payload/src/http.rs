@@ -63,14 +63,20 @@ impl Message<'_> {
         headers.any(|(name, value)| name.eq_ignore_ascii_case(header) && value.to_lowercase().contains(word))
     }
 
+    /// The bytes of the body, without the sizes of its chunks.
+    pub(super) fn content(&self) -> Vec<u8> {
+        if self.has("transfer-encoding", "chunked") {
+            join_chunks(self.rest)
+        } else {
+            self.rest.to_vec()
+        }
+    }
+
     fn body(&self) -> String {
-        let chunks = self
-            .has("transfer-encoding", "chunked")
-            .then(|| join_chunks(self.rest));
-        let bytes = chunks.as_deref().unwrap_or(self.rest);
+        let bytes = &self.content();
         let protobuf = self
             .has("content-type", "proto")
-            .then(|| super::protobuf::message(bytes));
+            .then(|| super::protobuf::message(super::inflate::whole(bytes).as_ref().unwrap_or(bytes)));
         let text = protobuf.flatten().map(|message| message.to_string());
         text.or_else(|| super::body(bytes))
             .unwrap_or_else(|| super::spelled(bytes))

@@ -3,8 +3,8 @@
 //! A format that identifies itself becomes text when the message is sent, with JSON for its values. The search, step
 //! files and stories then treat it like any text. Other content stays binary, and [`guess`] reads it for a story.
 //!
-//! The bytes are untrusted: nothing is executed, and `reader` and `value` bound depth, work and size. The caller
-//! removes secrets from the results, and escapes them.
+//! The bytes are untrusted: nothing is executed, and `reader`, `value` and `inflate` bound depth, work and size. The
+//! caller removes secrets from the results, and escapes them.
 //!
 //! Read next: `stream` for the interface of a format, then any format.
 
@@ -13,6 +13,7 @@ mod gob;
 mod grpc;
 mod http;
 mod http2;
+mod inflate;
 mod java;
 mod message_pack;
 mod pickle;
@@ -35,6 +36,8 @@ pub use stream::Stream;
 
 /// The sizes of a length prefix.
 const PREFIX_BYTES: [usize; 3] = [2, 4, 8];
+/// The most compressed streams that are inflated from one message.
+const STREAMS_MAX: usize = 64;
 
 /// The text of a message that needs no earlier message. `None` for binary content of an unknown format.
 pub fn text(payload: &[u8]) -> Option<String> {
@@ -47,8 +50,42 @@ pub fn is_text(payload: &[u8]) -> bool {
     plain(payload).is_some() || framings(payload).any(are_plain)
 }
 
+/// Whether the content or its HTTP body begins like a stream of zlib or gzip, as it stands or after a length prefix.
+pub fn is_compressed(payload: &[u8]) -> bool {
+    let body = http::Message::parse(payload).map(|message| message.content());
+    let content = body.as_deref().unwrap_or(payload);
+    plain(content).is_none() && compressed_frames(content).is_some()
+}
+
 /// The text of a message or of the body of an HTTP or WebSocket message.
 fn body(payload: &[u8]) -> Option<String> {
+    uncompressed(payload).or_else(|| compressed(payload))
+}
+
+/// The text of compressed streams, with `…` for those beyond the limits. Their content is not inflated again.
+fn compressed(payload: &[u8]) -> Option<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for mut rest in compressed_frames(payload)? {
+        while !rest.is_empty() {
+            if lines.len() == STREAMS_MAX
+                || lines.iter().map(String::len).sum::<usize>() > stream::TEXT_BYTES_MAX
+            {
+                return Some(lines.join("\n") + "\n…");
+            }
+            let content = inflate::next(&mut rest)?;
+            lines.push(pickle::with_inner_values(&content).or_else(|| uncompressed(&content))?);
+        }
+    }
+    Some(lines.join("\n"))
+}
+
+/// The frames of the content, or else the whole content, if each begins like a compressed stream.
+fn compressed_frames(payload: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut splits = framings(payload).chain([vec![payload]]);
+    splits.find(|frames| frames.iter().all(|frame| inflate::has_header(frame)))
+}
+
+fn uncompressed(payload: &[u8]) -> Option<String> {
     let lines = |frames: Vec<&[u8]>| frames.into_iter().map(document).collect::<Option<Vec<_>>>();
     document(payload).or_else(|| Some(framings(payload).find_map(lines)?.join("\n")))
 }

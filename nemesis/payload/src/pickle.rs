@@ -6,6 +6,9 @@ use super::stream::Format;
 use super::value::Value;
 use std::collections::HashMap;
 
+/// The most byte strings of one pickle in which inner pickles are read.
+const INNER_MAX: usize = 32;
+
 pub struct Pickle;
 
 impl Pickle {
@@ -26,6 +29,39 @@ impl Format for Pickle {
     }
 }
 
+/// The text of content that is one pickle, with the values of the pickles in its byte strings, such as log entries.
+///
+/// Only compressed pickles are read so. For other pickles, stored step files have the text of [`Pickle`].
+pub fn with_inner_values(bytes: &[u8]) -> Option<String> {
+    whole(bytes, INNER_MAX).map(|value| value.text())
+}
+
+fn whole(bytes: &[u8], inner_left: usize) -> Option<Value> {
+    ensure(matches!(bytes, [0x80, 2..=5, ..])).ok()?;
+    let mut machine = Machine {
+        inner_left,
+        ..Machine::default()
+    };
+    let mut input = Reader::new(bytes);
+    let result = machine.run(&mut input).ok().filter(|_| input.rest().is_empty())?;
+    machine.value(result, &mut Vec::new(), &mut input).ok()
+}
+
+/// A byte string, which may be a pickle, or a byte for the type and a pickle.
+fn inner_value(bytes: &[u8]) -> Value {
+    let tagged = || {
+        let (tag, rest) = bytes.split_first()?;
+        Some(Value::list([Value::scalar(*tag), whole(rest, 0)?]))
+    };
+    whole(bytes, 0).or_else(tagged).unwrap_or_else(|| {
+        if super::is_compressed(bytes) {
+            Value::scalar(format!("({} compressed bytes)", bytes.len()))
+        } else {
+            Value::bytes(bytes)
+        }
+    })
+}
+
 /// Objects refer to each other by their index in [`Machine::objects`].
 enum Object {
     Scalar(Value),
@@ -34,6 +70,8 @@ enum Object {
     Dict(Vec<usize>),
     /// The name of a class, the arguments of its constructor, and the state that was set afterwards.
     Instance(String, usize, Vec<usize>),
+    /// Protocol 2 has no byte strings, so Python 3 writes them as `encode(text, "latin1")`.
+    Encode,
 }
 
 #[derive(Default)]
@@ -42,6 +80,8 @@ struct Machine {
     stack: Vec<usize>,
     marks: Vec<usize>,
     memo: HashMap<u64, usize>,
+    /// The number of further byte strings in which inner pickles are read.
+    inner_left: usize,
 }
 
 impl Machine {
@@ -86,15 +126,47 @@ impl Machine {
             b't' | 0x91 => Object::List(self.pop_to_mark()?),
             0x85..=0x87 => Object::List(self.pop(usize::from(code - 0x84))?),
             // GLOBAL and STACK_GLOBAL
+            b'c' if self.inner_left > 0 && input.skip(b"_codecs\nencode\n") => Object::Encode,
             b'c' => Object::Scalar(line(input).and_then(|_module| line(input))?),
             0x93 => Object::Scalar(Value::scalar(self.pop(2).and_then(|names| self.name(names[1]))?)),
             // REDUCE and NEWOBJ
             b'R' | 0x81 => {
                 let call = self.pop(2)?;
-                Object::Instance(self.name(call[0])?, call[1], Vec::new())
+                match (&self.objects[call[0]], &self.objects[call[1]]) {
+                    (Object::Encode, Object::List(arguments)) => {
+                        match arguments.first().map(|it| &self.objects[*it]) {
+                            Some(Object::Scalar(bytes)) => Object::Scalar(bytes.clone()),
+                            _ => return Err(Error::Invalid),
+                        }
+                    }
+                    _ => Object::Instance(self.name(call[0])?, call[1], Vec::new()),
+                }
             }
-            _ => Object::Scalar(scalar(code, input)?),
+            _ => Object::Scalar(match self.byte_string(code, input)? {
+                Some(bytes) => inner_value(&bytes),
+                None => scalar(code, input)?,
+            }),
         })
+    }
+
+    /// Reads a byte string, if one comes next and inner pickles are wanted.
+    fn byte_string(&mut self, code: u8, input: &mut Reader<'_>) -> Result<Option<Vec<u8>>> {
+        let is_encoded = code == b'X'
+            && self
+                .top()
+                .is_ok_and(|top| matches!(self.objects[top], Object::Encode));
+        if self.inner_left == 0 || !is_encoded && !matches!(code, b'C' | b'B') {
+            return Ok(None);
+        }
+        self.inner_left -= 1;
+        let length = input.little_endian(if code == b'C' { 1 } else { 4 })?;
+        let bytes = input.take(length)?;
+        if !is_encoded {
+            return Ok(Some(bytes.to_vec()));
+        }
+        let chars = str::from_utf8(bytes).map_err(|_| Error::Invalid)?.chars();
+        let bytes = chars.map(|char| u8::try_from(char).map_err(|_| Error::Invalid));
+        bytes.collect::<Result<_>>().map(Some)
     }
 
     fn top(&self) -> Result<usize> {
@@ -115,7 +187,7 @@ impl Machine {
         let top = self.top()?;
         match &mut self.objects[top] {
             Object::List(known) | Object::Dict(known) | Object::Instance(_, _, known) => known.extend(items),
-            Object::Scalar(_) => return Err(Error::Invalid),
+            Object::Scalar(_) | Object::Encode => return Err(Error::Invalid),
         }
         Ok(())
     }
@@ -139,6 +211,7 @@ impl Machine {
             };
             Ok(match &self.objects[object] {
                 Object::Scalar(value) => value.clone(),
+                Object::Encode => Value::scalar("encode"),
                 Object::List(items) => Value::list(values(items)?),
                 Object::Dict(items) => {
                     let items = values(items)?;

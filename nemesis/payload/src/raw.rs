@@ -20,6 +20,12 @@ pub struct Guess {
 
 /// Tries the formats without a header on whole messages. One message says little, so a format has to fit all.
 pub fn guess(messages: &[Vec<u8>]) -> Option<Guess> {
+    let inflated = |bytes: &Vec<u8>| match super::compressed_frames(bytes)?[..] {
+        [frame] => super::inflate::whole(frame),
+        _ => None,
+    };
+    let inflated: Option<Vec<_>> = messages.iter().map(inflated).collect();
+    let messages = inflated.as_deref().unwrap_or(messages);
     let framed = |bytes: &[u8]| {
         let mut single = super::framings(bytes).filter(|frames| frames.len() == 1);
         single.find_map(|frames| protobuf::message(frames[0]))

@@ -144,6 +144,36 @@ fn deep_nesting_and_references_that_multiply_stay_within_the_limits() {
     assert_eq!(text(xml.as_bytes()), Some(xml));
 }
 
+fn zlib(bytes: &[u8]) -> Vec<u8> {
+    let mut packed = Vec::new();
+    let mut encoder = flate2::read::ZlibEncoder::new(bytes, flate2::Compression::fast());
+    std::io::Read::read_to_end(&mut encoder, &mut packed).unwrap();
+    packed
+}
+
+#[test]
+fn inflation_needs_a_whole_stream_and_stays_within_the_limits() {
+    let packed = zlib(b"PREPARE 3");
+    assert!(is_compressed(&packed) && !is_compressed(b"x^2"));
+    assert_eq!(text(&packed).as_deref(), Some("PREPARE 3"));
+    let mut damaged = packed.clone();
+    *damaged.last_mut().unwrap() ^= 1;
+    for bytes in [
+        damaged,
+        packed[..packed.len() - 4].to_vec(),
+        [&packed[..], b"\x01"].concat(),
+        zlib(&packed),
+        zlib(&vec![b'a'; 1 << 20]),
+    ] {
+        assert_eq!(text(&bytes), None, "{}", hex(&bytes));
+    }
+    let many = text(&packed.repeat(10_000)).unwrap();
+    assert_eq!(many, "PREPARE 3\n".repeat(STREAMS_MAX) + "…");
+    let large = text(&zlib(&vec![b'a'; 100_000]).repeat(50)).unwrap();
+    assert_eq!(large.len(), 100_000 + "\n…".len());
+    assert_eq!(guess(&[zlib(b"\x08\x0c")]).unwrap().texts, [r##"{"#1":12}"##]);
+}
+
 #[test]
 fn text_is_shown_without_its_framing_and_without_standard_headers() {
     let chunked = |chunks: &str| format!("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}");

@@ -255,8 +255,8 @@ impl<'a> Replay<'a> {
         }
         let differs = pattern.content().is_some_and(|expected| {
             // A step that was written by hand may give only a part of the text.
-            let is_part =
-                pattern.sent_in.is_none() && content.includes(&expected) || content.is_quoted_by(&expected);
+            let may_be_part = pattern.sent_in.is_none() || pattern.before_compressed_body().is_some();
+            let is_part = may_be_part && content.includes(&expected) || content.is_quoted_by(&expected);
             let keys = (self.script.key, trace.key);
             !is_part
                 && (self.has_other_tag(&content, &expected)

@@ -403,11 +403,30 @@ impl Pattern {
         }
     }
 
+    /// Older files spell a compressed body of HTTP or WebSocket in hexadecimal, where a message now has its text. Returns
+    /// the text before such a body.
+    pub(crate) fn before_compressed_body(&self) -> Option<&str> {
+        const HEADERS: [&str; 5] = ["1f8b08", "7801", "785e", "789c", "78da"];
+        let text = self.text.as_deref().filter(|_| self.sent_in.is_some())?;
+        let is_group = |word: &str| word.len() == 8 && word.bytes().all(|it| it.is_ascii_hexdigit());
+        let mut start = 0;
+        for word in text.split([' ', '\n']) {
+            if is_group(word) && HEADERS.iter().any(|header| word.starts_with(header)) {
+                return Some(text[..start].trim_end());
+            }
+            start += word.len() + 1;
+        }
+        None
+    }
+
     /// The expected content. `None` if any content will do.
     pub(crate) fn content(&self) -> Option<Content> {
         let hex = self.hex.as_deref();
         match (&self.text, self.bytes.or(hex.map(|hex| hex.len() / 2))) {
-            (Some(text), _) => Some(Content::text(text)),
+            (Some(text), _) => match self.before_compressed_body() {
+                Some("") => None,
+                start => Some(Content::text(start.unwrap_or(text))),
+            },
             (None, size) => size.map(|size| Content::binary(hex.unwrap_or_default(), size)),
         }
     }

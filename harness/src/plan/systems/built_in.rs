@@ -40,4 +40,5 @@ pub const BUILT_IN: &[BuiltIn] = systems! {
     "mosquitto": ["mosquitto/client.py"],
     "openraft": [],
     "omnipaxos": [],
+    "pysyncobj": ["pysyncobj/kv.py"],
 };

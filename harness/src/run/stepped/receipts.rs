@@ -41,7 +41,8 @@ impl Receipts {
         *self = match std::mem::take(self) {
             known @ Receipts::Known(_) => known,
             Receipts::None => Receipts::None,
-            _ if may_carry_data(&content) => Receipts::None,
+            // Stored step files deliver compressed responses in steps.
+            _ if may_carry_data(&content) || payload::is_compressed(payload) => Receipts::None,
             Receipts::Possible(earlier) if earlier != content => Receipts::None,
             _ if has_companion => Receipts::Known(content.clone()),
             _ => Receipts::Possible(content.clone()),

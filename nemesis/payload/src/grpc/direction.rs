@@ -2,10 +2,8 @@
 
 use super::{CALLS_MAX, unnamed};
 use crate::reader::big_endian;
-use crate::spelled;
-use flate2::read::{GzDecoder, ZlibDecoder};
+use crate::{inflate, spelled};
 use std::collections::BTreeMap;
-use std::io::Read;
 
 /// The flag for compression, and the length.
 const PREFIX_BYTES: usize = 5;
@@ -108,10 +106,7 @@ impl Direction {
             // The fields that are cut off would read as zeros.
             _ if kept.len() < *length => (None, None),
             0 => (unnamed(content), Some(content.to_vec())),
-            _ if self.events.len() < UNPACKED_MAX => (
-                None,
-                unpacked(GzDecoder::new(content)).or_else(|| unpacked(ZlibDecoder::new(content))),
-            ),
+            _ if self.events.len() < UNPACKED_MAX => (None, inflate::whole(content)),
             _ => (None, None),
         };
         self.add(
@@ -124,13 +119,4 @@ impl Direction {
     pub fn has_partial_message(&self) -> bool {
         self.events.iter().any(|event| event.part == Part::Fragment)
     }
-}
-
-fn unpacked(decoder: impl Read) -> Option<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let length = decoder
-        .take(MESSAGE_BYTES_MAX as u64)
-        .read_to_end(&mut bytes)
-        .ok()?;
-    (length < MESSAGE_BYTES_MAX).then_some(bytes)
 }

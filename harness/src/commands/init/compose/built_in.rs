@@ -59,7 +59,7 @@ pub fn operations(nodes: &Conversion, workload: Option<&str>) -> Option<Operatio
 }
 
 /// The systems that this project implements itself.
-const PROJECT_SYSTEMS: [&str; 4] = ["paxos", "minidb", "openraft", "omnipaxos"];
+const PROJECT_SYSTEMS: [&str; 5] = ["paxos", "minidb", "openraft", "omnipaxos", "pysyncobj"];
 
 /// Splits a descriptor into its tables, each without the trailing comments that belong to the next table.
 fn tables(descriptor: &str) -> Vec<String> {
