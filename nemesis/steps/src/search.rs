@@ -1,7 +1,7 @@
 //! The search for a finding: chooses the steps of one round after another.
 //!
 //! `decree` aims at the phases of single-decree Paxos, and `log` at the changes of leader in a replicated log. Both
-//! check the progress of `majorities`. `coverage` counts the rules that the rounds have exercised, the `report` sums
+//! check the progress of `majorities`, and disturb `saves`. `coverage` counts the rules that the rounds have exercised, the `report` sums
 //! up, and `sufficiency` decides whether that was enough. `next` proposes a further search.
 //! `merge` combines the rounds of several clusters.
 //! `docs/internals/stepping.md` has the reasons and the assumptions.
@@ -13,6 +13,7 @@ mod majorities;
 mod merge;
 mod next;
 mod report;
+mod saves;
 mod sufficiency;
 
 pub use coverage::{Addition, Coverage, Depth, Gap, RuleRounds};
@@ -34,6 +35,7 @@ use decree::DecreeSearch;
 use log::LogSearch;
 use majorities::Majorities;
 use merge::{Merge, merge_fields};
+use saves::Places;
 
 /// Plays stepped rounds, and learns from each round how to aim the next.
 #[derive(Debug)]
@@ -43,6 +45,7 @@ pub struct Search {
     strategy: Strategy,
     majorities: Majorities,
     copies: Copies,
+    places: Places,
     report: SearchReport,
 }
 
@@ -60,6 +63,8 @@ pub struct Fork {
     strategy: Strategy,
     majorities: Majorities,
     copies: Copies,
+    places: Places,
+    disturbs_saves: bool,
     report: SearchReport,
 }
 
@@ -72,22 +77,26 @@ impl Fork {
             strategy,
             majorities,
             copies,
+            places,
+            disturbs_saves,
             report,
         } = self;
         let mut search = Search {
             strategy,
             majorities,
             copies,
+            places,
             report,
             ..Search::new(options, seed)
         };
         // The stepper knows why it has stopped.
-        let _ = search.run_round(stepper);
+        let _ = search.play(stepper, disturbs_saves);
         let Search {
             options,
             strategy,
             majorities,
             copies,
+            places,
             report,
             ..
         } = search;
@@ -97,6 +106,8 @@ impl Fork {
             strategy,
             majorities,
             copies,
+            places,
+            disturbs_saves,
             report,
         }
     }
@@ -138,21 +149,51 @@ impl Search {
             rng: ChaCha8Rng::seed_from_u64(seed),
             majorities: Majorities::default(),
             copies: Copies::default(),
+            places: Places::default(),
             report: SearchReport::default(),
         }
     }
 
     /// Begins a round and plays it, until its trace has a finding or the round can reveal nothing more.
     pub fn run_round(&mut self, stepper: &mut impl Stepper) -> Result<(), Stopped> {
-        stepper.begin_round()?;
+        self.play(stepper, self.are_saves_due())
+    }
+
+    /// Recognition holds no save.
+    fn are_saves_due(&self) -> bool {
+        let is_recognising = match &self.strategy {
+            Strategy::Decree(search) => !search.has_examined_protocol(),
+            Strategy::Log(search) => search.is_recognising(),
+        };
+        !is_recognising && self.places.are_due(&self.options)
+    }
+
+    fn play(&mut self, stepper: &mut impl Stepper, disturbs_saves: bool) -> Result<(), Stopped> {
+        if disturbs_saves {
+            stepper.begin_round_with_saves()?;
+        } else {
+            stepper.begin_round()?;
+        }
+        let played = self.play_begun_round(stepper, disturbs_saves);
+        self.places.learn_from(stepper, disturbs_saves);
+        played
+    }
+
+    fn play_begun_round(&mut self, stepper: &mut impl Stepper, disturbs_saves: bool) -> Result<(), Stopped> {
         let (options, rng) = (&self.next_options(), &mut self.rng);
+        let places = disturbs_saves.then_some(&mut self.places);
         let mut played = Ok(());
         let passed = self.majorities.report.passed;
-        match &mut self.strategy {
+        match (&mut self.strategy, places) {
             _ if options.proposers.is_empty() => {}
-            Strategy::Decree(search) => search.play_round(stepper, options, &mut self.majorities, rng)?,
+            (Strategy::Decree(search), Some(places)) => search.play_saves(stepper, options, places, rng)?,
+            (Strategy::Decree(search), None) => {
+                search.play_round(stepper, options, &mut self.majorities, rng)?
+            }
             // Its calls are in the history, so an unfinished round counts too.
-            Strategy::Log(search) => played = search.play_round(stepper, options, &mut self.majorities, rng),
+            (Strategy::Log(search), places) => {
+                played = search.play_round(stepper, options, &mut self.majorities, places, rng)
+            }
         }
         self.majorities.served_rounds += usize::from(self.majorities.report.passed > passed);
         self.copies.count(stepper.trace());
@@ -182,7 +223,12 @@ impl Search {
     /// [join](Search::join) all forks then, and call [`Search::run_round`].
     pub fn fork(&mut self) -> Option<Fork> {
         let options = self.next_options();
+        let disturbs_saves = self.are_saves_due();
         let strategy = match &mut self.strategy {
+            strategy if disturbs_saves => {
+                self.places.reserve();
+                strategy.clone()
+            }
             Strategy::Decree(search) => Strategy::Decree(search.fork(&options, &self.majorities)?.into()),
             Strategy::Log(search) => Strategy::Log(search.fork(&options)?.into()),
         };
@@ -192,6 +238,8 @@ impl Search {
             strategy,
             majorities: self.majorities.clone(),
             copies: Copies::default(),
+            places: self.places.clone(),
+            disturbs_saves,
             report: SearchReport::default(),
         })
     }
@@ -200,13 +248,18 @@ impl Search {
     pub fn join(&mut self, before: &Fork, after: &Fork) {
         use Strategy::{Decree, Log};
         match (&mut self.strategy, &before.strategy, &after.strategy) {
+            (Decree(_), ..) if before.disturbs_saves => {}
+            (Log(own), Log(old), Log(new)) if before.disturbs_saves => own.adopt(old, new),
             (Decree(own), Decree(old), Decree(new)) => {
                 own.join(old, new, &before.options, &before.majorities)
             }
             (Log(own), Log(old), Log(new)) => own.join(old, new, &before.options),
             _ => unreachable!("a fork keeps its strategy"),
         }
-        merge_fields!(self, before, after: majorities, copies, report; except options, rng, strategy);
+        if before.disturbs_saves {
+            self.places.release();
+        }
+        merge_fields!(self, before, after: majorities, copies, places, report; except options, rng, strategy);
     }
 
     /// Makes the last round with a finding smaller, by playing it with fewer moves. A move adapts to the nodes, so
@@ -286,6 +339,7 @@ impl Search {
         coverage::rows(
             &self.standings(),
             &self.copies,
+            self.places.coverage(&self.options),
             self.majorities.served_rounds,
             &self.report(),
             &self.options,

@@ -374,10 +374,8 @@ impl Trace {
     /// The step with the input that a step has handled. That is the step itself, unless it is a short wait of a node
     /// that has just got input, and reacts only when a timer wakes it. Another timer may have ended one wait before.
     /// A step that completes a held call continues the step of that call.
-    pub fn input_step(&self, mut step: usize) -> usize {
-        if let (Action::Complete { .. }, Some(held)) = (self.steps[step].action, self.call_ended_in(step)) {
-            step = held.step;
-        }
+    pub fn input_step(&self, step: usize) -> usize {
+        let step = self.continued_step(step);
         let Action::Wait {
             node,
             limit_ms: limit_ms @ 1..=SLOW_POLL_MS,
@@ -460,7 +458,7 @@ impl Trace {
     /// The node whose call, timer or crash began the chain of messages that has led to an action.
     pub fn origin(&self, mut action: Action) -> usize {
         while let Some(message) = action.message() {
-            action = self.steps[self.messages[message].sent].action;
+            action = self.steps[self.continued_step(self.messages[message].sent)].action;
         }
         action.node().expect("a step names a message or a node")
     }

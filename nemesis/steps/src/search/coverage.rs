@@ -5,18 +5,20 @@
 //! search cannot change how a round counts.
 //!
 //! `log` and `decree` have the rules and judge one round, the `tally` adds up the rounds, and `need` explains why a
-//! situation cannot occur. `progress` and `copies` have the rules that both protocols share.
+//! situation cannot occur. `progress`, `copies` and `saves` have the rules that both protocols share.
 
 mod copies;
 pub(super) mod decree;
 pub(super) mod log;
 mod need;
 mod progress;
+mod saves;
 mod tally;
 
 pub(super) use copies::Copies;
 pub use need::Addition;
 pub(crate) use need::Need;
+pub(super) use saves::SaveRounds;
 pub(super) use tally::{Standing, Tally, rows};
 
 use schemars::JsonSchema;

@@ -9,6 +9,7 @@
 //! - `execute` carries out their moves with any style of proposer, and says whether each move happened.
 //! - `trials` play a missed plan again with other remedies, and remember the remedies that work.
 //! - `unstructured` rounds and `partitions` need no recognition, and `leases` disturbs the renewal of a lease.
+//! - `saves` crashes or delays a node in the middle of a save.
 //! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
 
 mod agenda;
@@ -20,6 +21,7 @@ mod partitions;
 mod plans;
 mod recognise;
 mod round;
+mod saves;
 mod service;
 mod trials;
 mod unstructured;
@@ -35,6 +37,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::{self, Need, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
+use super::saves::Places;
 use super::{End, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped};
 use agenda::{Agenda, Theme};
@@ -75,6 +78,23 @@ impl DecreeSearch {
         }
         self.tally.add(coverage::decree::judge(stepper.trace(), &journal));
         Ok(())
+    }
+
+    /// The ledger does not follow half a save, so the round teaches nothing about the protocol, and counts for none of its rules.
+    pub(super) fn play_saves(
+        &self,
+        stepper: &mut impl Stepper,
+        options: &Options,
+        places: &mut Places,
+        rng: &mut ChaCha8Rng,
+    ) -> Result<(), Stopped> {
+        let profile = &mut self.profile.clone();
+        let mut round = Round::new(stepper, options, profile, self.agenda.trials.adopted(), rng);
+        match round.play_saves(places).and_then(|()| round.reveal()) {
+            Err(End::Stopped) => Err(Stopped),
+            _ if stepper.trace().has_lost_node_in_save() => Ok(()),
+            _ => super::conclude(stepper, options),
+        }
     }
 
     fn play(

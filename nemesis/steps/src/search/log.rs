@@ -12,6 +12,7 @@
 //! | `round` | Draws the details of elections, writes and checks. |
 //! | `plans` | Chooses the moves of a round. |
 //! | `agenda`, `themes`, `watch` | Choose and play the next round. |
+//! | `saves` | Plays the rounds that disturb saves. |
 //! | `simplify` | Plays a round again with fewer moves. |
 
 mod agenda;
@@ -19,6 +20,7 @@ mod execute;
 mod plans;
 mod recognise;
 mod round;
+mod saves;
 mod simplify;
 mod themes;
 mod watch;
@@ -34,6 +36,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::{self, Need, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
+use super::saves::Places;
 use super::{End, LogReport, Played, SearchReport};
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::{Finding, Trace};
@@ -63,6 +66,7 @@ impl LogSearch {
         stepper: &mut impl Stepper,
         options: &Options,
         majorities: &mut Majorities,
+        places: Option<&mut Places>,
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
         self.profile.nodes = stepper.trace().nodes.len();
@@ -70,7 +74,7 @@ impl LogSearch {
         self.profile.leave_out(options);
         // Nodes get a warm-up if they start in an order, and so probably join each other.
         self.profile.needs_forming |= !stepper.trace().starts_cold;
-        let theme = self.agenda.next(options, &self.profile);
+        let theme = places.is_none().then(|| self.agenda.next(options, &self.profile));
         let mut round = Round::new(
             Player::new(stepper, self.pace.clone()),
             options,
@@ -80,7 +84,10 @@ impl LogSearch {
         );
         // Reads that have never worked are no stall. The evidence rules name their cause.
         round.player.rigour.needs_read = self.report.writes_read_again > 0;
-        let played = themes::play(&mut round, theme.clone());
+        let played = match (&theme, places) {
+            (Some(theme), _) => themes::play(&mut round, theme.clone()),
+            (None, places) => places.map_or(Ok(()), |places| saves::play(&mut round, places)),
+        };
         round.player.flag_background();
         let trace = round.player.trace();
         self.tally.add(coverage::log::judge(
@@ -91,7 +98,7 @@ impl LogSearch {
             round.profile.has_sent_snapshot =
                 (0..trace.steps.len()).any(|step| signs.receiver(step).is_some());
         }
-        if let Theme::Plan(plan, _) = theme {
+        if let Some(Theme::Plan(plan, _)) = theme {
             self.agenda
                 .record(plan, &round, matches!(played, Err(End::Stopped)));
         }
@@ -131,12 +138,16 @@ impl LogSearch {
         stop_only(round.begin().and_then(|()| sequence.play(&mut round))).map(|()| true)
     }
 
-    /// A copy for the next round. `None` if that round has to find out how the system elects.
-    pub(super) fn fork(&mut self, options: &Options) -> Option<LogSearch> {
-        if !self.profile.is_known()
+    /// Whether the next round has to find out how the system works.
+    pub(super) fn is_recognising(&self) -> bool {
+        !self.profile.is_known()
             || self.profile.suspects_background == Some(true)
             || self.profile.untried_sign().is_some()
-        {
+    }
+
+    /// A copy for the next round. `None` if that round has to find out how the system elects.
+    pub(super) fn fork(&mut self, options: &Options) -> Option<LogSearch> {
+        if self.is_recognising() {
             return None;
         }
         let copy = LogSearch {
@@ -153,8 +164,13 @@ impl LogSearch {
         if let Theme::Plan(plan, _) = before.agenda.clone().next(options, &before.profile) {
             self.agenda.release(plan);
         }
+        self.adopt(before, after);
+    }
+
+    /// Learns from the round of a copy.
+    pub(super) fn adopt(&mut self, before: &LogSearch, after: &LogSearch) {
         merge_fields!(self, before, after: profile, pace, report, agenda, tally; except moves);
-        if !after.moves.is_empty() {
+        if !after.moves.is_empty() && after.moves != before.moves {
             self.moves.clone_from(&after.moves);
         }
     }

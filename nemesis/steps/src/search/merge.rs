@@ -38,8 +38,8 @@ impl<T: Clone> Merge for Vec<T> {
     }
 }
 
-/// Counters by name.
-impl Merge for BTreeMap<String, usize> {
+/// Counters by name or by number.
+impl<K: Ord + Clone> Merge for BTreeMap<K, usize> {
     fn merge(&mut self, before: &Self, after: &Self) {
         for (name, count) in after {
             self.entry(name.clone())

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Trace;
+use super::{Action, Trace};
 
 /// What a call does to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -195,6 +195,29 @@ impl Trace {
     /// The call of a node that is held now.
     pub fn held_call(&self, node: usize) -> Option<&HeldCall> {
         self.open_hold(node)?.held.as_ref()
+    }
+
+    /// Whether a node has sent a message or completed a call in a later step than that of its held call.
+    pub(crate) fn has_gone_on(&self, hold: &Hold) -> bool {
+        let Some(held) = &hold.held else { return false };
+        let steps = held.step + 1..hold.ended.unwrap_or(self.steps.len());
+        let mut sent = steps.clone().flat_map(|step| self.sent_in(step));
+        let mut calls = self.calls.iter().filter(|it| it.node == hold.node && it.is_ok());
+        sent.any(|it| it.from == hold.node && it.copy_of.is_none())
+            || calls.any(|it| it.ended.is_some_and(|step| steps.contains(&step)))
+    }
+
+    /// Whether a node has not started again after a crash during a held call.
+    pub(crate) fn has_lost_node_in_save(&self) -> bool {
+        self.holds.iter().any(|it| it.prevents_restart)
+    }
+
+    /// The step of the call that a step completes, or else the step itself.
+    pub(super) fn continued_step(&self, step: usize) -> usize {
+        match self.steps[step].action {
+            Action::Complete { .. } => self.call_ended_in(step).map_or(step, |held| held.step),
+            _ => step,
+        }
     }
 
     /// The hold that a step begins.

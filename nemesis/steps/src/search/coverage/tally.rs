@@ -90,6 +90,7 @@ impl Standing {
 pub(crate) fn rows(
     standings: &[Standing],
     copies: &Copies,
+    saves: Vec<Coverage>,
     served: usize,
     report: &SearchReport,
     options: &Options,
@@ -101,6 +102,7 @@ pub(crate) fn rows(
             row.gap.clone_from(&gap);
         }
     }
+    rows.extend(saves);
     rows.extend(copies.row(options));
     rows.extend(progress::rows(served, report, options));
     rows

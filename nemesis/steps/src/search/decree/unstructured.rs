@@ -17,7 +17,7 @@ const STEPS_PER_NODE: usize = 16;
 const WAITS_MAX: usize = 4;
 
 /// The probabilities of one round.
-struct Odds {
+pub(super) struct Odds {
     /// That an episode ends after a step in which its caller has sent something.
     cut_after_request: f64,
     /// That it ends after any other step.
@@ -27,6 +27,17 @@ struct Odds {
     crash: f64,
     /// That the held messages of a caller are lost before its episode.
     loss: f64,
+}
+
+impl Odds {
+    /// Most episodes reach a result.
+    pub(super) const CALM: Odds = Odds {
+        cut_after_request: 0.1,
+        cut: 0.05,
+        duplicate: 0.0,
+        crash: 0.0,
+        loss: 0.3,
+    };
 }
 
 impl Round<'_> {
@@ -77,7 +88,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    fn play_episode(&mut self, caller: usize, group: &[usize], odds: &Odds) -> Played {
+    pub(super) fn play_episode(&mut self, caller: usize, group: &[usize], odds: &Odds) -> Played {
         if self.rng.random_bool(odds.loss) {
             self.lose_held(caller, group, odds)?;
         }

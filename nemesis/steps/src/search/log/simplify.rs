@@ -30,7 +30,11 @@ impl Trial for FewerMoves {
 
     fn play(&self, stepper: &mut impl Stepper) -> TrialResult<Self> {
         let WholeTrace(original) = &self.original;
-        stepper.begin_round()?;
+        if self.moves.iter().any(|it| matches!(it, Move::Hold(..))) {
+            stepper.begin_round_with_saves()?;
+        } else {
+            stepper.begin_round()?;
+        }
         let mut player = Player::new(stepper, self.pace.clone());
         (player.steps_max, player.rigour) = (original.lead_up() + 1, Rigour::QUICK);
         player.rigour.needs_read = original

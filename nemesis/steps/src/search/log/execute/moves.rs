@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::search::log::recognise::{Method, Sign};
-use crate::trace::{Crash, Operation, Request};
+use crate::trace::{Crash, Operation, Request, SavePlace};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Move {
@@ -56,6 +56,10 @@ pub(crate) enum Move {
     /// The TCP connections between these nodes are reset if they hold several messages.
     Disconnect(Vec<usize>),
     Crash(usize, Crash),
+    /// The next call of a node at this place stays held.
+    Hold(usize, SavePlace),
+    /// The held call of a node completes.
+    Complete(usize),
     /// From now on, datagrams arrive twice, or only once.
     Duplicates(bool),
     /// The latest leader gets a read. With `informs`, all nodes first hear from that leader.

@@ -140,6 +140,13 @@ impl<'a> Player<'a> {
                 self.standings[node] = Standing::WithoutLeader;
                 self.step(Action::Crash { node, kind })?;
             }
+            Move::Hold(node, place) => {
+                self.check()?;
+                self.stepper.hold(node, &place)?;
+                self.flag_background();
+            }
+            Move::Complete(node) if self.trace().open_hold(node).is_none() => {}
+            Move::Complete(node) => self.step(Action::Complete { node })?,
             Move::Duplicates(duplicates) => self.duplicates = duplicates,
             Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
             Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),

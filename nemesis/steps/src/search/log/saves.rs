@@ -1,0 +1,228 @@
+//! A round of saves in a replicated log.
+//!
+//! The round first explores some `activities`, to see their saves. Each trial then repeats an activity until one node is
+//! held. That node has just been part of a bare majority, so other nodes depend on what it keeps. After the trial, it has to
+//! vote, to follow and to lead.
+
+mod activities;
+
+use std::cmp::Reverse;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::execute::Move;
+use super::round::{Round, others};
+use crate::search::Played;
+use crate::search::saves::{Places, Trial};
+use crate::trace::Call;
+use activities::{Activity, Occasion};
+
+/// The activities that a round explores while some are new. Later rounds explore one.
+const EXPLORATIONS_MAX: usize = 3;
+const TRIALS_MAX: usize = 4;
+/// No trial begins after this many steps or messages.
+const STEPS_MAX: usize = 400;
+const MESSAGES_MAX: usize = 1200;
+/// The keys that a new leader is asked for.
+const READS: usize = 4;
+
+struct Tour<'a, 'b> {
+    round: &'b mut Round<'a>,
+    places: &'b mut Places,
+    may_crash: bool,
+}
+
+pub(super) fn play(round: &mut Round<'_>, places: &mut Places) -> Played {
+    // A held node fails elections and responds late, which says nothing about the program.
+    let (profile, pace) = (round.profile.clone(), round.player.pace.clone());
+    let played = Tour {
+        round,
+        places,
+        may_crash: true,
+    }
+    .play();
+    (*round.profile, round.player.pace) = (profile, pace);
+    played
+}
+
+impl Tour<'_, '_> {
+    fn play(&mut self) -> Played {
+        self.round.begin()?;
+        self.round.faults.resets = self.round.options.may_reset && self.round.chance(0.5);
+        let nodes = self.round.shuffled_nodes();
+        let Some((leader, peers)) = self.round.elect_any(nodes)? else {
+            return Ok(());
+        };
+        self.round.commit_with(leader, &peers)?;
+        self.round.update_all(leader, &peers)?;
+        let occasions = Occasion::to_explore(self.round.options);
+        for _ in 0..EXPLORATIONS_MAX {
+            let (occasion, earlier_turns) = self.places.explore(&occasions);
+            let occasion = Occasion::from_number(occasion);
+            if let Some(node) = self.prepare(occasion)? {
+                self.perform(occasion.activity, node)?;
+            }
+            if earlier_turns > 0 {
+                break;
+            }
+        }
+        for _ in 0..TRIALS_MAX {
+            let trace = self.round.player.trace();
+            if trace.steps.len() > STEPS_MAX || trace.messages.len() > MESSAGES_MAX {
+                break;
+            }
+            if let Some(trial) = self
+                .places
+                .choose(self.round.options, self.may_crash, self.round.rng)
+            {
+                self.try_place(&trial)?;
+            }
+            if self.round.player.trace().has_lost_node_in_save() {
+                return Ok(());
+            }
+        }
+        self.round.audit_last_writes()?;
+        let mut nodes = 0..self.round.profile.nodes;
+        if nodes.any(|node| self.round.player.stepper().needs_progress_check(node)) {
+            self.round.check_majorities(1)?;
+        }
+        Ok(())
+    }
+
+    fn try_place(&mut self, trial: &Trial) -> Played {
+        let occasion = Occasion::from_number(trial.occasion);
+        let Some(node) = self.prepare(occasion)? else {
+            return Ok(());
+        };
+        self.round.make(Move::Hold(node, trial.place.clone()))?;
+        self.perform(occasion.activity, node)?;
+        if !self.is_held(node) {
+            return self.round.make(Move::Complete(node));
+        }
+        let has_input = trial.has_input && (trial.is_background || self.goes_on(node)?);
+        if has_input {
+            self.give_input(node, trial.is_rare)?;
+        }
+        let crash = trial.crash.filter(|_| {
+            self.may_crash = self.round.take_crash(node);
+            self.may_crash
+        });
+        self.round
+            .make(crash.map_or(Move::Complete(node), |kind| Move::Crash(node, kind)))?;
+        if self.round.player.trace().has_lost_node_in_save() || !has_input && crash.is_none() {
+            return Ok(());
+        }
+        self.examine(node, crash.is_some())
+    }
+
+    fn is_held(&self, node: usize) -> bool {
+        self.round.player.trace().held_call(node).is_some()
+    }
+
+    /// Whether a held node still takes part in a heartbeat.
+    fn goes_on(&mut self, node: usize) -> Played<bool> {
+        if let Some(leader) = self.leader() {
+            self.round
+                .update_all(leader, &self.majority(&[leader, node])[1..])?;
+        }
+        let trace = self.round.player.trace();
+        let has_gone_on = trace.open_hold(node).is_some_and(|hold| trace.has_gone_on(hold));
+        // It may be waiting for its save only in this exchange.
+        Ok(has_gone_on || self.round.chance(0.15))
+    }
+
+    /// A rare save is probably a snapshot, which another snapshot can overtake.
+    fn give_input(&mut self, node: usize, is_rare: bool) -> Played {
+        for _ in 0..self.round.rng.random_range(1..=2) {
+            if is_rare && self.round.chance(0.5) {
+                return self.perform(Activity::CatchUp, node);
+            }
+            let activity = *Activity::ALL
+                .choose(self.round.rng)
+                .expect("there are activities");
+            self.perform(activity, node)?;
+        }
+        Ok(())
+    }
+
+    /// The nodes that have heard least elect a leader with the node's vote. Then the node follows, and then it leads.
+    fn examine(&mut self, node: usize, has_crashed: bool) -> Played {
+        if self.round.chance(if has_crashed { 0.6 } else { 0.15 }) {
+            let mut nodes = others(&self.order(&Vec::from_iter(self.leader())), node);
+            nodes.reverse();
+            nodes.insert(self.round.majority() - 1, node);
+            self.round.audit_successor(nodes, READS)?;
+        }
+        let leader = self.leader();
+        if !self.commit_with(node)?
+            && let Some(leader) = leader
+        {
+            // The next election could cure the stall.
+            self.round.check_group(&self.majority(&[leader, node]))?;
+        }
+        match self.leader() {
+            Some(leader) if leader != node && self.round.chance(0.6) => {
+                self.round.update_all(leader, &[node])?;
+                let nodes = [others(&self.order(&[node]), leader), vec![leader]].concat();
+                self.round.audit_successor(nodes, READS)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Chooses a node for an occasion, and lets it help with a write. `None` without a leader that serves.
+    fn prepare(&mut self, occasion: Occasion) -> Played<Option<usize>> {
+        for _ in 0..2 {
+            let mut nodes = self.round.shuffled_nodes();
+            if let Some(leader) = self.leader() {
+                let crashable = &self.round.options.crashable;
+                nodes.sort_by_key(|node| ((*node == leader) != occasion.leads, !crashable.contains(node)));
+                // A candidate that lags would get no vote.
+                if occasion.activity == Activity::Vote && self.round.chance(0.6) {
+                    self.round.update_all(leader, &others(&nodes, leader))?;
+                    return Ok(Some(nodes[0]));
+                } else if self.commit_with(nodes[0])? {
+                    return Ok(Some(nodes[0]));
+                }
+            }
+            self.round.elect_any(self.order(&[]))?;
+        }
+        Ok(None)
+    }
+
+    /// Whether the leader completes a write with a bare majority that includes a node.
+    fn commit_with(&mut self, node: usize) -> Played<bool> {
+        let Some(leader) = self.leader() else {
+            return Ok(false);
+        };
+        self.round
+            .commit_with(leader, &self.majority(&[leader, node])[1..])?;
+        Ok(self.round.player.trace().calls.last().is_some_and(Call::is_ok))
+    }
+
+    /// The winner of the last election, or else the node that has passed the last progress check.
+    fn leader(&self) -> Option<usize> {
+        let calls = self.round.player.trace().calls.iter().rev();
+        let server = calls.filter(|call| call.is_ok()).map(|call| call.node).take(1);
+        let mut candidates = self.round.ledger.leader().into_iter().chain(server);
+        candidates.find(|&node| self.round.is_leading(node))
+    }
+
+    /// All nodes: the `first`, and then the nodes that have heard something most recently.
+    fn order(&self, first: &[usize]) -> Vec<usize> {
+        let mut nodes = Vec::from_iter(0..self.round.profile.nodes);
+        nodes.sort_by_key(|&node| {
+            let position = first.iter().position(|&it| it == node);
+            (
+                position.unwrap_or(first.len()),
+                Reverse(self.round.last_news(node)),
+            )
+        });
+        nodes
+    }
+
+    fn majority(&self, first: &[usize]) -> Vec<usize> {
+        self.order(first)[..self.round.majority()].to_vec()
+    }
+}
