@@ -46,22 +46,22 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
     let mut options = match (is_complete, terminal::is_interactive()) {
         (true, _) => options.clone(),
         (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr())?,
-        (false, false) => match (
-            grpc::Project::find(&options.directory).has_methods(),
-            &options.start,
-        ) {
-            (true, Some(_)) => InitOptions {
+        (false, false) => {
+            let project = grpc::Project::find(&options.directory);
+            let remedy = match (project.has_methods(), &options.start) {
+                (true, Some(_)) => None,
+                (true, None) => Some(format!("{}. Otherwise {CHOICES}", grpc::NEEDS_START)),
+                (false, _) => Some(CHOICES.to_owned()),
+            };
+            if let Some(remedy) = remedy {
+                eprint!("{}", project.warnings().trim_start());
+                return Ok(refuse(format!("nothing to write: {remedy}")));
+            }
+            InitOptions {
                 lang: Some(Language::Grpc),
                 ..options.clone()
-            },
-            (true, None) => {
-                return Ok(refuse(format!(
-                    "nothing to write: {}. Otherwise {CHOICES}",
-                    grpc::NEEDS_START
-                )));
             }
-            (false, _) => return Ok(refuse(format!("nothing to write: {CHOICES}"))),
-        },
+        }
     };
     if let Err(error) = ci::check(&options) {
         return Ok(refuse(error));

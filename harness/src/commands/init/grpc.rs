@@ -1,12 +1,18 @@
-//! The gRPC services of a project, and a workload that calls them. `request` guesses each request.
+//! The gRPC services of a project, and a workload that calls them. `request` guesses each request, and `response` its rules.
 
 mod request;
+mod response;
+#[cfg(test)]
+mod tests;
+mod words;
 
 use crate::cli::InitOptions;
 use crate::plan::workload::{self, Kind};
 use anyhow::{Context, Result, bail};
 use descriptor::proto::{self, ProtoSchema, method_name};
 use prost_reflect::{MessageDescriptor, MethodDescriptor};
+use request::Body;
+use response::Rules;
 use results::text::visible;
 use std::path::Path;
 
@@ -24,6 +30,13 @@ const HEADER: &str = "\
 #
 # The unary methods:
 ";
+
+/// The workload of a descriptor.
+pub struct Draft {
+    pub text: String,
+    /// Sentences about the gaps and the guesses that the user has to look at.
+    pub notes: Vec<String>,
+}
 
 /// The `.proto` files of a project.
 #[derive(Default)]
@@ -103,13 +116,17 @@ impl Project {
         self.schema.unary_methods().map(line).collect()
     }
 
+    /// A paragraph for each file that cannot be used.
+    pub fn warnings(&self) -> String {
+        self.problems
+            .iter()
+            .map(|problem| format!("\nWarning: {problem}\n"))
+            .collect()
+    }
+
     /// The paragraph about the services in the output of `init`.
     pub fn offer(&self, is_used: bool) -> String {
-        let problems = String::from_iter(
-            self.problems
-                .iter()
-                .map(|problem| format!("\nWarning: {problem}\n")),
-        );
+        let problems = self.warnings();
         if !self.has_methods() {
             return problems;
         }
@@ -124,42 +141,90 @@ impl Project {
         )
     }
 
-    /// The likeliest method for a function.
+    /// The likeliest method for a function, if any fits.
     ///
     /// # Errors
     /// If the project has no unary method.
-    pub fn guess(&self, function: &str) -> Result<&MethodDescriptor> {
-        match self
-            .schema
-            .unary_methods()
-            .min_by_key(|method| -request::fitness(method, function))
-        {
-            Some(method) => Ok(method),
-            None if self.problems.is_empty() => bail!(
+    pub fn guess(&self, function: &str) -> Result<Option<&MethodDescriptor>> {
+        match self.problems.first() {
+            _ if self.has_methods() => {}
+            None => bail!(
                 "--lang grpc needs a .proto file with a unary method in or below the directory; name the directory of your project"
             ),
-            None => bail!("{}", self.problems[0]),
+            Some(problem) => bail!("{problem}"),
         }
+        let fitting = self
+            .schema
+            .unary_methods()
+            .filter_map(|it| Some((it, request::fitness(it, function)?)));
+        Ok(fitting
+            .min_by_key(|(_, fitness)| -fitness)
+            .map(|(method, _)| method))
     }
 
-    /// A request for each function of the workload.
-    pub fn workload(&self, options: &InitOptions) -> Result<String> {
+    /// A request for each function of the workload. A request with a gap is a comment.
+    pub fn draft(&self, options: &InitOptions) -> Result<Draft> {
         let kind = Project::kind(options)?;
-        let mut text = format!("{HEADER}{}", self.methods("#   "));
+        let mut draft = Draft {
+            text: format!("{HEADER}{}", self.methods("#   ")),
+            notes: Vec::new(),
+        };
         for function in kind.functions {
             let method = match options.methods.get(function) {
-                Some(name) => self.schema.unary_method(name)?,
+                Some(name) => Some(self.schema.unary_method(name)?),
                 None => self.guess(function)?,
             };
-            let request = request::table(method, function, kind.returning.contains(function));
-            text += &format!("\n[workload.{}.{function}]\n{request}", kind.name);
+            draft.add(kind, function, method);
         }
-        Ok(text)
+        Ok(draft)
     }
 
     pub fn kind(options: &InitOptions) -> Result<&'static Kind> {
         let name = options.clients_do.as_deref().unwrap_or("register");
         workload::ALL.iter().find(|kind| kind.name == name && name != "watch")
             .with_context(|| format!("unary gRPC requests cannot serve the workload {name}; use a client program (--lang python)"))
+    }
+}
+
+impl Draft {
+    fn add(&mut self, kind: &Kind, function: &str, method: Option<&MethodDescriptor>) {
+        let mut table = format!("[workload.{}.{function}]\n", kind.name);
+        let mut notes = Vec::new();
+        let gap = if let Some(method) = method {
+            let body = Body::draft(&method.input(), function).json;
+            let rules = Rules::draft(&method.output(), function, kind.returning.contains(&function));
+            table += &format!(
+                "grpc = \"{}\"\nbody = '{body}'\n{}",
+                method_name(method),
+                rules.to_toml()
+            );
+            let list = |fields: Vec<&str>| (!fields.is_empty()).then(|| format!("`{}`", fields.join("`, `")));
+            notes.extend(list(rules.guarded_fields()).map(|it| {
+                format!("{function}: {it} may report a refusal. The outcome is unknown unless the response fits `where`.")
+            }));
+            let has_argument = body.contains("{value}") || body.contains("{new}");
+            if !has_argument && !history::functions::has_no_argument(function) {
+                notes.push(format!(
+                    "{function}: `body` lacks the argument. Add {{value}} to the right field."
+                ));
+            }
+            list(rules.undecided_fields())
+                .map(|it| format!("the value of {it} that means success is unknown"))
+        } else {
+            table += "grpc = ?\n";
+            Some("no method fits".to_owned())
+        };
+        if let Some(gap) = gap {
+            notes.insert(
+                0,
+                format!("{function} is commented out, because {gap}. Replace each ? to use it."),
+            );
+            table = table.lines().map(|line| format!("# {line}\n")).collect();
+        }
+        self.text += &format!(
+            "\n{}{table}",
+            String::from_iter(notes.iter().map(|it| format!("# {it}\n")))
+        );
+        self.notes.extend(notes);
     }
 }

@@ -165,7 +165,7 @@ pub fn example(language: Language, options: &InitOptions) -> Result<String> {
         Client::Program { text, .. } => Ok(text.to_owned()),
         Client::Harness(protocol) => protocol::example(protocol),
         Client::Text(channel) => text::workload(channel, "register"),
-        Client::Grpc => Project::find(&options.directory).workload(options),
+        Client::Grpc => Ok(Project::find(&options.directory).draft(options)?.text),
     }
 }
 
@@ -311,7 +311,7 @@ fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Resul
         },
     };
     let workloads = match client {
-        Client::Grpc => project.workload(options)?,
+        Client::Grpc => project.draft(options)?.text,
         _ => workloads(client, options, options.start.is_none(), port)?,
     };
     let text = DESCRIPTOR
@@ -396,7 +396,14 @@ pub fn system_name(directory: &Path) -> String {
 fn next_steps(client: Client, files: &[(&str, String)], project: &Project, options: &InitOptions) -> String {
     let written = list_files(files, options, |file| describe(file, client, options));
     if options.start.is_some() {
-        let offer = project.offer(matches!(client, Client::Grpc));
+        let is_grpc = matches!(client, Client::Grpc);
+        let mut offer = project.offer(is_grpc);
+        if is_grpc
+            && let Ok(draft) = project.draft(options)
+            && !draft.notes.is_empty()
+        {
+            offer += &format!("\nCompare with your code:\n  {}\n", draft.notes.join("\n  "));
+        }
         return format!(
             "{written}{offer}\nCheck the descriptor:\n{}",
             doctor_and_test(options)

@@ -81,15 +81,18 @@ pub fn ask_missing(
     if is_grpc {
         write!(screen, "{}", project.offer(true))?;
         for function in Project::kind(&options)?.functions {
-            let guess = method_name(project.guess(function)?);
+            let guess = project.guess(function)?.map_or(NO_METHOD.to_owned(), method_name);
             let method = ask(
                 &format!("Method for {function}?"),
                 &guess,
                 answers,
                 screen,
-                |answer| Ok(method_name(project.schema.unary_method(answer)?)),
+                |answer| match answer {
+                    NO_METHOD if guess == NO_METHOD => Ok(None),
+                    _ => Ok(Some(method_name(project.schema.unary_method(answer)?))),
+                },
             )?;
-            options.methods.insert(function, method);
+            options.methods.extend(method.map(|it| (*function, it)));
         }
     }
     Ok(options)
@@ -141,6 +144,8 @@ pub fn ask_repository(answers: &mut impl BufRead, screen: &mut impl Write) -> Re
     })
 }
 
+/// The default for a function that no method fits.
+const NO_METHOD: &str = "none";
 /// The answer that selects the example server instead of a command.
 const EXAMPLE: &str = "the example server";
 

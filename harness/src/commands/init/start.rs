@@ -4,6 +4,7 @@ use anyhow::{Result, bail};
 use std::path::Path;
 
 const SCRIPTS: [&str; 7] = [".py", ".js", ".ts", ".rb", ".sh", ".jar", ".java"];
+const OPERATORS: &str = "|&;<>";
 
 /// Splits a command as a shell does. A command with pipes, redirections or variables runs in a shell. The project's programs
 /// get `{dir}`, because a node has its own working directory.
@@ -18,14 +19,13 @@ pub fn words(command: &str, project: &Path) -> Result<Vec<String>> {
         bail!("--start is empty; name the command that starts a node");
     }
     if needs_shell(command) {
-        return Ok(["sh", "-c", command].map(str::to_owned).into());
+        return Ok(["sh", "-c", &locate_programs(command, project)]
+            .map(str::to_owned)
+            .into());
     }
-    // Other files can be data, which the nodes must not share.
     for (position, word) in words.iter_mut().filter(|word| !word.contains('=')).enumerate() {
-        let is_program =
-            position == 0 && word.contains('/') || SCRIPTS.iter().any(|ending| word.ends_with(ending));
-        if is_program && !word.starts_with('/') && project.join(&*word).is_file() {
-            *word = format!("{{dir}}/{}", word.trim_start_matches("./"));
+        if let Some(path) = program_path(word, position == 0, project) {
+            *word = path;
         }
     }
     if words[0]
@@ -37,21 +37,63 @@ pub fn words(command: &str, project: &Path) -> Result<Vec<String>> {
     Ok(words)
 }
 
-/// Whether a command has an operator or an expansion that no quote protects.
+/// The path with `{dir}`, if a word names a program of the project. Other files can be data, which the nodes must not share.
+fn program_path(word: &str, is_first: bool, project: &Path) -> Option<String> {
+    let is_program = is_first && word.contains('/') || SCRIPTS.iter().any(|ending| word.ends_with(ending));
+    (is_program && !word.starts_with('/') && project.join(word).is_file())
+        .then(|| format!("{{dir}}/{}", word.trim_start_matches("./")))
+}
+
+/// Adds `{dir}` to the programs in a command for a shell, up to the first `cd`.
+fn locate_programs(command: &str, project: &Path) -> String {
+    let ends = special_chars(command)
+        .into_iter()
+        .filter(|(_, c)| c.is_whitespace() || OPERATORS.contains(*c));
+    let (mut text, mut is_first, mut is_target, mut start) = (String::new(), true, false, 0);
+    for (end, separator) in ends.chain([(command.len(), ' ')]) {
+        let written = &command[start..end];
+        let word = shlex::split(written).unwrap_or_default().concat();
+        if is_first && word == "cd" {
+            return text + &command[start..];
+        }
+        match program_path(&word, is_first, project).filter(|_| !is_target) {
+            Some(path) => text += &format!("'{}'", path.replace('\'', r"'\''")),
+            None => text += written,
+        }
+        if !written.is_empty() {
+            is_first &= word.contains('=') || word == "exec";
+            is_target = false;
+        }
+        // In `2>&1`, the ampersand ends no command.
+        is_target |= separator == '>';
+        is_first |= !is_target && "|&;".contains(separator);
+        text.push(separator);
+        start = end + separator.len_utf8();
+    }
+    text.pop();
+    text
+}
+
 fn needs_shell(command: &str) -> bool {
-    let mut quote = None;
-    let mut chars = command.chars();
-    while let Some(c) = chars.next() {
+    special_chars(command).iter().any(|(_, c)| !c.is_whitespace())
+}
+
+/// The operators, expansions and spaces that no quote protects, with their offsets.
+fn special_chars(command: &str) -> Vec<(usize, char)> {
+    let (mut found, mut quote) = (Vec::new(), None);
+    let mut chars = command.char_indices();
+    while let Some((at, c)) = chars.next() {
         match (quote, c) {
             (Some(open), _) if c == open => quote = None,
             (Some('\''), _) => {}
             (_, '\\') => _ = chars.next(),
             (None, '\'' | '"') => quote = Some(c),
-            (_, '$' | '`') | (None, '|' | '&' | ';' | '<' | '>') => return true,
+            (_, '$' | '`') => found.push((at, c)),
+            (None, _) if c.is_whitespace() || OPERATORS.contains(c) => found.push((at, c)),
             _ => {}
         }
     }
-    false
+    found
 }
 
 #[cfg(test)]
@@ -74,6 +116,18 @@ mod tests {
             (
                 "ID={index} python3 -u ./node.py",
                 &["env", "ID={index}", "python3", "-u", "{dir}/node.py"],
+            ),
+            (
+                "python3 node.py {index} 3 2>&1",
+                &["sh", "-c", "python3 '{dir}/node.py' {index} 3 2>&1"],
+            ),
+            (
+                "yes|A=1 ./state.db ./state.db > node.py",
+                &["sh", "-c", "yes|A=1 '{dir}/state.db' ./state.db > node.py"],
+            ),
+            (
+                "cd /srv && python3 node.py",
+                &["sh", "-c", "cd /srv && python3 node.py"],
             ),
             ("db ./state.db", &["db", "./state.db"]),
         ] {

@@ -48,8 +48,20 @@ fn init_offers_the_methods_of_a_project_and_checks_no_guess() {
     ] {
         assert!(text.contains(words), "{text}");
     }
+    assert!(
+        output.contains("write: `stored` may report a refusal"),
+        "{output}"
+    );
     let without = place.expect_words(255, &format!("init {dir}/empty --lang grpc --start false"));
     assert!(without.contains("needs a .proto file"), "{without}");
+}
+
+#[test]
+fn init_says_why_it_cannot_use_a_file() {
+    let (place, dir) = project(&[]);
+    place.write("store.proto", "edition = \"2023\";");
+    let output = place.expect_words(254, &format!("init {dir} --start false"));
+    assert!(output.contains("store.proto uses Protobuf editions"), "{output}");
 }
 
 #[test]

@@ -1,107 +1,136 @@
-//! Guesses the method, the body and the response rules of a function from the names in a schema.
-//!
-//! No rule of an update is `fail`, because a wrong `fail` would make the verdict wrong.
+//! Guesses the method and the body of a function from the names in a schema.
 
-use descriptor::proto::method_name;
+use super::words::Words;
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor};
 
-/// Parts of the names of methods that take any command.
-const GENERAL: [&str; 6] = ["client", "command", "execute", "submit", "apply", "propose"];
-/// Parts of the names of methods that nodes call, or that concern the cluster.
-const INTERNAL: [&str; 9] = [
-    "vote",
-    "entries",
-    "leader",
-    "snapshot",
-    "heartbeat",
-    "replicat",
-    "status",
-    "member",
-    "prepare",
-];
-const COMMAND_FIELDS: [&str; 5] = ["command", "cmd", "request", "query", "op"];
-
-fn has_any(name: &str, parts: &[&str]) -> bool {
-    parts.iter().any(|part| name.to_lowercase().contains(part))
-}
+/// Words of methods that take any command.
+const GENERAL: &str = "client* command* exec* submit* apply propos* request operat* serve*";
+/// Words of methods that nodes call, or that concern the cluster.
+const INTERNAL: &str = "vote* entries leader* snapshot* heartbeat* replicat* status member* prepare* accept* peer* \
+     node* log logs";
+/// Words of methods that remove or change data.
+const DESTRUCTIVE: &str = "delete del remove clear reset";
+const UPDATES: &str = "set put write update insert create add append incr* cas swap";
+const COMMAND_FIELDS: &str = "command* cmd request query op operation action";
+const KEY_FIELDS: &str = "key* k";
+const VALUE_FIELDS: &str = "val value* newval* v data";
 
 /// The usual names of a function, the most usual first.
-fn verbs(function: &str) -> Vec<&str> {
+fn verbs(function: &str) -> &str {
     match function {
-        "read" => vec!["get", "read", "query", "range", "lookup", "learn"],
-        "write" => vec!["set", "put", "write", "store", "update"],
-        "cas" => vec!["cas", "compare", "swap", "txn"],
-        _ => vec![function],
+        "read" => "get getval* getkey read query range lookup fetch retrieve learn",
+        "write" => "set setval* setkey put putval* write store update insert",
+        "cas" => "cas compare swap txn",
+        "acquire" => "acquire lock",
+        "release" => "release unlock",
+        "enqueue" => "enqueue push",
+        "dequeue" => "dequeue pop",
+        _ => function,
     }
 }
 
-/// Higher for a likelier method.
-pub fn fitness(method: &MethodDescriptor, function: &str) -> i32 {
-    let name = method.name();
+/// Higher for a likelier method. `None` if the method may do something else, in particular if a read may be an update.
+pub fn fitness(method: &MethodDescriptor, function: &str) -> Option<i32> {
+    let (name, input) = (Words::of(method.name()), method.input());
+    let has_field = |list| input.fields().any(|field| Words::of(field.name()).has(list));
+    let has_verb = name.has(verbs(function));
+    let names_function = Body::draft(&input, function).names_function;
+    let is_possible = if function == "read" {
+        // The acceptors of a Paxos call `Learn` with a value.
+        let is_lesson = name.has("learn") && has_field(VALUE_FIELDS);
+        (has_verb && !is_lesson || names_function) && !name.has(UPDATES)
+    } else {
+        has_verb || !name.has(verbs("read"))
+    };
     let signs = [
-        (has_any(name, &verbs(function)), 4),
-        (verbs(function).contains(&name.to_lowercase().as_str()), 1),
-        (
-            method
-                .input()
-                .fields()
-                .any(|field| has_any(field.name(), &["key"])),
-            3,
-        ),
-        (has_any(name, &GENERAL), 2),
-        (has_any(name, &INTERNAL), -5),
+        (has_verb, 4),
+        (has_verb && name.count() == 1, 1),
+        (has_field(KEY_FIELDS), 3),
+        (name.has(GENERAL), 2),
+        (names_function, 1),
+        (name.has(INTERNAL), -5),
     ];
-    signs
+    let sum = signs
         .into_iter()
         .filter_map(|(holds, weight)| holds.then_some(weight))
-        .sum()
+        .sum();
+    (is_possible && !name.has(DESTRUCTIVE) && sum > 0).then_some(sum)
 }
 
-/// The keys of a function's table.
-pub fn table(method: &MethodDescriptor, function: &str, has_result: bool) -> String {
-    let rules = rules(&method.output(), function, has_result);
-    let rules = String::from_iter(
-        rules
-            .iter()
-            .map(|rule| format!("  {{ status = \"OK\", {rule} }},\n")),
-    );
-    format!(
-        "grpc = \"{}\"\nbody = '{}'\nanswers = [\n{rules}]\n",
-        method_name(method),
-        body(&method.input(), function, true)
-    )
+pub struct Body {
+    pub json: String,
+    /// Whether the body selects the function, with an enum, a `oneof` or a command.
+    names_function: bool,
 }
 
-fn body(input: &MessageDescriptor, function: &str, is_outermost: bool) -> String {
-    let has_key = input.fields().any(|field| has_any(field.name(), &["key"]));
+impl Body {
+    pub fn draft(input: &MessageDescriptor, function: &str) -> Body {
+        let mut names_function = false;
+        let json = object(input, function, true, &mut names_function);
+        Body { json, names_function }
+    }
+}
+
+fn object(
+    input: &MessageDescriptor,
+    function: &str,
+    is_outermost: bool,
+    names_function: &mut bool,
+) -> String {
+    let has_key = input
+        .fields()
+        .any(|field| Words::of(field.name()).has(KEY_FIELDS));
     let arguments = match function {
         _ if history::functions::has_no_argument(function) => "",
         "cas" => " {old} {new}",
         _ => " {value}",
     };
-    let verb = verbs(function)[0].to_uppercase();
-    let value = |field: &FieldDescriptor| {
-        let is = |parts: &[&str]| has_any(field.name(), parts);
+    let verb = verbs(function)
+        .split(' ')
+        .next()
+        .unwrap_or(function)
+        .to_uppercase();
+    let mut value = |field: &FieldDescriptor| {
+        let name = Words::of(field.name());
         let text = match field.kind() {
             _ if field.is_list() || field.is_map() => return None,
-            Kind::Message(inner) if is_outermost && !has_key && inner.package_name() != "google.protobuf" => {
-                let is_other_choice = field.containing_oneof().is_some() && !is(&verbs(function));
-                return (!is_other_choice).then(|| body(&inner, function, false));
+            Kind::Message(inner)
+                if is_outermost
+                    && (!has_key || name.has(KEY_FIELDS) || name.has(VALUE_FIELDS))
+                    && inner.package_name() != "google.protobuf" =>
+            {
+                let is_choice = field.containing_oneof().is_some_and(|it| !it.is_synthetic());
+                if is_choice && !name.has(verbs(function)) {
+                    return None;
+                }
+                *names_function |= is_choice;
+                return Some(object(&inner, function, false, names_function));
             }
             Kind::Message(_) | Kind::Bool => return None,
-            Kind::Enum(values) => values
-                .values()
-                .find(|it| has_any(it.name(), &verbs(function)))?
-                .name()
-                .to_owned(),
-            _ if is(&["key"]) => "{key}".to_owned(),
-            _ if function == "cas" && is(&["old", "expect", "prev"]) => "{old}".to_owned(),
-            _ if function == "cas" && is(&["new", "val"]) => "{new}".to_owned(),
-            _ if is(&["val", "data"]) && !arguments.is_empty() => "{value}".to_owned(),
-            _ if is(&["client"]) && is(&["id"]) => "{client}".to_owned(),
-            _ if is(&["seq"]) || is(&["req", "command"]) && is(&["id"]) => "{request}".to_owned(),
-            Kind::String if is(&COMMAND_FIELDS) && has_key => verb.clone(),
-            Kind::String | Kind::Bytes if is(&COMMAND_FIELDS) => format!("{verb} {{key}}{arguments}"),
+            Kind::Enum(values) => {
+                let named = values
+                    .values()
+                    .filter(|it| Words::of(it.name()).has(verbs(function)));
+                let plainest = named.min_by_key(|it| it.name().len())?;
+                *names_function = true;
+                plainest.name().to_owned()
+            }
+            _ if name.has(KEY_FIELDS) => "{key}".to_owned(),
+            _ if function == "cas" && name.has("old* expect* prev*") => "{old}".to_owned(),
+            _ if function == "cas" && (name.has("new") || name.has(VALUE_FIELDS)) => "{new}".to_owned(),
+            _ if name.has(VALUE_FIELDS) && !arguments.is_empty() => "{value}".to_owned(),
+            _ if name.spells("clientid") => "{client}".to_owned(),
+            _ if name.has("seq* serial") || name.has("req* command") && name.has("id") => {
+                "{request}".to_owned()
+            }
+            Kind::String | Kind::Bytes if name.has(COMMAND_FIELDS) => {
+                *names_function = true;
+                if has_key {
+                    verb.clone()
+                } else {
+                    format!("{verb} {{key}}{arguments}")
+                }
+            }
             _ => return None,
         };
         Some(match field.kind() {
@@ -114,60 +143,4 @@ fn body(input: &MessageDescriptor, function: &str, is_outermost: bool) -> String
         .fields()
         .filter_map(|field| Some(format!("\"{}\": {}", field.name(), value(&field)?)));
     format!("{{{}}}", Vec::from_iter(members).join(", "))
-}
-
-fn rules(output: &MessageDescriptor, function: &str, has_result: bool) -> Vec<String> {
-    let singles = || output.fields().filter(|field| !field.is_list());
-    let flag = |parts: &[&str]| {
-        singles()
-            .find(|it| it.kind() == Kind::Bool && has_any(it.name(), parts) && !has_any(it.name(), &["not"]))
-    };
-    let rule = |conditions: &[&Option<String>], outcome: &str| match Vec::from_iter(
-        conditions.iter().filter_map(|it| it.as_deref()),
-    )
-    .join(", ")
-    {
-        all if all.is_empty() => format!("outcome = {outcome}"),
-        all => format!("where = {{ {all} }}, outcome = {outcome}"),
-    };
-    let condition = |field: FieldDescriptor, value: &str| format!("\"/{}\" = {value}", field.name());
-    let error = singles()
-        .find(|it| it.kind() == Kind::String && !it.supports_presence() && has_any(it.name(), &["err"]));
-    let success = flag(&["succe", "ok", "status", "result", "accepted"]).map(|it| condition(it, "true"));
-    let success = success.or_else(|| Some(condition(error?, "\"\"")));
-    let mut rules = Vec::new();
-    if has_result {
-        let named = |part| singles().find(|it| it.kind() != Kind::Bool && has_any(it.name(), &[part]));
-        let result = ["val", "data", "result", "response"].into_iter().find_map(named);
-        let text = result
-            .clone()
-            .filter(|it| matches!(it.kind(), Kind::String | Kind::Bytes));
-        let empty = flag(&["found", "exist"])
-            .map(|it| condition(it, "false"))
-            .or_else(|| Some(condition(text?, "\"\"")));
-        if empty.is_some() && matches!(function, "read" | "dequeue") {
-            rules.push(rule(&[&success, &empty], "\"ok\", empty = true"));
-        }
-        let location = result.map(|field| match (field.name(), field.kind()) {
-            (name, Kind::String) => format!("{{ at = \"/{name}\", encoding = \"text\" }}"),
-            (name, Kind::Bytes) => format!("{{ at = \"/{name}\", encoding = \"base64\" }}"),
-            (name, _) => format!("\"/{name}\""),
-        });
-        // Without a location, a test refuses to start and asks for `value`.
-        let value = location.map(|it| format!(", value = {it}")).unwrap_or_default();
-        rules.push(rule(&[&success], &format!("\"ok\"{value}")));
-    } else {
-        rules.push(rule(&[&success], "\"ok\""));
-    }
-    if success.is_some() {
-        rules.push(rule(
-            &[],
-            if function == "read" {
-                "\"fail\""
-            } else {
-                "\"info\""
-            },
-        ));
-    }
-    rules
 }
