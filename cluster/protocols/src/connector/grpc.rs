@@ -1,8 +1,7 @@
 //! Unary gRPC calls over hyper's HTTP/2, after gRPC's `PROTOCOL-HTTP2.md`.
 //!
 //! A call is an [`HttpRequest`] with JSON, and returns an [`HttpResponse`] with JSON, so that templates, response rules
-//! and logins need not know the protocol. A call is never retried, and has a deadline only if the request has the header
-//! `grpc-timeout`.
+//! and logins need not know the protocol. A call is never retried.
 
 mod message;
 #[cfg(test)]
@@ -27,6 +26,10 @@ use tokio::task::JoinHandle;
 pub const GRPC: &str = "gRPC";
 /// A standard method without an effect. Its request is empty, so a call needs no schema.
 pub(super) const HEALTH_CHECK: &str = "/grpc.health.v1.Health/Check";
+
+/// The deadline of a call without its own `grpc-timeout`. Some servers refuse calls that have none. It never passes, even on virtual
+/// time: a client that gives up cancels its call.
+const TIMEOUT: &str = "24H";
 
 /// The path of a method's requests: `/kv.Store/Put`.
 pub fn grpc_path(method: &MethodDescriptor) -> String {
@@ -97,6 +100,9 @@ impl Connector {
             .insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
         head.headers
             .insert("grpc-accept-encoding", HeaderValue::from_static("identity"));
+        head.headers
+            .entry("grpc-timeout")
+            .or_insert(HeaderValue::from_static(TIMEOUT));
         head.headers.insert(TE, HeaderValue::from_static("trailers"));
         Ok(GrpcCall {
             request: Request::from_parts(head, Full::from(message::framed(&encoded)?)),

@@ -85,6 +85,17 @@ async fn a_response_has_zero_values_and_exact_numbers() {
     assert!(message::encode(&method().input(), r#"{"number": -1}"#).is_err());
 }
 
+#[test]
+fn a_call_has_a_deadline_that_the_request_can_replace() {
+    let connector = Connector::default().with_grpc_methods(&[method()]);
+    let mut request = HttpRequest::new(GRPC, "http://127.0.0.1:1/S/Get");
+    for expected in [TIMEOUT, "5S"] {
+        let call = connector.grpc_call(&request, &Credentials::default()).unwrap();
+        assert_eq!(call.request.headers()["grpc-timeout"], expected);
+        request.headers = vec![("grpc-timeout".to_owned(), "5S".to_owned())];
+    }
+}
+
 #[tokio::test]
 async fn an_error_is_a_response_with_its_text() {
     let error = headers(
