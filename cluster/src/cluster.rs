@@ -17,6 +17,7 @@ mod busy_machine;
 mod database;
 mod errors;
 mod finishing;
+mod hindrance;
 mod hooks;
 mod idle;
 mod launchers;
@@ -42,6 +43,7 @@ mod values;
 mod versions;
 
 pub use errors::{ReadinessError, StartError};
+pub use hindrance::Hindrance;
 pub use idle::Tick;
 pub use launchers::RunningProgram;
 pub use lifecycle::NodeState;

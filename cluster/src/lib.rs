@@ -58,9 +58,9 @@ pub use access::Access;
 pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{
-    Cluster, ClusterSpec, EndedBy, Killed, NodeState, NotPrimary, Paused, PowerLost, PrimaryAnswer,
-    ReadinessError, Resumed, RunningProgram, SlowStart, StartError, Started, StoppedClocks, Terminated, Tick,
-    UnexpectedExit,
+    Cluster, ClusterSpec, EndedBy, Hindrance, Killed, NodeState, NotPrimary, Paused, PowerLost,
+    PrimaryAnswer, ReadinessError, Resumed, RunningProgram, SlowStart, StartError, Started, StoppedClocks,
+    Terminated, Tick, UnexpectedExit,
 };
 pub use error::{Error, Missing};
 pub use files::{digest, ensure_dir};

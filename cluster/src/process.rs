@@ -121,6 +121,15 @@ impl Process {
         self.stdin.as_ref().is_some_and(|stdin| stdin.unread_bytes() > 0)
     }
 
+    /// Whether a thread is blocked in a read of a stdin that the harness keeps open.
+    pub fn awaits_input(&self) -> bool {
+        let reads_stdin = |thread: &std::path::PathBuf| {
+            let call = std::fs::read(thread.join("syscall")).unwrap_or_default();
+            activity::Wait::parse(&call) == Some(activity::Wait::Input(0))
+        };
+        self.stdin.is_some() && self.thread_times().directories().any(reads_stdin)
+    }
+
     /// Process id as the node itself sees it, in its lock files and logs.
     pub fn pid(&self) -> u32 {
         self.pid.as_raw().unsigned_abs()

@@ -42,6 +42,7 @@ use checker::{Capability, Consistency};
 use cluster::network::Addressing;
 use cluster::{Capabilities, Need, Placement, Site, StartError};
 use descriptor::{NodeInfo, ServedBy, System};
+use futures_util::future::join_all;
 use missing_rules::MissingRules;
 use operations::Rating;
 use private_views::PrivateViews;
@@ -271,6 +272,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     report_unlisted_ports(&testbed, report).await;
     let mut missing_rules = MissingRules::default();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
+    report_spins(&testbed, report).await;
     if target.system.node.primary.is_some() {
         check_primary(&testbed, report).await;
     }
@@ -357,6 +359,23 @@ async fn report_unlisted_ports(testbed: &Testbed, report: &mut Report) {
                 node.name
             ));
         }
+    }
+}
+
+async fn report_spins(testbed: &Testbed, report: &mut Report) {
+    let nodes = testbed.cluster.nodes();
+    let spins = join_all(nodes.iter().map(|node| testbed.cluster.spins(node))).await;
+    let spinners = nodes
+        .iter()
+        .zip(spins)
+        .filter_map(|(node, spins)| spins.then_some(node.as_str()));
+    let names = Vec::from_iter(spinners).join(", ");
+    if !names.is_empty() {
+        let hint = "if a thread polls in a loop, add a sleep to that loop; a spin makes stepped rounds many times slower";
+        report.warn(
+            &format!("a thread of {names} spins: it keeps a processor busy without any request"),
+            &Evidence::default().hints(vec![hint.to_owned()]),
+        );
     }
 }
 

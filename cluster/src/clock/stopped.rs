@@ -16,7 +16,7 @@ pub use assistance::Sleep;
 use super::ResumedClock;
 use super::faketime::OVERRIDE;
 use super::vdso::Redirection;
-use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, StoppedClock, StoppedTime};
+use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, Status, StoppedClock, StoppedTime};
 use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
@@ -195,13 +195,23 @@ impl NodeTime {
 
     /// Returns whether the node had a short wait.
     pub fn end_short_waits(&self) -> io::Result<bool> {
+        self.end_waits(Expiry::ShortWaits, |status| status.usage.deadlines.short_ns)
+    }
+
+    /// Returns whether the node had a lock wait.
+    pub fn end_lock_wait(&self) -> io::Result<bool> {
+        self.end_waits(Expiry::LockWaits, |status| status.usage.deadlines.lock_ns)
+    }
+
+    /// Moves only this node's clock to the deadline.
+    fn end_waits(&self, expiry: Expiry, deadline_ns: fn(&Status) -> Option<i128>) -> io::Result<bool> {
         let clock = &mut self.all().nodes[self.node].clock;
         let status = clock.status();
-        let Some(due_ns) = status.usage.deadlines.short_ns else {
+        let Some(due_ns) = deadline_ns(&status) else {
             return Ok(false);
         };
         clock.advance(due_ns - status.now_ns);
-        clock.expire(Expiry::ShortWaits).map(|()| true)
+        clock.expire(expiry).map(|()| true)
     }
 
     pub fn tracer(&self) -> Pid {

@@ -1,6 +1,6 @@
 //! Errors of starting a node, in enough detail for `harness doctor` to suggest a remedy.
 
-use super::NodeState;
+use super::{Hindrance, NodeState};
 use descriptor::StatusSet;
 use history::exit::ExitRecord;
 use history::text::visible;
@@ -58,8 +58,8 @@ pub enum StartError {
     },
     /// The node did not become ready in time and was killed.
     #[error(
-        "{node} was not ready after {} ms; last probe: {probe}: {last_try}{}{}",
-        .after.as_millis(), listeners(.listening), quote(.output)
+        "{node} was not ready after {} ms; last probe: {probe}: {last_try}{}{}{}",
+        .after.as_millis(), listeners(.listening), advice(.hindrance.as_ref()), quote(.output)
     )]
     NotReady {
         /// The node.
@@ -72,6 +72,8 @@ pub enum StartError {
         last_try: Box<ReadinessError>,
         /// The TCP addresses on which the node listened at the timeout, as reported by the kernel.
         listening: Box<BTreeSet<SocketAddr>>,
+        /// The likely reason, if the node's threads show one.
+        hindrance: Option<Hindrance>,
         /// The last lines of stdout and stderr in time order, without control characters.
         output: Vec<String>,
     },
@@ -198,6 +200,10 @@ fn listeners(listening: &BTreeSet<SocketAddr>) -> String {
     }
 }
 
+fn advice(hindrance: Option<&Hindrance>) -> String {
+    hindrance.map(|it| format!("; {it}")).unwrap_or_default()
+}
+
 /// Formats the last lines of a node's output as an indented quotation below the error.
 fn quote(lines: &[String]) -> String {
     if lines.is_empty() {
@@ -221,6 +227,7 @@ mod tests {
                 probe: "GET http://10.0.0.1:7000/health".to_owned(),
                 last_try: Box::new(ReadinessError::Refused),
                 listening: Box::new(addresses.collect()),
+                hindrance: None,
                 output: Vec::new(),
             };
             error.to_string()

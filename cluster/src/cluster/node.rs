@@ -68,6 +68,8 @@ pub struct Lifecycle {
     pub has_been_ready: bool,
     /// Like `has_been_ready`, but a reset keeps it.
     pub has_ever_been_ready: bool,
+    /// The processor time of the node's threads when it was first ready. A reset keeps it.
+    pub first_start_work: std::time::Duration,
     /// Whether the node's version has changed since it was last ready.
     pub has_new_version: bool,
     /// The name and exit of the first companion that has exited since the last start.

@@ -3,7 +3,7 @@
 use super::hooks::{HookFailure, LastFailure};
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
-use super::{NodeState, ReadinessError, Shared, SlowStart, StartError, Started, readiness};
+use super::{Hindrance, NodeState, ReadinessError, Shared, SlowStart, StartError, Started, readiness};
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
 use descriptor::ReadyProbe;
@@ -200,6 +200,11 @@ impl Shared {
             // A rejection that lasts until the timeout was not fatal, for example because `setup` is pending.
             let is_early = begin.elapsed() < ready.timeout;
             let listening = self.listening(&process).await;
+            let hindrance = if is_early {
+                None
+            } else {
+                Hindrance::of(&process, !listening.is_empty()).await
+            };
             process.release();
             let exit = process.ended().await;
             if is_early && let ReadinessError::Rejected(rejection) = last_try {
@@ -212,11 +217,16 @@ impl Shared {
                 probe: failed_hook.unwrap_or_else(|| probe.to_string()),
                 last_try: Box::new(last_try),
                 listening: Box::new(listening),
+                hindrance,
                 output: node.explained_output(&exit),
             });
         }
         let took = begin.elapsed();
         node.set_recovering(false);
+        if !node.lock().has_ever_been_ready {
+            let work = process.thread_times().total();
+            node.lock().first_start_work = work;
+        }
         let is_up = {
             let mut lifecycle = node.lock();
             (lifecycle.has_been_ready, lifecycle.has_new_version) = (true, false);

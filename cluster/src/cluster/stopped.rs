@@ -219,6 +219,13 @@ impl StoppedClocks {
         self.nodes[node].end_short_waits().unwrap_or(false)
     }
 
+    /// Lets up to 5 ms pass for a node that spins, so that its earliest timed wait for a lock ends. Returns whether there
+    /// was such a wait.
+    pub fn end_lock_wait(&self, node: usize) -> bool {
+        // An error means that the tracer has died, which the exit of its node reports.
+        self.nodes[node].end_lock_wait().unwrap_or(false)
+    }
+
     /// Pauses a node that never becomes idle, or lets it go on. A paused node counts as idle, and as up.
     pub fn set_paused(&self, node: usize, is_paused: bool) {
         let process = self.shared.nodes[node].lock().process.clone();

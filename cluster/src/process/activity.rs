@@ -34,6 +34,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, Mutex};
 use thread::{ProcFile, Sleep, Thread};
+pub(super) use wait::Wait;
 
 /// Processes whose threads keep changing for this many passes are busy.
 const PASSES_MAX: usize = 8;

@@ -33,6 +33,33 @@ impl ThreadTimes {
         self.0.values().map(|(time, _)| *time).sum()
     }
 
+    /// The most time that one thread has used since `earlier`.
+    pub fn longest_since(&self, earlier: &ThreadTimes) -> Duration {
+        self.since(earlier)
+            .map(|(time, _)| time)
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Whether a thread runs, or waits for a processor or its tracer.
+    pub(crate) fn is_running(&self) -> bool {
+        self.0.values().any(|(_, state)| matches!(state, 'R' | 't'))
+    }
+
+    /// The directories of the threads in `/proc`.
+    pub(super) fn directories(&self) -> impl Iterator<Item = &PathBuf> {
+        self.0.keys()
+    }
+
+    fn since(&self, earlier: &ThreadTimes) -> impl Iterator<Item = (Duration, char)> + Clone {
+        self.0.iter().map(|(path, &(time, state))| {
+            (
+                time.saturating_sub(earlier.0.get(path).map_or(Duration::ZERO, |it| it.0)),
+                state,
+            )
+        })
+    }
+
     /// Whether any thread has run since `earlier`, or wants to run.
     pub fn work_since(&self, earlier: &ThreadTimes) -> bool {
         self.0 != earlier.0
@@ -44,12 +71,7 @@ impl ThreadTimes {
 
     /// Whether the threads have used this much time since `earlier` and still run, although each has had its turn.
     pub fn spin_since(&self, earlier: &ThreadTimes, allowance: Duration) -> bool {
-        let used = self.0.iter().map(|(path, &(time, state))| {
-            (
-                time.saturating_sub(earlier.0.get(path).map_or(Duration::ZERO, |it| it.0)),
-                state,
-            )
-        });
+        let used = self.since(earlier);
         let total: Duration = used.clone().map(|(time, _)| time).sum();
         let mut awake = used.filter(|(_, state)| !matches!(state, 'S' | 'Z')).peekable();
         total >= allowance

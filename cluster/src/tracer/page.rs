@@ -68,8 +68,8 @@ const SPENT: u64 = 528;
 const SPENT_LIMIT: u64 = 536;
 const SPENT_IN_TRACER: u64 = 544;
 const DEADLINES: u64 = 552;
-const UNSERVED: u64 = 584;
-const HAS_OCCUPIED_PORT: u64 = 592;
+const UNSERVED: u64 = 592;
+const HAS_OCCUPIED_PORT: u64 = 600;
 const SEED: u64 = 640;
 const IS_FIRST_START: u64 = 672;
 const PAGE_BYTES: u64 = 4096;
@@ -158,6 +158,8 @@ pub struct Deadlines {
     pub timer_ns: Option<i128>,
     /// The earliest deadline of a *poller*: an `epoll` wait in a process with several threads.
     pub poller_ns: Option<i128>,
+    /// The earliest deadline of a *lock wait*: a wait of a few milliseconds for a futex.
+    pub lock_ns: Option<i128>,
 }
 
 /// What the programs and the tracer of a stopped clock have written to the page.
@@ -305,6 +307,7 @@ impl PageWriter {
             short,
             timer,
             poller,
+            lock,
             unserved,
         ] = self.words.read(SPENT);
         let deadline = |ns: i128| (ns > 0).then_some(ns);
@@ -317,6 +320,7 @@ impl PageWriter {
                 short_ns: deadline(short),
                 timer_ns: deadline(timer),
                 poller_ns: deadline(poller),
+                lock_ns: deadline(lock),
             },
             unserved: TimeSource::from_code(unserved),
         }
@@ -467,6 +471,7 @@ impl PageReader {
             deadlines.short_ns,
             deadlines.timer_ns,
             deadlines.poller_ns,
+            deadlines.lock_ns,
         ];
         self.words
             .write(DEADLINES, &words.map(|ns| ns.map_or(0, |ns| ns.max(1))));

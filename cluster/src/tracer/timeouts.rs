@@ -30,11 +30,18 @@ pub enum Expiry {
     Timers,
     ShortWaits,
     Pollers,
+    LockWaits,
     All,
 }
 
 impl Expiry {
-    pub const ALL: [Expiry; 4] = [Expiry::Timers, Expiry::ShortWaits, Expiry::Pollers, Expiry::All];
+    pub const ALL: [Expiry; 5] = [
+        Expiry::Timers,
+        Expiry::ShortWaits,
+        Expiry::Pollers,
+        Expiry::LockWaits,
+        Expiry::All,
+    ];
 }
 
 pub struct Timeouts {

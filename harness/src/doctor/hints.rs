@@ -16,7 +16,7 @@ pub use start::for_command;
 use super::follower;
 use super::oracle::Expected;
 use crate::client::{Exchange, Failure};
-use cluster::{ReadinessError, StartError};
+use cluster::{Hindrance, ReadinessError, StartError};
 use history::{Event, EventType};
 use protocols::CompletionKind;
 use results::document::advice::suggestion::{Meaning, Response};
@@ -32,6 +32,9 @@ const STDOUT_IS_FOR_RESPONSES: &str =
 /// The error codes for an unknown table in PostgreSQL and MySQL.
 const NO_SUCH_TABLE: [&str; 2] = ["42P01", "1146 "];
 
+const SUSPECT_RULES: &str = "first check the rules that matched: if the response to the update or to this read is a refusal or \
+                             a redirect, it must not count as ok. Exclude it from its rule with `where` or `match`";
+
 /// An operation with an unexpected outcome.
 pub struct Mismatch<'a> {
     /// The event that ended the operation.
@@ -41,6 +44,8 @@ pub struct Mismatch<'a> {
     pub exchange: &'a Exchange,
     /// Whether earlier operations on the same object used another node.
     pub is_other_node: bool,
+    /// Whether this is a read that misses an update which a rule has called ok.
+    pub misses_update: bool,
     /// Whether the client is a program of the user.
     pub is_program: bool,
     /// Whether the request is a text or a command.
@@ -51,6 +56,23 @@ pub struct Mismatch<'a> {
 
 /// Hints for a node that did not start.
 pub fn for_start(error: &StartError) -> Vec<String> {
+    let StartError::NotReady {
+        hindrance: Some(hindrance),
+        listening,
+        ..
+    } = error
+    else {
+        return for_start_error(error);
+    };
+    // A node that spins may also listen on another port than the probe uses.
+    let may_have_other_cause = *hindrance == Hindrance::Busy && !listening.is_empty();
+    let others = for_start_error(error)
+        .into_iter()
+        .filter(|_| may_have_other_cause);
+    [hindrance.to_string()].into_iter().chain(others).collect()
+}
+
+fn for_start_error(error: &StartError) -> Vec<String> {
     let hint = match error {
         StartError::Spawn { program, source, .. } if source.kind() == ErrorKind::NotFound => format!(
             "program {program} not found: install it, or set its path in `command` of [node] or with \
@@ -196,11 +218,12 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     } = mismatch;
     let error = completion.error.as_deref().unwrap_or_default();
     let failure = exchange.failure;
-    if exchange.received.is_empty() {
+    // A command can succeed without any output.
+    if exchange.received.is_empty() && completion.kind != EventType::Ok {
         return for_missing_response(mismatch, failure).into_iter().collect();
     }
     if mismatch.is_program {
-        return for_program(mismatch, failure).into_iter().collect();
+        return for_program(mismatch, failure);
     }
     if let Some(hint) = grpc::for_response(mismatch) {
         return vec![hint];
@@ -212,7 +235,7 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
         EventType::Fail if NO_SUCH_TABLE.iter().any(|code| error.starts_with(code)) => {
             Some("create the table in `setup` of [node.database]".to_owned())
         }
-        EventType::Ok => for_wrong_value(mismatch),
+        EventType::Ok => return for_wrong_value(mismatch),
         EventType::Info if rule.outcome == CompletionKind::Ok => for_missing_value(mismatch),
         EventType::Info if *mismatch.expected == Expected::Fail => Some(
             "if this answer guarantees that the operation has no effect, now or later, its outcome is \
@@ -254,14 +277,14 @@ fn for_missing_response(mismatch: &Mismatch<'_>, failure: Failure) -> Option<Str
 }
 
 /// Hint for the response of a client program.
-fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
+fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Vec<String> {
     let is_json = || serde_json::from_slice::<Value>(&mismatch.exchange.received).is_ok();
     if failure == Failure::InvalidResponse && !is_json() {
-        return Some(format!("not JSON: {STDOUT_IS_FOR_RESPONSES}"));
+        return vec![format!("not JSON: {STDOUT_IS_FOR_RESPONSES}")];
     }
     match mismatch.completion.kind {
         EventType::Ok => for_wrong_value(mismatch),
-        _ => None,
+        _ => Vec::new(),
     }
 }
 
@@ -384,8 +407,25 @@ fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
     Some(hint.to_owned())
 }
 
-/// Hint for an operation that succeeded with a wrong result.
-fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
+/// Hints for an operation that succeeded with a wrong result.
+fn for_wrong_value(mismatch: &Mismatch<'_>) -> Vec<String> {
+    if let Some(hint) = for_misread_value(mismatch) {
+        return vec![hint];
+    }
+    let other = match mismatch.expected {
+        Expected::Ok(_) => for_absent_update(mismatch),
+        _ => None,
+    };
+    let hints = mismatch
+        .misses_update
+        .then_some(SUSPECT_RULES)
+        .into_iter()
+        .chain(other);
+    hints.map(str::to_owned).collect()
+}
+
+/// Hint for a response that shows how its rule is wrong.
+fn for_misread_value(mismatch: &Mismatch<'_>) -> Option<String> {
     let actual = &mismatch.completion.value;
     let expected = match mismatch.expected {
         Expected::Ok(expected) => expected,
@@ -420,22 +460,21 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
                 .to_owned(),
         );
     }
-    if located.is_some() {
-        return located;
-    }
+    located
+}
+
+fn for_absent_update(mismatch: &Mismatch<'_>) -> Option<&'static str> {
     if mismatch.is_other_node {
         return Some(
             "this node lacks an update made through another one: do the nodes know each other ({peers} in \
              `command` of [node]), and does a node ask the others before it answers? Check a system of one \
-             node with --node-count 1"
-                .to_owned(),
+             node with --node-count 1",
         );
     }
-    actual.is_null().then(|| {
+    mismatch.completion.value.is_null().then_some(
         "the object is empty: do all functions use {key} for the same object, and does `empty` match only \
-         the responses for an empty object?"
-            .to_owned()
-    })
+         the responses for an empty object?",
+    )
 }
 
 /// The response of an operation, if no rule of the descriptor matches it.

@@ -326,6 +326,10 @@ pub async fn evidence(
             evidence = evidence.text("to model", &request).text("its reply", &response);
         }
     }
+    let missed_update = session.missed_update(attempt);
+    if let Some(update) = missed_update {
+        evidence = evidence.acknowledgement(update);
+    }
     if let Some(proof) = lag::proof_of_descriptor(session, attempt) {
         evidence = evidence.text("stale", &proof);
     }
@@ -335,6 +339,7 @@ pub async fn evidence(
         expected,
         exchange: &attempt.exchange,
         is_other_node: attempt.node != session.home,
+        misses_update: missed_update.is_some(),
         is_program,
         is_text: matches!(*session.workload.operations, Operations::Text(_)),
         listening: &listening,

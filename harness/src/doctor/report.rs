@@ -64,6 +64,13 @@ impl Evidence {
         }
     }
 
+    /// Adds the response to an earlier update, and the rule that has called it ok.
+    pub fn acknowledgement(self, update: &Exchange) -> Evidence {
+        let rule = update.rule.as_ref().map(|rule| rule.description.as_str());
+        self.item("update", escape(&update.received))
+            .text("its rule", rule.unwrap_or_default())
+    }
+
     /// Adds likely causes, each with a way to fix it.
     pub fn hints(self, hints: Vec<String>) -> Evidence {
         hints

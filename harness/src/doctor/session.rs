@@ -19,6 +19,7 @@ use descriptor::{Operations, ServedBy, TextOperation};
 use history::{Event, EventType, Header, Promises, Setup};
 use protocols::CompletionKind;
 use results::document::advice::suggestion::Response;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -71,6 +72,8 @@ pub struct Session {
     lag_max: Duration,
     /// The cause of the failures that an experiment has confirmed, as a hint.
     pub diagnosis: Option<String>,
+    /// By key, the last update that a rule has called ok.
+    acknowledgements: BTreeMap<u64, Exchange>,
 }
 
 impl Workload {
@@ -276,6 +279,7 @@ impl Session {
             stale_reads: Vec::new(),
             lag_max: target.recovery_time,
             diagnosis: None,
+            acknowledgements: BTreeMap::new(),
         })
     }
 
@@ -391,7 +395,16 @@ impl Session {
             lag: None,
         };
         self.missing_rules.add(&attempt, key, &self.workload);
+        if !attempt.is_read() && attempt.completion.kind == EventType::Ok && attempt.exchange.rule.is_some() {
+            self.acknowledgements.insert(key, attempt.exchange.clone());
+        }
         Ok(attempt)
+    }
+
+    /// If a read misses an update, the last update of its object that a rule has called ok.
+    pub fn missed_update(&self, read: &Attempt) -> Option<&Exchange> {
+        let key = read.completion.key.as_ref()?.as_u64()?;
+        self.acknowledgements.get(&key).filter(|_| read.is_outdated())
     }
 
     /// Reads the objects of updates that a suggested rule would declare failed, and withdraws the rule if one of

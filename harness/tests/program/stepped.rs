@@ -23,6 +23,7 @@ mod reads;
 pub mod replays;
 pub mod resets;
 mod search;
+mod spins;
 mod stalls;
 mod stepped_settings;
 mod stepped_verdicts;

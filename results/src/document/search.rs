@@ -10,7 +10,7 @@ impl Results {
     pub(crate) fn search_summary(&self) -> Option<String> {
         let search = self.search.as_ref()?;
         let rounds = counted(self.stepped_rounds.unwrap_or(search.rounds), "stepped round");
-        Some(match (search.log, &search.protocol) {
+        let summary = match (search.log, &search.protocol) {
             _ if search.sufficiency().shortfall() == Some(Shortfall::NoMessages) => {
                 format!("{rounds}; no message between the nodes was seen")
             }
@@ -20,6 +20,10 @@ impl Results {
             // A violation in the first rounds leaves nothing to say.
             (None, None) if self.has_violating_steps() => return None,
             (None, None) => format!("{rounds}; the phases of Paxos were not recognised"),
+        };
+        Some(match search.spin_advice() {
+            Some(advice) => line(&format!("{summary}; {advice}")),
+            None => summary,
         })
     }
 

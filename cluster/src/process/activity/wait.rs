@@ -1,4 +1,4 @@
-//! The system call in which a thread of the harness sleeps. It shows what can wake the thread.
+//! The system call in which a thread sleeps. It shows what can wake the thread.
 
 use crate::syscalls::sys;
 use nix::libc;

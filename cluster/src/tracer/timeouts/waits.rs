@@ -19,6 +19,9 @@ use nix::errno::Errno;
 /// The longest *short wait*. Runtimes use such waits to yield to their other threads: Go sleeps for 3, 20 and
 /// 100 microseconds in its scheduler, and the JVM for 10 at a safepoint.
 const SHORT_NS: i128 = 100_000;
+/// The longest *lock wait*. A thread of Python waits this long for the interpreter's lock, and only then asks the holder
+/// to release it.
+const LOCK_WAIT_NS: i128 = 5_000_000;
 
 const EPOLL_WAITS: [u32; 3] = [sys::epoll_wait, sys::epoll_pwait, sys::epoll_pwait2];
 
@@ -259,6 +262,7 @@ impl Waits {
                 Expiry::Timers => false,
                 Expiry::ShortWaits => wait.is_short,
                 Expiry::Pollers => wait.is_poller(processes),
+                Expiry::LockWaits => wait.is_for_lock(),
                 Expiry::All => true,
             };
             if wait.deadline_ns <= now_ns && is_meant {
@@ -284,6 +288,10 @@ impl Waits {
             timer_ns: None,
             poller_ns: blocked()
                 .filter(|wait| wait.is_poller(processes))
+                .map(|wait| wait.deadline_ns)
+                .min(),
+            lock_ns: blocked()
+                .filter(|wait| wait.is_for_lock())
                 .map(|wait| wait.deadline_ns)
                 .min(),
         }
@@ -315,6 +323,10 @@ impl Wait {
 
     fn is_poller(&self, processes: &Processes) -> bool {
         EPOLL_WAITS.contains(&(self.original.call as u32)) && processes.has_sibling(self.thread)
+    }
+
+    fn is_for_lock(&self) -> bool {
+        self.original.call as u32 == sys::futex && !self.is_short && self.length_ns <= LOCK_WAIT_NS
     }
 
     fn is_nap(&self) -> bool {

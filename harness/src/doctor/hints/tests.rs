@@ -33,6 +33,7 @@ fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule
         expected: &expected,
         exchange: &exchange,
         is_other_node: false,
+        misses_update: false,
         is_program: false,
         is_text: false,
         listening: &BTreeSet::new(),

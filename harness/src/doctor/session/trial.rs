@@ -51,6 +51,7 @@ impl Session {
             workload: self.workload.clone(),
             script: self.script.clone(),
             home: 0,
+            acknowledgements: Default::default(),
             clients: vec![client],
             spec,
             history,

@@ -55,7 +55,7 @@ pub struct Nodes<'a> {
     is_cold: bool,
     timing: Timing,
     contents: RefCell<Contents>,
-    spinners: RefCell<Spinners>,
+    pub spinners: RefCell<Spinners>,
 }
 
 impl<'a> Nodes<'a> {
@@ -79,7 +79,7 @@ impl<'a> Nodes<'a> {
             wall_time_s: 0,
             errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
-            spinners: RefCell::new(Spinners::new(cluster.nodes())),
+            spinners: RefCell::new(Spinners::new(cluster.nodes(), cluster.first_start_work())),
             logs: cluster.nodes().iter().map(follow).collect(),
         })
     }

@@ -53,6 +53,9 @@ pub struct SearchReport {
     /// The nodes that restart in the shrunk round of a violation, and store no state.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub restarts_without_data: Vec<String>,
+    /// For each node that never became idle, the rounds in which it had to be paused.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub spinning_rounds: BTreeMap<String, usize>,
 }
 
 /// Numbers of protocol rules, without the rule about progress.
@@ -123,6 +126,9 @@ impl SearchReport {
         self.rounds += 1;
         self.rounds_with_messages += usize::from(trace.messages.iter().any(|m| m.from != m.to));
         self.rounds_compared += usize::from(trace.results() >= 2);
+        for &node in &trace.spinning {
+            *self.spinning_rounds.entry(trace.nodes[node].clone()).or_default() += 1;
+        }
     }
 
     pub(crate) fn add_plan(&mut self, name: &str, obstacle: Option<Need>, is_reached: bool, is_played: bool) {
@@ -152,6 +158,16 @@ impl SearchReport {
         parts.extend((self.unstructured_rounds > 0).then(|| format!("{unstructured} of random steps")));
         parts.extend(self.progress.map(ProgressReport::summary));
         parts.join("; ")
+    }
+
+    /// Names the nodes that have spun in most rounds. One long computation does not slow down a search.
+    pub fn spin_advice(&self) -> Option<String> {
+        let spinners = self
+            .spinning_rounds
+            .iter()
+            .filter(|(_, rounds)| **rounds > self.rounds / 2);
+        let names = Vec::from_iter(spinners.map(|(name, _)| name.as_str())).join(", ");
+        (!names.is_empty()).then(|| format!("slowed by a spin in {names}: add a sleep to the busy loop"))
     }
 }
 
@@ -210,7 +226,7 @@ pub(super) fn counted(number: usize, noun: &str) -> String {
 
 impl Merge for SearchReport {
     fn merge(&mut self, before: &SearchReport, after: &SearchReport) {
-        merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared;
+        merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared, spinning_rounds;
             except clusters, log, progress, has_too_many_stalls, protocol, rules, plans_reached, plans_missed,
             plans_not_played, plans_skipped, contests, unstructured_rounds, restarts_without_data);
     }

@@ -3,9 +3,12 @@
 //! A node may sleep before it is ready. So time passes whenever everything has been idle for longer than the pause between
 //! two readiness probes. The amount does not depend on the speed of the machine, so a replay repeats it. The pauses grow only
 //! while no message arrives. Followers would otherwise time out in every pause, and a hook would never find a leader.
+//!
+//! Nodes that spin are never idle, so their clocks follow the real time until they are ready.
 
 use super::Nodes;
 use crate::run::stepped::interruption::{Interruption, Stepped};
+use crate::run::stepped::spinning::StartWatch;
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
@@ -24,6 +27,11 @@ const HELD_PERIODS: u32 = 2;
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// The limit to which the pauses of a silent start grow. A hook may sleep in true time for hundreds of pauses.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// The most time that passes at once while nodes spin. The harness may have been waiting for a processor, like the nodes.
+const SPINNING_PAUSE_MAX: Duration = Duration::from_millis(10);
+/// The time for which a cold start of nodes that spin holds the messages.
+const SPINNING_HOLD: Duration = Duration::from_secs(2);
 
 /// Decides when the clocks move during a start, and how far. It does no I/O.
 #[derive(Debug, Default)]
@@ -74,9 +82,11 @@ impl Nodes<'_> {
             },
             Instant::now(),
         );
+        let (mut watch, mut spinning_time) = (StartWatch::default(), Duration::ZERO);
         let mut start = std::pin::pin!(start);
         Handle::current().block_on(async {
             loop {
+                let poll_began = Instant::now();
                 if let Ok(started) = tokio::time::timeout(POLL_PAUSE, &mut start).await {
                     self.clocks.watch_counter()?;
                     return Ok(started);
@@ -90,6 +100,7 @@ impl Nodes<'_> {
                 if self.cluster.is_harness_idle() {
                     self.check_sources()?;
                     clock.idle += POLL_PAUSE;
+                    watch = StartWatch::default();
                     if node.is_none() {
                         self.network.release_control();
                         if (!self.is_cold || clock.has_held_long_enough()) && self.deliver_new() {
@@ -101,6 +112,26 @@ impl Nodes<'_> {
                         .any(|&polls| clock.idle == polls * POLL_PAUSE)
                     {
                         self.cluster.repeat_readiness_probes();
+                    }
+                } else if self
+                    .spinners
+                    .get_mut()
+                    .spin_in_start(starting.clone(), &mut watch, &self.clocks)
+                {
+                    let pause = poll_began.elapsed().min(SPINNING_PAUSE_MAX);
+                    spinning_time += pause;
+                    self.advance(pause);
+                    self.clocks.wake(starting.clone());
+                    if node.is_none() {
+                        self.network.release_control();
+                        if !self.is_cold || spinning_time > SPINNING_HOLD {
+                            self.deliver_new();
+                        }
+                    }
+                    if last_check.elapsed() > period {
+                        self.cluster.repeat_readiness_probes();
+                        self.check_sources()?;
+                        last_check = Instant::now();
                     }
                 }
                 if last_check.elapsed() > period {

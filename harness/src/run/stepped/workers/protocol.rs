@@ -2,6 +2,7 @@
 //! cannot go on replies with the reason instead.
 
 use crate::run::stepped::round::{PlayedRound, RoundSetup};
+use crate::run::stepped::spinning::Starts;
 use cluster::{Cluster, ViewLayout};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,7 @@ pub struct Start {
     pub run: PathBuf,
     pub view: ViewLayout,
     pub options: Options,
+    pub starts: Starts,
     pub workers: usize,
 }
 

@@ -44,6 +44,7 @@ fn run(
         run,
         view,
         options,
+        starts,
         workers,
     } = start;
     resources::pin_to_processor(position, workers);
@@ -77,6 +78,7 @@ fn run(
     }
     let mut clients = clients::create(plan, &cluster, &spec)?;
     let mut stepper = ClusterStepper::new(plan, &cluster, &spec, &mut clients, options, is_cancelled)?;
+    stepper.nodes.spinners.get_mut().starts = starts;
 
     for Order {
         setup,
