@@ -80,6 +80,7 @@ const GROUPS: &[Group] = &[
             stopped::contract::TESTS,
             stopped::lifecycle::TESTS,
             relay::TESTS,
+            stopped::saves::TESTS,
             stopped::shortcuts::TESTS,
         ],
         requirements: &[NAMESPACES],

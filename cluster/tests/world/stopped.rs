@@ -5,6 +5,7 @@
 
 pub mod contract;
 pub mod lifecycle;
+pub mod saves;
 pub mod shortcuts;
 pub mod waits;
 

@@ -22,6 +22,7 @@ mod private_view;
 mod reads;
 pub mod replays;
 pub mod resets;
+mod saves;
 mod search;
 mod spins;
 mod stalls;

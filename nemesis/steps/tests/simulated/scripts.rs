@@ -157,6 +157,12 @@ fn an_error_in_a_script_names_the_step_and_the_field() {
             "sent_in",
         ),
         (r#"{"do": "read", "node": "n1", "value": 1}"#, "value"),
+        (r#"{"do": "hold", "node": "n1", "file": "wal"}"#, "call"),
+        (
+            r#"{"do": "hold", "node": "n1", "call": "sync", "file": "data/wal"}"#,
+            "file",
+        ),
+        (r#"{"do": "complete", "node": "n1", "nth": 2}"#, "nth"),
         (
             r#"{"do": "wait", "node": "n1", "limit_ms": 99999999}"#,
             "limit_ms",
