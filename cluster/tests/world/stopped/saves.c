@@ -25,7 +25,7 @@ int main(int count, char **arguments) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(7000)};
     int listener = socket(AF_INET, SOCK_STREAM, 0), on = 1;
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (count != 2 || chdir(arguments[1])) return 1;
+    if (count < 2 || chdir(arguments[1])) return 1;
     if (bind(listener, (struct sockaddr *)&address, sizeof address) || listen(listener, 8)) return 1;
     dprintf(1, "listening\n");
     for (;;) {

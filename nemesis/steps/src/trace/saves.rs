@@ -140,7 +140,7 @@ fn pattern(name: &str) -> String {
         let stem = word.trim_end_matches(|it: char| it.is_ascii_digit());
         let is_numbered = stem.len() < word.len();
         // Libraries append random characters, even punctuation, to this prefix.
-        if word.starts_with("tmp") && name.len() >= 9 && part != "tmp" && !part.starts_with("tmp.") {
+        if word.starts_with("tmp") && name.len() >= 9 && !["tmp.", "tmp-"].contains(&part) && part != "tmp" {
             return pattern + "tmp*";
         }
         // The six characters of `mkstemp` may lack a digit.
@@ -245,6 +245,7 @@ mod tests {
             ("state.json", "state.json"),
             ("state.json.tmp", "state.json.tmp"),
             ("tmp.state", "tmp.state"),
+            ("tmp-0002-0003", "tmp-*-*"),
             ("node12.db", "node*.db"),
             ("snapshot-2-17-1700000000.meta", "snapshot-*-*-*.meta"),
             ("0000000000000001-00000000000000a4.wal", "*-*.wal"),
