@@ -42,6 +42,22 @@ DEEP = {bug: group for name in DEEP_SETS for bug, group in planted_groups(name).
 
 
 @dataclass(frozen=True)
+class Shrinking:
+    # The numbers of replays at which the length is noted.
+    marks: tuple[int, ...]
+    # A shorter finding is not shrunk.
+    least: int
+
+
+@dataclass(frozen=True)
+class Shrunk:
+    found: int
+    lengths: list[int]
+    replays: bool
+    has_larger_fills: bool
+
+
+@dataclass(frozen=True)
 class Job:
     bug: Bug
     seed: int
@@ -51,6 +67,7 @@ class Job:
     # Only for simulated nodes.
     steps: int = sys.maxsize
     left_out: tuple[str, ...] = ()
+    shrinking: Shrinking | None = None
 
 
 @dataclass(frozen=True)
@@ -66,6 +83,7 @@ class Result:
     rounds: int
     # By the name of the rule. A real run with a finding has none.
     rules: dict[str, RuleRounds]
+    shrunk: Shrunk | None = None
 
 
 def counts_failures(bug: Bug) -> bool:
@@ -120,11 +138,13 @@ class Simulated:
                 subject = self.subject(job.bug, job.compares_replicas)
                 request = {"subject": subject, "seed": job.seed, "rounds": job.rounds, "work": job.steps}
                 request |= {"left_out": job.left_out, "counts_failures": counts_failures(job.bug)}
+                request |= {"shrinking": job.shrinking and vars(job.shrinking)}
                 print(json.dumps(request), file=process.stdin, flush=True)
                 if not (line := process.stdout.readline()):
                     raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
                 result = json.loads(line)
-                yield Result(result["is_found"], result["rounds"], rule_rounds(result["rules"]))
+                shrunk = Shrunk(**result["shrinking"]) if result.get("shrinking") else None
+                yield Result(result["is_found"], result["rounds"], rule_rounds(result["rules"]), shrunk)
 
 
 class Real:

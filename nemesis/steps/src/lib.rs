@@ -35,7 +35,9 @@ pub use search::{
 pub use search::{
     FewerMoves, Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude,
 };
-pub use shrink::{FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies};
+pub use shrink::{
+    FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies, victories,
+};
 pub use stepper::{Options, Quorums, RequestKind, Saves, Sighting, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome,

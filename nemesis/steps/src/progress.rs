@@ -22,7 +22,7 @@ mod sample;
 mod symptoms;
 
 pub(crate) use members::has_enough_members;
-pub(crate) use symptoms::KnownSymptoms;
+pub(crate) use symptoms::{KnownSymptoms, has_same_symptoms};
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -1,22 +1,26 @@
 //! Makes the round of a finding small, by replaying it with fewer steps.
 //!
 //! A replay can take more than a second, so each try counts: `cuts` guesses from the `causes` which steps are
-//! needless, and `odds` combines those guesses. A replay skips the steps that have become impossible, so its trace
-//! can be shorter than the try, and that trace is the base of the next try. Afterwards, `anomalies` tests
-//! which late messages and duplicates the result needs.
+//! needless, and `odds` combines those guesses. For a store, `themes` adds large cuts along its `campaigns`, and a try is a
+//! `variant`, which adapts to the nodes. The trace of a successful try is the base of the next try. Afterwards, `anomalies`
+//! tests which late messages and duplicates the result needs.
 
 mod anomalies;
+mod campaigns;
 mod causes;
 mod cuts;
 mod odds;
 mod themes;
+mod variant;
 
 pub use anomalies::{anomalies, test_anomalies};
+pub use campaigns::victories;
 pub(crate) use cuts::{Cut, Kind};
 pub(crate) use odds::Odds;
 
 use serde::{Deserialize, Serialize};
 
+use crate::progress::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
 use crate::script::{Handling, Instruction, Script};
 use crate::stepper::Stepper;
@@ -44,17 +48,20 @@ impl Trial for FewerSteps {
 
     fn play(&self, stepper: &mut impl Stepper) -> TrialResult<Self> {
         let WholeTrace(original) = &self.original;
-        let script = apply(&self.cuts, original);
-        let replayed = replay_changed(&script, &changed_nodes(&self.cuts, original), stepper)?;
+        let origins = if original.has_keys() && !self.cuts.is_empty() {
+            variant::play(original, &self.cuts, stepper)?
+        } else {
+            let script = apply(&self.cuts, original);
+            let replayed = replay_changed(&script, &changed_nodes(&self.cuts, original), stepper)?;
+            Vec::from_iter(replayed.origins.iter().map(|&it| script.steps[it].number - 1))
+        };
         let trace = stepper.trace();
         let is_success = trace.repeats(original)
             && (self.cuts.is_empty()
-                || size(trace) < size(original) && trace.lead_up() <= original.lead_up());
-        let origins = replayed
-            .origins
-            .iter()
-            .map(|&position| script.steps[position].number - 1);
-        Ok(is_success.then(|| (WholeTrace(trace.clone()), origins.collect())))
+                || size(trace) < size(original)
+                    && trace.lead_up() <= original.lead_up()
+                    && has_same_symptoms(trace, original));
+        Ok(is_success.then(|| (WholeTrace(trace.clone()), origins)))
     }
 }
 
@@ -72,12 +79,17 @@ pub fn shrink_and_report(
 ) -> Trace {
     let mut best = trace.clone();
     let mut larger = Vec::new();
-    let mut odds = Odds::new(best.lead_up() + 1);
+    let new_odds = if trace.has_keys() {
+        Odds::with_overlaps
+    } else {
+        Odds::new
+    };
+    let mut odds = new_odds(best.lead_up() + 1);
     let mut steps_before_pass = best.lead_up();
     loop {
         let tries = odds.choose_tries(cuts::propose(&best.before_check()), clusters.count());
         if tries.is_empty() && (SHORT_STEPS..steps_before_pass).contains(&best.lead_up()) {
-            (odds, steps_before_pass) = (Odds::new(best.lead_up() + 1), best.lead_up());
+            (odds, steps_before_pass) = (new_odds(best.lead_up() + 1), best.lead_up());
             continue;
         } else if tries.is_empty() {
             return confirm(best, larger, clusters);
@@ -137,6 +149,7 @@ fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters<FewerSt
     best
 }
 
+/// The script of a decree's try.
 fn apply(cuts: &[Cut], trace: &Trace) -> Script {
     let mut script = Script::from_trace(trace);
     let mut removed = Vec::new();
@@ -144,10 +157,6 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
         let softens = match (cut.kind, &mut script.steps[cut.subject].instruction) {
             (Kind::Soften, Instruction::Crash { kind, .. }) => {
                 *kind = Crash::Kill;
-                true
-            }
-            (Kind::Soften, Instruction::Fill { count, .. }) => {
-                *count = cuts::SMALL_FILL;
                 true
             }
             (Kind::Soften | Kind::Restart, Instruction::Handle(handling, _)) => {
@@ -191,12 +200,12 @@ fn size(trace: &Trace) -> usize {
         } => 5,
         Action::Hold { .. } | Action::Complete { .. } => 2,
         Action::Operate { .. } => 4,
-        Action::Fill { count, .. } => 4 + count / 8,
+        Action::Fill { count, .. } => 4 + count / 4,
         Action::DeliverAndCutPower { .. } => 7,
     };
     trace.steps[..trace.lead_up()]
         .iter()
-        .map(|step| weight(step.action))
+        .map(|step| weight(step.action) + usize::from(step.waiting.len() > 1))
         .sum()
 }
 

@@ -83,6 +83,9 @@ pub struct Trace {
     /// The offset of the key whose calls are the violation.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub violated_key: u64,
+    /// The checker's sentence about these calls alone. The history has the round before shrinking, and further reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub headline: Option<String>,
     /// The lines that are the violation, if the calls are legal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disagreement: Option<Disagreement>,
@@ -332,10 +335,12 @@ impl Trace {
 
     /// The messages that were sent or copied in a step.
     pub fn sent_in(&self, step: usize) -> impl Iterator<Item = &Message> {
+        self.messages[self.indexes_sent_in(step)].iter()
+    }
+
+    pub(crate) fn indexes_sent_in(&self, step: usize) -> std::ops::Range<usize> {
         let first = self.messages.partition_point(|message| message.sent < step);
-        self.messages[first..]
-            .iter()
-            .take_while(move |message| message.sent == step)
+        first..first + self.messages[first..].partition_point(|message| message.sent == step)
     }
 
     /// The offset of a key that no call has used, as long as there is one.

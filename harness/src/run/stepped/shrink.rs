@@ -9,7 +9,7 @@ use super::stepper::ClusterStepper;
 use super::workers::{Job, Workers};
 use super::{final_reads, repetition, stored};
 use checker::ShrinkBudget;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 use steps::{Clusters, Reliability, Search, Stopped, Trace, Trial, TrialResult};
 
@@ -97,9 +97,15 @@ impl SteppedRounds<'_> {
         times: ShrinkTimes,
     ) -> Vec<Trace> {
         let ([for_moves, for_steps], mut trace) = (times.removals(stepper.now()), found.trace().clone());
-        let results = RefCell::new(vec![trace.clone()]);
+        let (results, replays) = (RefCell::new(vec![trace.clone()]), Cell::new(0));
         let report = |smaller: &Trace| {
             self.progress.shrunk(found.trace().lead_up(), smaller.lead_up());
+            tracing::info!(
+                "{} of {} steps are left after {} replays",
+                smaller.lead_up(),
+                found.trace().lead_up(),
+                replays.get()
+            );
             results.borrow_mut().push(smaller.clone());
         };
         if trace.lead_up() > 0 {
@@ -108,6 +114,7 @@ impl SteppedRounds<'_> {
                 stepper,
                 workers,
                 setup: found.setup_until(for_moves),
+                replays: &replays,
             };
             if let Some(search) = search {
                 trace = search.simplify(trace, &mut clusters, report);
@@ -173,6 +180,7 @@ struct AllClusters<'a, 'b> {
     stepper: &'b mut ClusterStepper<'a>,
     workers: &'b mut Workers,
     setup: RoundSetup,
+    replays: &'b Cell<usize>,
 }
 
 impl<T: Trial + Into<Job>> Clusters<T> for AllClusters<'_, '_> {
@@ -181,6 +189,7 @@ impl<T: Trial + Into<Job>> Clusters<T> for AllClusters<'_, '_> {
     }
 
     fn play(&mut self, trials: Vec<T>) -> Vec<TrialResult<T>> {
+        self.replays.set(self.replays.get() + trials.len());
         if self.workers.count() == 0 {
             let play = |trial: &T| {
                 self.stepper

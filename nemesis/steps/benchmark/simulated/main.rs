@@ -8,6 +8,7 @@
 #[path = "../../tests/logs"]
 mod logs {
     pub mod cluster;
+    pub mod measured;
     pub mod multi_paxos;
     pub mod raft;
     pub mod registers;
@@ -52,6 +53,8 @@ struct Job {
     left_out: Vec<String>,
     /// Whether a stall or a crash is a find.
     counts_failures: bool,
+    /// For a log: shrinks the finding.
+    shrinking: Option<logs::measured::Shrinking>,
 }
 
 #[derive(Deserialize)]
@@ -138,7 +141,7 @@ impl Job {
                     .unwrap();
                 let mut cluster = decrees::cluster::Cluster::new(style, Some(bug), self.seed);
                 let options = self.reduce(cluster.search_options(style.needs_power_failure(bug)));
-                self.search(&mut cluster, options, Finding::Violation)
+                self.search(&mut cluster, options, Finding::Violation).0
             }
         }
     }
@@ -157,7 +160,7 @@ impl Job {
         );
         cluster.options = options.clone();
         // Some deep bugs only stall or crash.
-        self.search(
+        let (mut result, search) = self.search(
             &mut cluster,
             options,
             if setup.has_operator || self.counts_failures {
@@ -165,10 +168,15 @@ impl Job {
             } else {
                 Finding::Violation
             },
-        )
+        );
+        if let Some(shrinking) = self.shrinking.as_ref().filter(|_| result["is_found"] == true) {
+            cluster.is_repeating = true;
+            result["shrinking"] = json!(shrinking.measure(&search, &mut cluster));
+        }
+        result
     }
 
-    fn search(&self, cluster: &mut impl Stepper, options: Options, least: Finding) -> Value {
+    fn search(&self, cluster: &mut impl Stepper, options: Options, least: Finding) -> (Value, Search) {
         let mut search = Search::new(options, self.seed);
         let (mut rounds, mut work, mut is_found) = (0, 0, false);
         while !is_found && rounds < self.rounds && work < self.work {
@@ -179,7 +187,10 @@ impl Job {
                 search.end_progress_checks();
             }
         }
-        json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() })
+        (
+            json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() }),
+            search,
+        )
     }
 }
 

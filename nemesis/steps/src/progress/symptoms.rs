@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::content::Content;
-use crate::trace::{Symptom, Trace};
+use crate::trace::{ProgressCheck, Symptom, Trace};
 
 /// The symptoms of the stalls that a search has found.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
@@ -35,8 +35,37 @@ fn symptoms(trace: &Trace) -> Vec<(u64, Symptom)> {
     let Some(check) = &trace.progress_check else {
         return Vec::new();
     };
-    // By the second half of the first span, the nodes have settled into their routine.
-    let end = check.confirms_from.unwrap_or(trace.steps.len());
+    symptoms_until(trace, check, check.confirms_from.unwrap_or(trace.steps.len()))
+}
+
+/// Whether the stall in a quick check of a store resembles another stall: at least half of their symptoms are common. True
+/// for all other findings. Binary messages do not count, because their types are only guesses.
+pub(crate) fn has_same_symptoms(quick: &Trace, other: &Trace) -> bool {
+    let readable = |trace: &Trace| {
+        let check = trace
+            .progress_check
+            .as_ref()
+            .filter(|it| it.is_stall && trace.has_keys())?;
+        // A quick check has only half a span.
+        let end = check
+            .confirms_from
+            .map_or(trace.steps.len(), |it| check.first_step.midpoint(it));
+        let is_binary = |text: &String| {
+            trace
+                .messages
+                .iter()
+                .any(|it| it.text.is_none() && it.hex.as_ref() == Some(text))
+        };
+        let mut all = symptoms_until(trace, check, end);
+        all.retain(|(_, it)| !matches!(it, Symptom::Message { text, .. } if is_binary(text)));
+        Some(BTreeSet::from_iter(all.into_iter().map(|(hash, _)| hash)))
+    };
+    let both = readable(quick).zip(readable(other));
+    both.is_none_or(|(own, other)| 2 * own.intersection(&other).count() >= own.union(&other).count())
+}
+
+fn symptoms_until(trace: &Trace, check: &ProgressCheck, end: usize) -> Vec<(u64, Symptom)> {
+    // By the second half of these steps, the nodes have settled into their routine.
     let steps = check.first_step.midpoint(end)..end;
     let name = |node: usize| trace.nodes[node].clone();
     // Complaints about the silent nodes belong to every check.
@@ -98,6 +127,21 @@ mod tests {
             "progress_check": {"nodes": [0, 1], "first_step": 0, "span_ms": 1, "elapsed_ms": 1, "is_stall": true},
         });
         serde_json::from_value(trace).unwrap()
+    }
+
+    #[test]
+    fn a_smaller_stall_needs_the_symptoms_of_the_original() {
+        let of_store = |message, line| {
+            let mut trace = stall(8, message, (1, line));
+            trace.steps[0].action = crate::Action::Call { node: 0 };
+            trace
+        };
+        let original = of_store("SNAPSHOT 4", "installed 4");
+        assert!(has_same_symptoms(
+            &of_store("SNAPSHOT 2", "installed 2"),
+            &original
+        ));
+        assert!(!has_same_symptoms(&of_store("VOTE 2", "campaigning"), &original));
     }
 
     #[test]

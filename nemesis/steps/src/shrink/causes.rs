@@ -1,11 +1,11 @@
 //! The causal relations between the steps of a trace.
 
-use crate::trace::{Action, Call, Fate, MemberStep, Outcome, Trace};
+use crate::trace::{Action, Call, Fate, MemberStep, Outcome, POLL_MS, Trace};
 
 /// Which step of a trace has caused which.
 pub(super) struct Causes<'a> {
     trace: &'a Trace,
-    /// For each step that handles a message, the step that sent the message.
+    /// For each step that handles a message, the step that sent the message. For a poll, the step with its input.
     parents: Vec<Option<usize>>,
     /// The first steps of the calls that probably make up the violation.
     witnesses: Vec<usize>,
@@ -13,9 +13,27 @@ pub(super) struct Causes<'a> {
     verdicts: Vec<usize>,
 }
 
+impl Trace {
+    /// If a step is a short wait in which a node only finds its input, the step with that input.
+    pub(super) fn polled_input(&self, step: usize) -> Option<usize> {
+        let is_short = matches!(
+            self.steps[step].action,
+            Action::Wait {
+                limit_ms: ..=POLL_MS,
+                ..
+            }
+        );
+        Some(self.input_step(step)).filter(|&input| is_short && input != step)
+    }
+}
+
 impl<'a> Causes<'a> {
     pub(super) fn new(trace: &'a Trace) -> Causes<'a> {
-        let parent = |action: Action| action.message().map(|message| trace.messages[message].sent);
+        let has_keys = trace.has_keys();
+        let parent = |step: usize| match trace.steps[step].action.message() {
+            Some(message) => Some(trace.messages[message].sent),
+            None => trace.polled_input(step).filter(|_| has_keys),
+        };
         let has_value = |call: &&Call| matches!(&call.outcome, Outcome::Ok(value) if !value.is_null());
         let key = trace.violated_key;
         let calls = || {
@@ -29,18 +47,28 @@ impl<'a> Causes<'a> {
         let rival = rivals
             .filter(|call| last.is_some_and(|last| last.outcome != call.outcome))
             .min_by_key(|call| call.ended);
-        let exit = trace.exit.as_ref().and(trace.steps.len().checked_sub(1));
+        // An update of a store need not return a value, and a failed update may be the source of one.
+        let updates = || calls().filter(|call| has_keys && call.argument.is_some() && Some(*call) != last);
+        let is_source = |call: &&Call| {
+            last.is_some_and(|last| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&last.outcome))
+        };
+        let missed = updates()
+            .filter(|call| call.is_ok())
+            .max_by_key(|call| call.ended);
+        let rivals = Vec::from_iter(missed.or(rival).into_iter().chain(updates().find(is_source)));
+        let end = (trace.steps.len().checked_sub(1))
+            .filter(|_| trace.exit.is_some() || trace.is_violation && last.is_none());
         let disagreeing = (0..trace.steps.len())
             .filter(|&step| trace.steps[step].log.iter().any(|line| trace.disagrees(line)));
         Causes {
             trace,
-            parents: trace.steps.iter().map(|step| parent(step.action)).collect(),
-            witnesses: last.iter().chain(&rival).map(|call| call.started).collect(),
+            parents: (0..trace.steps.len()).map(parent).collect(),
+            witnesses: last.iter().chain(&rivals).map(|call| call.started).collect(),
             verdicts: last
                 .iter()
-                .chain(&rival)
+                .chain(&rivals)
                 .filter_map(|call| call.ended)
-                .chain(exit)
+                .chain(end)
                 .chain(disagreeing)
                 .collect(),
         }
@@ -56,7 +84,7 @@ impl<'a> Causes<'a> {
     }
 
     /// The step and its ancestors, the step first.
-    fn lineage(&self, step: usize) -> impl Iterator<Item = usize> {
+    pub(super) fn lineage(&self, step: usize) -> impl Iterator<Item = usize> {
         std::iter::successors(Some(step), |&step| self.parents[step])
     }
 
@@ -64,6 +92,20 @@ impl<'a> Causes<'a> {
         self.verdicts
             .iter()
             .any(|&end| self.lineage(end).any(|ancestor| ancestor == step))
+    }
+
+    /// The steps of the calls that make up the violation, and the last exchange before any other finding.
+    pub(super) fn core(&self) -> Vec<usize> {
+        let mut core = self.witnesses.clone();
+        for &end in &self.verdicts {
+            let mut calls = self.trace.calls.iter();
+            match calls.find(|call| call.ended == Some(end) && self.is_witness(call)) {
+                Some(call) => core.extend(self.lineage(end).take_while(|&step| step >= call.started)),
+                None if end + 1 == self.parents.len() => core.extend(self.lineage(end).take(3)),
+                None => {}
+            }
+        }
+        core
     }
 
     pub(super) fn is_witness(&self, call: &Call) -> bool {

@@ -3,10 +3,20 @@
 use serde::{Deserialize, Serialize};
 
 use super::causes::Causes;
+use super::themes::Class;
 use crate::trace::{Action, Call, Crash, Outcome, Trace};
 
 /// The writes of a softened fill. Its replay takes a tenth of the time.
-pub(super) const SMALL_FILL: usize = 12;
+const SMALL_FILL: usize = 12;
+
+/// The writes that are left of a softened fill.
+pub(super) fn smaller_fill(count: usize) -> usize {
+    if count > 2 * SMALL_FILL {
+        SMALL_FILL
+    } else {
+        count.div_ceil(2)
+    }
+}
 
 /// A change to a trace.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -19,7 +29,7 @@ pub(crate) struct Cut {
     pub(crate) chance: f64,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) enum Kind {
     /// Removes the steps from which no chain of messages leads to the finding.
     Unrelated,
@@ -46,12 +56,14 @@ pub(crate) enum Kind {
     Shortcut { informs: bool },
     /// Removes the calls on the subject's key.
     Key,
-    /// Removes the calls on all keys but the key of the violation.
-    OtherKeys,
-    /// Removes all waits that only repeat a message.
-    Heartbeats,
-    /// Removes everything from one successful election up to the next.
-    Election,
+    /// Removes this many parts of the round in a row. A part is a reign, or a piece of a long reign.
+    Parts(usize),
+    /// Resets a TCP connection instead of delivering its backlog.
+    Reset,
+    /// Removes all steps of one class: from the reign that the subject belongs to, or else from the whole trace.
+    Class(Class),
+    /// Lets only one node's timers fire in each wait of several nodes.
+    SingleWaits,
 }
 
 impl Cut {
@@ -65,11 +77,12 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
     let causes = Causes::new(trace);
     let all = || 0..trace.steps.len();
     let action = |step: usize| trace.steps[step].action;
-    let mut cuts = if trace.has_keys() {
-        super::themes::propose(trace, &causes)
-    } else {
-        Vec::new()
-    };
+    let has_keys = trace.has_keys();
+    let (mut cuts, mut campaigns) = (Vec::new(), Vec::new());
+    if has_keys {
+        campaigns = super::campaigns::campaigns(trace);
+        cuts = super::themes::propose(trace, &causes, &campaigns);
+    }
     let mut add = |kind, subject, steps: Vec<usize>, chance| {
         if !steps.is_empty() {
             cuts.push(Cut {
@@ -80,8 +93,13 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             });
         }
     };
-    add(Kind::Unrelated, 0, causes.unrelated(), 0.95);
-    if trace.progress_check.is_some() {
+    add(
+        Kind::Unrelated,
+        0,
+        causes.unrelated(),
+        if has_keys { 0.8 } else { 0.95 },
+    );
+    if trace.progress_check.is_some() && !has_keys {
         for step in [0, 2, 3].map(|quarters| all().len() * quarters / 4) {
             add(Kind::Tail, step, Vec::from_iter(step..all().end), 0.5);
         }
@@ -96,7 +114,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
     let refusals = trace
         .calls
         .iter()
-        .filter(|_| trace.has_keys())
+        .filter(|_| has_keys)
         .filter(is_refusal)
         .map(|call| call.started);
     add(
@@ -116,11 +134,16 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             && !causes.with_effects(&[step]).iter().any(brings_result)
             && !is_forced(&causes.with_effects(&[step]))
     };
-    let pauses: Vec<usize> = all().filter(is_idle).collect();
+    let pauses: Vec<usize> = all().filter(|_| !has_keys).filter(is_idle).collect();
     add(Kind::Pauses, 0, causes.with_effects(&pauses), 0.4);
 
     for step in all() {
-        let chain = causes.with_effects(&[step]);
+        let mut chain = causes.with_effects(&[step]);
+        // Without its hold, a completion does nothing, and its messages are sent earlier.
+        let end = trace.hold_begun_in(step).and_then(|hold| hold.ended);
+        chain.extend(
+            end.filter(|&end| all().contains(&end) && matches!(action(end), Action::Complete { .. })),
+        );
         let is_vital = causes.leads_to_witness(step);
         let call = trace.calls.iter().find(|call| call.started == step);
         if trace.is_overdue_timer(step) {
@@ -130,7 +153,14 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             }
             continue;
         }
-        if !is_vital && chain.len() > 2 && (call.is_some() || matches!(action(step), Action::Wait { .. })) {
+        if has_keys && trace.polled_input(step).is_some() {
+            continue;
+        }
+        if !is_vital
+            && !has_keys
+            && chain.len() > 2
+            && (call.is_some() || matches!(action(step), Action::Wait { .. }))
+        {
             add(
                 Kind::Effects,
                 step,
@@ -138,7 +168,9 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
                 if call.is_some() { 0.15 } else { 0.45 },
             );
         }
-        add(Kind::Restart, step, causes.restart(step), 0.6);
+        if !has_keys {
+            add(Kind::Restart, step, causes.restart(step), 0.6);
+        }
         match action(step) {
             Action::Crash {
                 kind: Crash::PowerFailure,
@@ -147,8 +179,9 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             | Action::DeliverAndCutPower { .. } => {
                 add(Kind::Soften, step, vec![step], 0.7);
             }
-            Action::Fill { count, .. } if count > 2 * SMALL_FILL => add(Kind::Soften, step, vec![step], 0.7),
-            Action::Wait { .. } if chain.len() > 1 && !is_forced(&chain) => {
+            Action::Fill { count: 8.., .. } => add(Kind::Soften, step, vec![step], 0.6),
+            // A variant of a store tries that with each chain.
+            Action::Wait { .. } if chain.len() > 1 && !is_forced(&chain) && !has_keys => {
                 add(Kind::Step, step, vec![step], 0.25)
             }
             _ => {}
@@ -159,6 +192,9 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
                 continue;
             }
             (_, Some(call)) if causes.is_witness(call) => continue,
+            // The delivery would come back before the next message of its connection.
+            _ if has_keys && causes.is_forced(step, &chain) => continue,
+            _ if campaigns.iter().any(|it| it.steps.contains(&step)) => 0.1,
             (Action::Fill { .. } | Action::Operate { .. }, _) => 0.3,
             (_, Some(call)) => chance_without_call(call),
             (Action::Deliver { .. } | Action::DeliverAndCutPower { .. }, _) => {

@@ -3,7 +3,7 @@
 //! A try combines the cuts that promise the largest expected gain. If it fails, each of its cuts becomes less
 //! probable, by Bayes' rule. This is the idea of probabilistic delta debugging.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::cuts::{Cut, Kind};
 use crate::stepper::Stopped;
@@ -15,13 +15,21 @@ const CHANCE_MIN: f64 = 0.04;
 const SECOND_CHANCE: f64 = 0.1;
 /// The chance of a cut that has succeeded on one cluster, while another cluster found a smaller round.
 const PROVEN_CHANCE: f64 = 0.95;
+/// How much the failure of a cut counts against a cut that includes it. The rest is bad luck with timeouts.
+const OVERLAP_WEIGHT: f64 = 0.7;
+/// The same for a cut of the same class in another reign. Reads, for example, may all be entries that a snapshot needs.
+const CLASS_WEIGHT: f64 = 0.15;
 
 /// The results of the tries so far.
 pub(crate) struct Odds {
     /// For each step of the smallest trace, a number that stays the same when other steps are removed.
     identities: Vec<usize>,
-    evidence: HashMap<(Kind, usize), Evidence>,
+    evidence: BTreeMap<(Kind, usize), Evidence>,
     proven: HashSet<(Kind, usize)>,
+    /// The number of identities that have been given out.
+    identities_used: usize,
+    /// Whether the identities are those of the cuts' steps, so that a failure also counts against larger cuts.
+    compares_steps: bool,
 }
 
 /// The factors by which tries have lowered the chance of a cut.
@@ -29,15 +37,35 @@ struct Evidence {
     current: f64,
     /// The factor that applies after the next success.
     next: f64,
+    /// The identities of the steps that the cut had.
+    steps: Vec<usize>,
 }
 
 impl Odds {
     pub(crate) fn new(steps: usize) -> Odds {
         Odds {
             identities: (0..steps).collect(),
-            evidence: HashMap::new(),
+            evidence: BTreeMap::new(),
             proven: HashSet::new(),
+            identities_used: steps,
+            compares_steps: false,
         }
+    }
+
+    /// For the steps of a store, whose large cuts overlap.
+    pub(crate) fn with_overlaps(steps: usize) -> Odds {
+        Odds {
+            compares_steps: true,
+            ..Odds::new(steps)
+        }
+    }
+
+    fn steps_of(&self, cut: &Cut) -> Vec<usize> {
+        let removes = self.compares_steps && !matches!(cut.kind, Kind::Soften | Kind::SingleWaits);
+        let steps = cut.steps.iter().filter(|_| removes);
+        let mut steps = Vec::from_iter(steps.map(|&step| self.identities[step]));
+        steps.sort_unstable();
+        steps
     }
 
     fn key(&self, cut: &Cut) -> (Kind, usize) {
@@ -48,11 +76,18 @@ impl Odds {
         if self.proven.contains(&self.key(cut)) {
             return PROVEN_CHANCE;
         }
-        cut.chance
-            * self
-                .evidence
-                .get(&self.key(cut))
-                .map_or(1.0, |evidence| evidence.current)
+        let (key, steps) = (self.key(cut), self.steps_of(cut));
+        let factor = |(other, evidence): (&(Kind, usize), &Evidence)| {
+            if *other == key {
+                return evidence.current;
+            }
+            let shared = evidence.steps.iter().filter(|it| steps.binary_search(it).is_ok());
+            let share = shared.count() as f64 / evidence.steps.len().max(1) as f64;
+            let is_sibling = matches!(cut.kind, Kind::Class(_)) && other.0 == cut.kind;
+            let weight = (OVERLAP_WEIGHT * share * share).max(if is_sibling { CLASS_WEIGHT } else { 0.0 });
+            1.0 - weight * (1.0 - evidence.current)
+        };
+        cut.chance * self.evidence.iter().map(factor).product::<f64>()
     }
 
     /// The cuts of at most `count` tries that run at once. No two tries share a cut, so each result tells something new.
@@ -91,35 +126,41 @@ impl Odds {
     }
 
     /// The cuts of the next try. Empty if no cut is worth a try.
-    fn choose(&self, mut cuts: Vec<Cut>) -> Vec<Cut> {
-        cuts.retain(|cut| self.chance(cut) >= CHANCE_MIN);
-        let (mut chosen, mut steps) = (Vec::new(), Vec::new());
+    fn choose(&self, cuts: Vec<Cut>) -> Vec<Cut> {
+        let mut cuts = Vec::from_iter(cuts.into_iter().map(|cut| (self.chance(&cut), cut)));
+        cuts.retain(|(chance, _)| *chance >= CHANCE_MIN);
+        let (mut chosen, mut steps) = (Vec::new(), BTreeSet::new());
         loop {
-            let gain = |cut: &Cut| {
+            let gain = |(chance, cut): &(f64, Cut)| {
                 let new = cut.steps.iter().filter(|step| !steps.contains(*step)).count();
-                (steps.len() + new) as f64 * self.chance(cut)
+                (steps.len() + new) as f64 * chance
             };
-            let best = (0..cuts.len()).max_by(|&a, &b| gain(&cuts[a]).total_cmp(&gain(&cuts[b])));
-            let Some(best) = best.filter(|&best| gain(&cuts[best]) > steps.len() as f64) else {
+            let best = cuts
+                .iter()
+                .map(gain)
+                .enumerate()
+                .max_by(|a, b| a.1.total_cmp(&b.1));
+            let Some((best, _)) = best.filter(|(_, gain)| *gain > steps.len() as f64) else {
                 return chosen;
             };
-            let cut = cuts.swap_remove(best);
-            steps.extend(&cut.steps);
-            steps.sort_unstable();
-            steps.dedup();
+            let (_, cut) = cuts.swap_remove(best);
+            steps.extend(cut.steps.iter().copied());
             chosen.push(cut);
         }
     }
 
     fn record_failure(&mut self, cuts: &[Cut]) {
-        let all: f64 = cuts.iter().map(|cut| self.chance(cut)).product();
-        for cut in cuts {
-            let before = self.chance(cut);
+        let chances = Vec::from_iter(cuts.iter().map(|cut| self.chance(cut)));
+        let all: f64 = chances.iter().product();
+        for (cut, before) in cuts.iter().zip(chances) {
+            let steps = self.steps_of(cut);
             let after = (before - all) / (1.0 - all);
             let evidence = self.evidence.entry(self.key(cut)).or_insert(Evidence {
                 current: 1.0,
                 next: 1.0,
+                steps: Vec::new(),
             });
+            evidence.steps = steps;
             evidence.current *= after / before;
             evidence.next *= (after / before).max(SECOND_CHANCE);
         }
@@ -127,9 +168,17 @@ impl Odds {
 
     /// `origins` has, for each step of the new smallest trace, its index in the previous smallest trace.
     pub(crate) fn record_success(&mut self, origins: impl Iterator<Item = usize>) {
-        self.identities = origins.map(|step| self.identities[step]).collect();
-        self.evidence
-            .values_mut()
-            .for_each(|evidence| evidence.current = evidence.next);
+        let (mut identities, mut kept) = (Vec::new(), HashSet::new());
+        for origin in origins {
+            // A step that the try has added gets a new identity.
+            let known = self.identities.get(origin).filter(|&&it| kept.insert(it));
+            identities.push(known.copied().unwrap_or(self.identities_used));
+            self.identities_used += 1;
+        }
+        self.identities = identities;
+        for evidence in self.evidence.values_mut() {
+            evidence.current = evidence.next;
+            evidence.steps.retain(|it| kept.contains(it));
+        }
     }
 }

@@ -8,6 +8,7 @@ mod coverage;
 mod leaderless;
 #[path = "../simulated/literal.rs"]
 mod literal;
+mod measured;
 mod multi_paxos;
 mod parallel;
 mod raft;
@@ -16,4 +17,5 @@ mod registers;
 mod replays;
 mod run;
 mod search;
+mod shrinking;
 mod styles;

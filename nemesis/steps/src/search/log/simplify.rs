@@ -13,6 +13,9 @@ use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Call, Trace, WholeTrace};
 use crate::trial::{Clusters, Trial, TrialResult};
 
+/// In a longer round, the large cuts of [`crate::shrink()`] gain more with each replay.
+const STEPS_MAX: usize = 80;
+
 /// A round of a replicated log without some of its moves.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FewerMoves {
@@ -62,6 +65,9 @@ pub(super) fn simplify(
     clusters: &mut impl Clusters<FewerMoves>,
     report: impl Fn(&Trace),
 ) -> Trace {
+    if trace.lead_up() > STEPS_MAX {
+        return trace;
+    }
     let mut odds = Odds::new(moves.len());
     loop {
         let proposed = propose(&moves, &trace);

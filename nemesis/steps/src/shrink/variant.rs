@@ -1,0 +1,436 @@
+//! Plays the round of a store without some of its steps.
+//!
+//! One removed step changes the terms, batches and random timeouts of all later steps, so a replay would soon miss its
+//! messages. A variant keeps the purpose of each step instead:
+//!
+//! | recorded step | the variant |
+//! |---|---|
+//! | a wait that sends something | waits until the same node sends on the same links |
+//! | a delivery | delivers the message's *twin*, or else a similar message that has no recorded twin |
+//! | the end of an exchange | delivers further replies, such as those that repair a log |
+//! | the deciding vote of a campaign | repeats the campaign if the node has not won |
+//! | the success of a call on the key of the violation | lets the node's timers fire until the call ends |
+//!
+//! `twins` pairs the messages, and `ending` looks for the violation if the steps have not shown it. All of these are ordinary
+//! steps, so the resulting trace replays literally.
+
+mod ending;
+mod twins;
+
+use super::campaigns::{Campaign, campaigns};
+use super::cuts::{Cut, Kind, smaller_fill};
+use crate::fill::fill;
+use crate::progress::{self, KnownSymptoms, Rigour};
+use crate::stepper::{Stepper, Stopped};
+use crate::trace::{Action, Crash, Fate, SLOW_POLL_MS, Trace};
+use twins::{Twins, is_alike, similarity};
+
+/// The limit of a wait that has to end with a message.
+const LONG_WAIT_MS: u64 = 10_000;
+/// A candidate may have to catch up with the voters' term, and to outlast their loyalty.
+const CAMPAIGN_RETRIES: usize = 2;
+/// The most replies that continue one exchange.
+const REPLIES_MAX: usize = 8;
+
+type Played<T = ()> = Result<T, Stopped>;
+
+/// What the cuts do to a step.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Edit {
+    Keep,
+    Remove,
+    Soften,
+    /// A loss replaces the delivery.
+    Reset,
+}
+
+/// Begins a round and plays the variant. Returns for each new step the index of the recorded step that it was performed for.
+pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) -> Played<Vec<usize>> {
+    if original.holds.is_empty() {
+        stepper.begin_round()?;
+    } else {
+        stepper.begin_round_with_saves()?;
+    }
+    let mut variant = Variant {
+        original,
+        edits: edits(original, cuts),
+        campaigns: campaigns(original),
+        twins: Twins::default(),
+        poll_ms: poll_ms(original),
+        position: 0,
+        origins: Vec::new(),
+        stepper,
+    };
+    while variant.position < original.lead_up() && !variant.is_over() {
+        variant.play_step(variant.position)?;
+        variant.win_campaign()?;
+        variant.complete_witnesses()?;
+        variant.position += 1;
+    }
+    match &original.progress_check {
+        None => variant.seek_finding()?,
+        Some(check) => variant.act(|stepper| {
+            let known = KnownSymptoms::default();
+            progress::check(stepper, &check.nodes, check.span_ms, None, Rigour::QUICK, &known).map(drop)
+        })?,
+    }
+    Ok(variant.origins)
+}
+
+fn poll_ms(trace: &Trace) -> Option<u64> {
+    let deliveries = (0..trace.lead_up())
+        .filter_map(|step| trace.delivered(step))
+        .count();
+    let limits = Vec::from_iter(
+        (0..trace.lead_up()).filter_map(|step| match trace.steps[step].action {
+            Action::Wait { limit_ms, .. } => trace.delivered(trace.polled_input(step)?).and(Some(limit_ms)),
+            _ => None,
+        }),
+    );
+    limits.first().copied().filter(|_| 2 * limits.len() > deliveries)
+}
+
+fn edits(original: &Trace, cuts: &[Cut]) -> Vec<Edit> {
+    let mut edits = vec![Edit::Keep; original.lead_up()];
+    for cut in cuts {
+        for &step in &cut.steps {
+            edits[step] = match cut.kind {
+                Kind::Reset if step == cut.subject => Edit::Reset,
+                Kind::Soften | Kind::SingleWaits if edits[step] == Edit::Keep => Edit::Soften,
+                Kind::Soften | Kind::SingleWaits => continue,
+                _ => Edit::Remove,
+            };
+        }
+    }
+    edits
+}
+
+struct Variant<'a> {
+    original: &'a Trace,
+    edits: Vec<Edit>,
+    campaigns: Vec<Campaign>,
+    twins: Twins,
+    /// The wait after each delivery, if the nodes poll for their input.
+    poll_ms: Option<u64>,
+    /// The index of the current recorded step.
+    position: usize,
+    origins: Vec<usize>,
+    stepper: &'a mut dyn Stepper,
+}
+
+impl Variant<'_> {
+    fn now(&self) -> &Trace {
+        self.stepper.trace()
+    }
+
+    /// A round that is longer than the original is of no use.
+    fn is_over(&self) -> bool {
+        self.now().has_finding() || self.now().steps.len() > self.original.lead_up()
+    }
+
+    fn act(&mut self, steps: impl FnOnce(&mut dyn Stepper) -> Played) -> Played {
+        if !self.is_over() {
+            steps(self.stepper)?;
+            self.origins.resize(self.now().steps.len(), self.position);
+        }
+        Ok(())
+    }
+
+    fn perform(&mut self, action: Action) -> Played {
+        self.act(|stepper| stepper.perform(action))
+    }
+
+    fn is_removed(&self, step: usize) -> bool {
+        self.edits.get(step) == Some(&Edit::Remove)
+    }
+
+    /// The recorded messages of a step that a remaining step delivers.
+    fn awaited(&self, step: usize) -> Vec<usize> {
+        let is_awaited = |&index: &usize| match self.original.messages[index].fate {
+            Fate::Delivered(at) => (step + 1..self.edits.len()).contains(&at) && !self.is_removed(at),
+            _ => false,
+        };
+        self.original.indexes_sent_in(step).filter(is_awaited).collect()
+    }
+
+    fn play_step(&mut self, step: usize) -> Played {
+        let (original, first) = (self.original, self.now().steps.len());
+        let (recorded, is_soft) = (&original.steps[step], self.edits[step] == Edit::Soften);
+        // The content of a removed message may travel in another message now, so its delivery is still tried.
+        let is_orphan =
+            (recorded.action.message()).is_some_and(|it| self.is_removed(original.messages[it].sent));
+        match recorded.action {
+            Action::Wait { node, .. } if original.polled_input(step).is_some() => {
+                if first > 0
+                    && self.now().actor(first - 1) == Some(node)
+                    && !matches!(self.now().steps[first - 1].action, Action::Wait { .. })
+                {
+                    self.perform(recorded.action)?;
+                    self.pair(step, first);
+                    self.continue_exchange(step)?;
+                }
+                return Ok(());
+            }
+            _ if self.is_removed(step) && !is_orphan => {}
+            Action::Deliver { message } if self.edits[step] == Edit::Reset => {
+                if let Some(twin) = self
+                    .twins
+                    .held(message, self.now())
+                    .filter(|_| self.stepper.options().may_reset)
+                {
+                    self.lose(twin)?;
+                }
+                return Ok(());
+            }
+            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
+                return self.play_delivery(step, message);
+            }
+            Action::Drop { message } => self.play_loss(step, message)?,
+            Action::Duplicate { message } => {
+                if let Some(message) = self.twins.held(message, self.now()) {
+                    self.perform(Action::Duplicate { message })?;
+                }
+            }
+            Action::Wait { node, limit_ms } => self.play_wait(step, node, limit_ms)?,
+            Action::Call { node } => {
+                let call = original.calls.iter().find(|call| call.started == step);
+                let operation = call.expect("the step has started a call").operation();
+                self.act(|stepper| stepper.call(node, &operation))?;
+            }
+            Action::Operate { node } => {
+                let call = original.operator_call(step).expect("the step has sent a request");
+                self.act(|stepper| stepper.operate(node, &call.request))?;
+            }
+            Action::Fill {
+                key, count, per_key, ..
+            } => {
+                let count = if is_soft { smaller_fill(count) } else { count };
+                self.act(|stepper| fill(stepper, &recorded.waiting, key, count, per_key).map(drop))?;
+            }
+            Action::Hold { node } => {
+                let hold = original.hold_begun_in(step).expect("the step has begun a hold");
+                self.act(|stepper| stepper.hold(node, &hold.place))?;
+            }
+            Action::Complete { node } if self.now().open_hold(node).is_none() => {}
+            Action::Crash { node, .. } if is_soft => {
+                let kind = Crash::Kill;
+                self.perform(Action::Crash { node, kind })?;
+            }
+            action => self.perform(action)?,
+        }
+        self.pair(step, first);
+        Ok(())
+    }
+
+    /// Pairs the messages of a recorded step and of the last step, if that is not before the index `first`.
+    fn pair(&mut self, step: usize, first: usize) {
+        if self.now().steps.len() > first {
+            self.twins.pair(self.original, step, self.stepper.trace());
+        }
+    }
+
+    fn play_wait(&mut self, step: usize, node: usize, mut limit_ms: u64) -> Played {
+        let (original, awaited) = (self.original, self.awaited(step));
+        let mut nodes = original.steps[step].waiting.clone();
+        if nodes.is_empty() || self.edits[step] == Edit::Soften {
+            nodes = vec![node];
+        }
+        if original.sent_in(step).next().is_some() && (limit_ms > SLOW_POLL_MS || nodes.len() > 1) {
+            // This wait takes over the time of the removed waits before it, but not their messages.
+            let is_wait = |it: &usize| matches!(original.steps[*it].action, Action::Wait { .. });
+            let mut elapsed_ms = original.steps[step].elapsed_ms;
+            for removed in (0..step)
+                .rev()
+                .filter(is_wait)
+                .take_while(|&it| self.is_removed(it))
+            {
+                elapsed_ms += original.steps[removed].elapsed_ms;
+                limit_ms = limit_ms.max(LONG_WAIT_MS.min(2 * elapsed_ms));
+                if original.sent_in(removed).next().is_some() {
+                    nodes.retain(|&it| it == node || Some(it) != original.actor(removed));
+                }
+            }
+        }
+        for _ in 0..=nodes.len() {
+            let known = self.now().messages.len();
+            self.wait(&nodes, limit_ms)?;
+            let sent = &self.now().messages[known..];
+            let has_twin = |&index: &usize| {
+                let recorded = &original.messages[index];
+                sent.iter()
+                    .any(|it| (it.from, it.to) == (recorded.from, recorded.to))
+            };
+            match sent.first().map(|it| it.from) {
+                Some(other) if other != node && nodes.len() > 1 && !awaited.is_empty() => {
+                    nodes.retain(|&it| it != other)
+                }
+                _ if awaited.is_empty() || awaited.iter().any(has_twin) => break,
+                None if limit_ms >= LONG_WAIT_MS => break,
+                _ => limit_ms = limit_ms.max(LONG_WAIT_MS),
+            }
+        }
+        Ok(())
+    }
+
+    fn wait(&mut self, nodes: &[usize], limit_ms: u64) -> Played {
+        match *nodes {
+            [node] => self.perform(Action::Wait { node, limit_ms }),
+            _ => self.act(|stepper| stepper.wait_together(nodes, limit_ms)),
+        }
+    }
+
+    fn play_delivery(&mut self, step: usize, recorded: usize) -> Played {
+        let original = self.original;
+        let (sent, node) = (original.messages[recorded].sent, original.messages[recorded].to);
+        // A removed step must not deliver later news, which the recorded round may have held back.
+        let horizon = if self.is_removed(step) {
+            sent
+        } else {
+            self.position
+        };
+        let end = self.origins.partition_point(|&origin| origin <= horizon);
+        if let Some(message) = self.twins.find(original, recorded, self.now(), end) {
+            self.deliver_earlier(message)?;
+            let first = self.now().steps.len();
+            match original.steps[step].action {
+                _ if !self.now().is_ready(message) => {}
+                action if self.edits[step] != Edit::Soften => self.perform(action.renumbered(|_| message))?,
+                _ => self.perform(Action::Deliver { message })?,
+            }
+            self.pair(step, first);
+            if self.now().steps.len() > first {
+                self.continue_exchange(step)?;
+            }
+        }
+        // Input also wakes timers, which are no longer overdue without the removed waits.
+        let is_missing = |&it: &usize| {
+            original.messages[it].to != original.messages[recorded].from
+                && !self.twins.has_any(original, it, self.now())
+        };
+        if !self.is_removed(step)
+            && !original.is_response(recorded)
+            && self.awaited(step).iter().any(is_missing)
+        {
+            let first = self.now().steps.len();
+            self.wait(&[node], LONG_WAIT_MS)?;
+            self.pair(step, first);
+        }
+        Ok(())
+    }
+
+    /// Delivers the messages that a message has to wait for on its TCP connection.
+    fn deliver_earlier(&mut self, message: usize) -> Played {
+        let stream =
+            |trace: &Trace, it: usize| Some((trace.messages[it].from, trace.messages[it].connection?));
+        let own = stream(self.now(), message);
+        for earlier in 0..message {
+            if own.is_some() && stream(self.now(), earlier) == own && self.now().is_ready(earlier) {
+                self.perform(Action::Deliver { message: earlier })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Delivers the replies that the recorded exchange did not need, if their links were open.
+    fn continue_exchange(&mut self, step: usize) -> Played {
+        for _ in 0..REPLIES_MAX {
+            let now = self.now();
+            let mut sent = now.indexes_sent_in(now.steps.len() - 1);
+            let (Some(message), None) = (sent.next(), sent.next()) else {
+                break;
+            };
+            let (from, to) = (now.messages[message].from, now.messages[message].to);
+            if self.twins.is_paired(message)
+                || !now.is_reply(message)
+                || !now.is_ready(message)
+                || !self.is_open(from, to, step)
+            {
+                break;
+            }
+            self.deliver(message)?;
+        }
+        Ok(())
+    }
+
+    /// Delivers a message for which the recorded round has no step.
+    fn deliver(&mut self, message: usize) -> Played {
+        self.perform(Action::Deliver { message })?;
+        let node = self.now().messages[message].to;
+        self.poll_ms
+            .map_or(Ok(()), |limit_ms| self.wait(&[node], limit_ms))
+    }
+
+    /// Whether the last recorded message on a link had arrived by a step.
+    fn is_open(&self, from: usize, to: usize, step: usize) -> bool {
+        let mut messages = self.original.messages.iter();
+        let last = messages.rfind(|it| (it.from, it.to) == (from, to) && it.sent <= step);
+        last.is_some_and(|it| matches!(it.fate, Fate::Delivered(at) if at <= step))
+    }
+
+    /// A reset has to happen as long as any message that it has lost is left.
+    fn play_loss(&mut self, step: usize, recorded: usize) -> Played {
+        let (original, now) = (self.original, self.now());
+        let lost = (0..original.messages.len()).filter(|&it| original.messages[it].fate == Fate::Lost(step));
+        let twin = lost.filter_map(|it| self.twins.held(it, now)).next();
+        let twin = twin.or_else(|| self.twins.find(original, recorded, now, now.steps.len()));
+        twin.map_or(Ok(()), |twin| self.lose(twin))
+    }
+
+    /// Loses a held message, with all other messages of its connection.
+    fn lose(&mut self, twin: usize) -> Played {
+        let now = self.now();
+        let connection = now.messages[twin].connection;
+        let message = now
+            .ready()
+            .find(|&it| it == twin || connection.is_some() && now.messages[it].connection == connection);
+        message.map_or(Ok(()), |message| self.perform(Action::Drop { message }))
+    }
+
+    /// Repeats a campaign if the current step has not had the recorded effect.
+    fn win_campaign(&mut self) -> Played {
+        let (original, step) = (self.original, self.position);
+        let campaign = self.campaigns.iter().find(|it| it.broadcasts.contains(&step));
+        let Some(campaign) = campaign
+            .filter(|it| !self.is_removed(step) && !self.is_removed(it.steps[0]) && !it.voters.is_empty())
+        else {
+            return Ok(());
+        };
+        let campaign = campaign.clone();
+        for retry in 1..=CAMPAIGN_RETRIES {
+            let has_broadcast = original
+                .indexes_sent_in(step)
+                .any(|it| self.twins.has_any(original, it, self.now()));
+            if has_broadcast || self.leads_already(&campaign) {
+                break;
+            }
+            // With pre-votes, a voter stays loyal to its leader until its own timeout.
+            if retry == CAMPAIGN_RETRIES || campaign.broadcasts.len() > 1 && campaign.broadcasts[0] == step {
+                for &voter in &campaign.voters {
+                    self.wait(&[voter], LONG_WAIT_MS)?;
+                }
+            }
+            let first = self.now().steps.len();
+            self.wait(&[campaign.node], LONG_WAIT_MS)?;
+            self.twins.forget(original, campaign.steps[0]);
+            self.pair(campaign.steps[0], first);
+            for &again in campaign.steps[1..].iter().filter(|&&it| it <= step) {
+                self.twins.forget(original, again);
+                self.play_step(again)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the timer of a campaign has sent a heartbeat instead, because the node has never lost the lead.
+    fn leads_already(&self, campaign: &Campaign) -> bool {
+        let original = self.original;
+        let heartbeat = original.sent_in(campaign.victory()).last();
+        original.indexes_sent_in(campaign.steps[0]).any(|request| {
+            let twin = self.twins.of(request).map(|it| &self.now().messages[it]);
+            twin.zip(heartbeat).is_some_and(|(twin, heartbeat)| {
+                let request = &original.messages[request];
+                !is_alike(twin, request) || similarity(twin, heartbeat) > similarity(twin, request)
+            })
+        })
+    }
+}
