@@ -1,6 +1,7 @@
 //! Adds the record of a stepped round to the results.
 
 use super::verdict::FINDING;
+use super::violation::operation::CoreRow;
 use super::{Outcome, Results, ViolationRow};
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
@@ -19,6 +20,7 @@ pub const TRACE_FILE: &str = "trace.json";
 const SUPERVISOR_ADVICE: &str = "If the program exits on purpose, so that a supervisor restarts it, start it in a loop: \
                                  command = [\"sh\", \"-c\", \"until PROGRAM; do sleep 1; done\"].";
 
+const HEADLINE_CHARS_MAX: usize = 400;
 const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
 const TEXT_BYTES_MAX: usize = 4096;
@@ -38,6 +40,7 @@ impl Results {
                 self.remarks.extend(trace.comparison.clone());
                 self.steps = Some(trace);
                 self.describe_exit();
+                self.choose_headline();
                 self.adapt_headline();
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
             }
@@ -52,6 +55,31 @@ impl Results {
         if directory.join(STEPS_FILE).is_file() {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
         }
+    }
+
+    /// Takes the headline from the trace if the history's sentence is about other calls. Otherwise that sentence stays,
+    /// because it may name a cause, which only the final reads have shown.
+    fn choose_headline(&mut self) {
+        let differs = (self.stepped_violation().zip(self.steps.as_ref()))
+            .is_some_and(|(row, trace)| !describes(row, trace));
+        let Some(trace) = &mut self.steps else {
+            return;
+        };
+        let own = trace.headline.take().filter(|_| differs);
+        trace.headline = own.map(|it| line(&story::keys::shorten(trace, &visible(&it, HEADLINE_CHARS_MAX))));
+        if let Some(sentence) = &trace.headline {
+            self.reason.sentence.clone_from(sentence);
+            self.reason.spans.clear();
+        }
+    }
+
+    /// Whether the first violation has another sentence than the headline, which is about the trace.
+    pub(crate) fn has_headline_of_trace(&self) -> bool {
+        let own = self.steps.as_ref().is_some_and(|trace| trace.headline.is_some());
+        own && self
+            .violations
+            .first()
+            .is_some_and(|row| row.sentence != self.reason.sentence)
     }
 
     /// Gives the headline the story's name of the key, and the story's times or lines.
@@ -167,7 +195,8 @@ impl Results {
 
     /// The story of the stepped round, whether or not it ends in a violation.
     pub(crate) fn story(&self) -> Option<Story<'_>> {
-        let core = self.stepped_violation().into_iter().flat_map(|row| &row.core);
+        let row = self.stepped_violation().filter(|_| !self.has_headline_of_trace());
+        let core = row.into_iter().flat_map(|row| &row.core);
         let mut headline = Vec::new();
         for value in core.map(|member| member.value()) {
             if !value.is_null() && !headline.contains(&value) {
@@ -200,6 +229,30 @@ impl Results {
         let key = story::keys::name(story.trace, story.trace.violated_key);
         format!("{} {key}, step by step", capitalized(noun))
     }
+}
+
+/// Whether a trace has the operations of a counterexample, and its sentence names no node but that of the last response.
+fn describes(row: &ViolationRow, trace: &Trace) -> bool {
+    let calls = || trace.calls.iter().filter(|call| call.key == trace.violated_key);
+    let is_in_trace = |member: &CoreRow| {
+        calls().any(|call| {
+            let has_result = match &call.outcome {
+                steps::Outcome::Ok(value) => {
+                    member.kind == "ok" && (*value == member.output || !member.answer_counts)
+                }
+                _ => member.kind != "ok",
+            };
+            call.function == member.f
+                && call.argument.clone().unwrap_or_default() == member.input
+                && has_result
+        })
+    };
+    let last = calls()
+        .max_by_key(|call| call.ended)
+        .map(|call| &trace.nodes[call.node]);
+    let mut words = row.sentence.split([' ', ',', '.', ':', ';']);
+    row.core.iter().all(is_in_trace)
+        && words.all(|word| trace.nodes.iter().all(|node| node != word || Some(node) == last))
 }
 
 fn read(directory: &Path) -> Result<Option<Trace>, String> {

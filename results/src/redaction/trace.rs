@@ -63,6 +63,7 @@ impl Redaction {
         trace.disagreement.iter_mut().for_each(|it| self.disagreement(it));
         trace.values.values_mut().for_each(|value| self.text(value));
         trace.comparison.iter_mut().for_each(|text| self.text(text));
+        trace.headline.iter_mut().for_each(|text| self.text(text));
         for call in &mut trace.calls {
             call.argument.iter_mut().for_each(|argument| self.json(argument));
             if let Outcome::Ok(value) = &mut call.outcome {

@@ -31,8 +31,13 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
         (Outcome::Invalid, Some(counterexample), _)
             if results.stepped_violation().is_some() && results.story().is_some() =>
         {
+            let source = if results.has_headline_of_trace() {
+                "In the whole history: "
+            } else {
+                ""
+            };
             blocks.extend([
-                Block::text(counterexample.sentence),
+                Block::text(counterexample.sentence.map(|it| format!("{source}{it}"))),
                 Block::text(&counterexample.rule),
             ]);
             blocks.extend(steps(results));

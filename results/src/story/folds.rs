@@ -1,4 +1,5 @@
 //! Folds runs of steps into one row each: always those that change nothing, and in a long story as many others as needed.
+//! An election always keeps its row.
 
 use super::Story;
 use super::times::duration;
@@ -46,10 +47,17 @@ impl Story<'_> {
         }
         let mut starts = Vec::from_iter((0..interests.len()).filter(|&step| begins_row[step]));
         if starts.len() > ROWS_MAX {
-            starts.drain(ROWS_MAX / 4..ROWS_MAX / 4 + excess(&begins_row));
+            // Without its elections, a reader could not tell who leads in the later rows.
+            let middle = starts[ROWS_MAX / 4]..starts[ROWS_MAX / 4 + excess(&begins_row)];
+            let is_at_election = |step: usize| self.is_election(step) || self.is_election(step - 1);
+            starts.retain(|&step| !middle.contains(&step) || is_at_election(step));
         }
         starts.push(interests.len());
         starts.windows(2).map(|pair| pair[0]..pair[1]).collect()
+    }
+
+    fn is_election(&self, step: usize) -> bool {
+        self.reign(step).is_some() || self.victories.contains(&step)
     }
 
     fn interests(&self) -> Vec<Interest> {
@@ -79,7 +87,7 @@ impl Story<'_> {
                 || trace.is_restart(step)
                 || self.changes_save(step)
                 || matches!(action, Action::Operate { .. } | Action::Fill { .. })
-                || self.reign(step).is_some()
+                || self.is_election(step)
                 || self.mark(step).is_some()
                 || trace.steps[step].log.iter().any(|line| trace.disagrees(line))
                 || calls.clone().any(|call| call.key == trace.violated_key)

@@ -3,7 +3,7 @@
 use super::Story;
 use super::values::{Span, Style};
 use super::votes;
-use crate::text::listed;
+use crate::text::{counted, listed};
 use std::collections::{BTreeMap, HashSet};
 use steps::{Action, Attempt, Call, Outcome, Reign, Vote};
 
@@ -32,7 +32,7 @@ impl Story<'_> {
         self.event_lines().into_iter().map(text).collect()
     }
 
-    /// One line for each election, vote, restart, held save, step of the operator, disagreeing line, and response about the key of the
+    /// One line for each election, vote, fill, restart, held save, step of the operator, disagreeing line, and response about the key of the
     /// violation. A stall or an exit is the last line.
     fn event_lines(&self) -> Vec<Vec<Span>> {
         let trace = self.trace;
@@ -42,6 +42,7 @@ impl Story<'_> {
             let is_seen =
                 |read: &Call| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&read.outcome);
             (call.key == key || !trace.is_violation || trace.disagreement.is_some())
+                && !trace.is_fill(call.started)
                 && (call.is_ok() || trace.calls.iter().any(is_seen))
         };
         let mut events: Vec<(usize, Vec<Span>)> = Vec::new();
@@ -77,6 +78,19 @@ impl Story<'_> {
                 self.operator_event(step)
                     .map(|text| (step, vec![Span::plain(text)])),
             );
+            if let Action::Fill { node, count, .. } = trace.steps[step].action {
+                let text = format!("{} acknowledges {}", self.node(node), counted(count, "write"));
+                let mut line = vec![Span::plain(text)];
+                let mut own = trace
+                    .calls
+                    .iter()
+                    .filter(|call| call.started == step && call.key == key);
+                if let Some(call) = own.rfind(|_| trace.is_violation && trace.disagreement.is_none()) {
+                    line.push(Span::plain(", among them "));
+                    line.extend(self.invocation_of(call));
+                }
+                events.push((step, line));
+            }
             for call in trace.calls.iter().filter(matters) {
                 let place = Span::plain(format!(" on {}", self.node(call.node)));
                 if call.ended == Some(step) {

@@ -3,7 +3,8 @@
 use super::round::{Round, Wire};
 use super::{documents, documents_of_file};
 use results::Redaction;
-use steps::{Action, Fate, Trace};
+use serde_json::json;
+use steps::{Action, Fate, Outcome, Trace};
 
 #[test]
 fn a_message_on_a_closed_connection_does_not_arrive() {
@@ -61,4 +62,80 @@ fn a_long_story_has_sixty_rows_and_says_why_it_is_long() {
             documents.block
         );
     }
+}
+
+#[test]
+fn the_headline_is_the_traces_own_if_the_history_has_other_calls() {
+    let own = "Decree 147 was decided twice: as 17 and as 55.";
+    let mut trace = Round::decided_twice(Wire::Text);
+    trace.headline = Some(own.to_owned());
+    let of_history = documents(&trace).results.reason.sentence;
+    assert!(of_history.contains("42"), "{of_history}");
+
+    (trace.calls[1].argument, trace.calls[1].outcome) = (Some(55.into()), Outcome::Ok(55.into()));
+    let documents = documents(&trace);
+    assert_eq!(documents.results.reason.sentence, own);
+    assert!(
+        documents.issue.contains(&format!("**Happened:** {own}")),
+        "{}",
+        documents.issue
+    );
+    let block = documents.block;
+    assert!(
+        block.contains(&format!("In the whole history: {of_history}")),
+        "{block}"
+    );
+    assert!(!block.contains("another execution"), "{block}");
+}
+
+/// n1 and n2 win elections in turn. Restarts lie between the elections, and a fill of four writes ends the round.
+fn many_reigns(count: usize) -> Trace {
+    let (mut steps, mut messages) = (Vec::new(), Vec::new());
+    for reign in 0..count {
+        let (leader, voter, first) = (reign % 2, 1 - reign % 2, messages.len());
+        for (offset, from, to, text) in [
+            (0, leader, voter, "RequestVote"),
+            (1, voter, leader, "Granted"),
+            (2, leader, 2, "Append"),
+        ] {
+            let sent = steps.len() + offset;
+            let fate = if to == 2 {
+                json!("held")
+            } else {
+                json!({"delivered": sent + 1})
+            };
+            messages.push(json!({"from": from, "to": to, "text": format!("{text} {reign}"), "bytes": 1, "sent": sent, "fate": fate}));
+        }
+        steps.push(json!({"do": "wait", "node": leader, "limit_ms": 1000}));
+        steps.extend([first, first + 1].map(|it| json!({"do": "deliver", "message": it})));
+        steps.extend(vec![json!({"do": "crash", "node": 2, "kind": "kill"}); 10]);
+    }
+    let fill = steps.len();
+    steps.push(json!({"do": "fill", "node": 0, "key": 0, "count": 4}));
+    let write = |value| json!({"node": 0, "function": "write", "argument": value, "started": fill, "ended": fill, "outcome": {"ok": value}});
+    let steps = steps
+        .iter()
+        .map(|it| json!({"action": it, "elapsed_ms": 1, "log": []}));
+    let trace = json!({
+        "nodes": ["n1", "n2", "n3"], "key": 147, "steps": Vec::from_iter(steps), "messages": messages,
+        "calls": Vec::from_iter((2001..=2004).map(write)), "is_violation": true,
+    });
+    serde_json::from_value(trace).unwrap()
+}
+
+#[test]
+fn a_long_story_shows_every_election_and_sums_up_a_fill_in_one_line() {
+    let block = documents(&many_reigns(12)).block;
+    assert!(block.contains(" steps of n"), "{block}");
+    for reign in 0..12 {
+        assert!(
+            block.contains(&format!("gets Granted {reign} ")),
+            "{reign}: {block}"
+        );
+    }
+    assert!(
+        block.contains("n1 acknowledges 4 writes, among them write(147, 2004)"),
+        "{block}"
+    );
+    assert!(!block.contains("2001) succeeds on n1"), "{block}");
 }

@@ -23,6 +23,7 @@ pub(super) fn sections(
         None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
     };
     let happened = match (violation, liveness_failures(results)) {
+        (Some(_), _) if results.has_headline_of_trace() => results.reason.sentence.clone(),
         (Some(violation), _) => violation.sentence.clone(),
         (None, failures) if failures.is_empty() || results.is_disagreement() => {
             results.reason.sentence.clone()
