@@ -309,12 +309,10 @@ impl<'a> Replay<'a> {
             (Some(Action::Wait { node, .. }), ..) => Kind::AddedWait(trace.nodes[node].clone()),
             (Some(_), ..) => Kind::AddedMessage,
             (None, [], _) => Kind::Skipped,
-            (None, [wait], Some(recorded_ms)) if !waits::is_on_time(wait.elapsed_ms, recorded_ms) => {
-                Kind::Shifted {
-                    elapsed_ms: wait.elapsed_ms,
-                    recorded_ms,
-                }
-            }
+            (None, [wait], Some(recorded_ms)) if waits::is_shifted(wait, recorded_ms) => Kind::Shifted {
+                elapsed_ms: wait.elapsed_ms,
+                recorded_ms,
+            },
             _ => return,
         };
         self.note(kind);

@@ -23,6 +23,7 @@ pub use operator::{MemberStep, OperatorCall, Request};
 pub(crate) use repetition::JITTER_MS;
 pub use repetition::{Conditions, Reliability};
 pub use saves::{FileAction, FileCall, HeldCall, Hold, SavePlace};
+pub(crate) use timing::FAIR_PAUSES_MIN;
 pub use timing::{OpenWait, Timing};
 pub use vote::{Vote, VoteEvidence};
 

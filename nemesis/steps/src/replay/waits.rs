@@ -6,7 +6,7 @@ use super::difference::Kind;
 use super::matching::{Fit, comparable, is_binary};
 use crate::script::Pattern;
 use crate::stepper::Stopped;
-use crate::trace::{Action, JITTER_MS, Message, Trace};
+use crate::trace::{Action, FAIR_PAUSES_MIN, JITTER_MS, Message, Step, Trace};
 
 /// The most additional waits for a message that a timer sent in the recorded round. With random back-off, other
 /// timers can fire first.
@@ -15,8 +15,19 @@ const EXTRA_WAITS_MAX: usize = 6;
 const LATE_MESSAGE_MS: u64 = 1000;
 
 /// Whether a wait has lasted as long as in the recorded round, apart from the jitter of this and the earlier steps.
-pub(super) fn is_on_time(elapsed_ms: u64, recorded_ms: u64) -> bool {
+fn is_on_time(elapsed_ms: u64, recorded_ms: u64) -> bool {
     elapsed_ms.abs_diff(recorded_ms) <= JITTER_MS + recorded_ms / 50
+}
+
+/// Whether a wait has ended at another time than in the recorded round. If the timers of two nodes are due at almost the same
+/// time, jitter decides which of them fires a pause late.
+pub(super) fn is_shifted(wait: &Step, recorded_ms: u64) -> bool {
+    let lateness_ms = match wait.action {
+        Action::Wait { limit_ms, .. } if wait.waiting.len() > 1 => limit_ms / u64::from(FAIR_PAUSES_MIN),
+        _ => 0,
+    };
+    !is_on_time(wait.elapsed_ms, recorded_ms)
+        && wait.elapsed_ms.abs_diff(recorded_ms) > lateness_ms.min(recorded_ms / 4)
 }
 
 impl Replay<'_> {
@@ -81,9 +92,21 @@ impl Replay<'_> {
             .later_patterns()
             .filter(|pattern| pattern.sent_in == Some(number));
         expected.all(|pattern| {
-            self.best(pattern).is_some_and(|(_, fit)| {
-                fit >= Fit::CauseAndWords || fit == Fit::Cause && needs_only_link(pattern)
+            self.best(pattern).is_some_and(|(message, fit)| match fit {
+                Fit::Shape => false,
+                Fit::Cause => needs_only_link(pattern),
+                Fit::Content => pattern.content().is_some() && self.has_come_one_wait_early(message),
+                Fit::CauseAndWords | Fit::CauseAndShape => true,
             })
+        })
+    }
+
+    /// Whether the previous step, an equal wait, has sent the message. Two timers can fire together instead of in turn, and
+    /// no further wait would bring the message again.
+    fn has_come_one_wait_early(&self, message: usize) -> bool {
+        let (steps, sent) = (&self.script.steps, self.stepper.trace().messages[message].sent);
+        self.replayed.origins.get(sent).is_some_and(|&origin| {
+            origin + 1 == self.position && steps[origin].instruction == steps[self.position].instruction
         })
     }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 /// A node that spins may be watching its clock, so it gets turns in a wait. This is the least time between them.
 const SPINNING_TICK: Duration = Duration::from_millis(6);
 /// In a wait of several nodes, a timer is late by at most this part of the limit.
-const FAIR_PAUSES_MIN: u32 = 50;
+pub(crate) const FAIR_PAUSES_MIN: u32 = 50;
 const PAUSE_MIN: Duration = Duration::from_micros(100);
 
 /// The rule by which timers fire within a wait.

@@ -13,7 +13,7 @@ use crate::styles::{STYLES, Setup};
 type Vote = (usize, Option<i64>);
 
 #[derive(Debug, Clone, Copy)]
-enum Packet {
+pub enum Packet {
     Prepare(u64, usize),
     Promise(usize, Vote),
     Accept(u64, Vote),
@@ -21,7 +21,7 @@ enum Packet {
 }
 
 #[derive(Default)]
-struct Node {
+pub struct Node {
     /// The promise and the vote for each key.
     disk: BTreeMap<u64, (usize, Vote)>,
     /// The open calls, with the responses of both phases by their senders.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use steps::{OpenWait, Replayed, Script, Search, Stepper, Timing};
+use steps::{Action, OpenWait, Replayed, Script, Search, Stepper, Timing};
 
 use super::cluster::{Cluster, Replica};
 use super::literal::assert_replays;
@@ -47,6 +47,9 @@ fn every_round_of_every_style_replays_to_the_same_trace() {
                 assert_rounds_replay::<MultiPaxos>(setup, seed);
             }
         }
+    }
+    for bug in ["", "no-write-back"] {
+        assert_rounds_replay::<super::leaderless::Node>(Setup { bug, ..STYLES[1] }, 1);
     }
 }
 
@@ -96,6 +99,18 @@ fn an_added_skipped_or_shifted_step_is_a_difference() {
 }
 
 #[test]
+fn a_wait_of_several_nodes_may_end_one_pause_late() {
+    let wait = |recorded_ms: u64| {
+        format!(r#"{{"do": "wait", "nodes": ["n1", "n2"], "limit_ms": 9000, "elapsed_ms": {recorded_ms}}}"#)
+    };
+    let mut cluster = cluster();
+    steps::replay(&script(&wait(1)), &mut cluster).unwrap();
+    let elapsed_ms = cluster.trace().steps[0].elapsed_ms;
+    assert!(replay(&wait(elapsed_ms + elapsed_ms / 10)).is_exact());
+    assert!(!replay(&wait(2 * elapsed_ms)).is_exact());
+}
+
+#[test]
 fn a_shift_does_not_hide_a_later_failure() {
     let steps = r#"{"do": "wait", "node": "n1", "limit_ms": 20, "elapsed_ms": 9}, {"do": "deliver", "from": "n1", "to": "n2"}"#;
     assert!(replay(steps).comparison().ends_with(
@@ -132,6 +147,37 @@ fn a_wait_that_a_heartbeat_ends_continues_only_if_the_recorded_wait_was_longer()
     assert!(longer.comparison().ends_with(added), "{}", longer.comparison());
     let longer = steps::replay_with_longer_waits(&file(""), &mut cluster).unwrap();
     assert!(longer.comparison().ends_with(added), "{}", longer.comparison());
+}
+
+#[test]
+fn a_message_that_comes_one_wait_early_adds_no_wait() {
+    // Each timeout raises the term, so only the first request has the number 1.
+    let timeout = r#"{"do": "wait", "node": "n1", "limit_ms": 9000, "elapsed_ms": 1}"#;
+    let waits = |earlier: &str| {
+        let deliver = r#"{"do": "deliver", "from": "n1", "to": "n2", "sent_in": 2, "text": "1"}"#;
+        let mut cluster = Cluster::<Raft>::new(STYLES[1], 1, SEARCH_BUDGET);
+        steps::replay(&script(&format!("{earlier}, {timeout}, {deliver}")), &mut cluster).unwrap();
+        let steps = cluster.trace().steps.iter();
+        steps
+            .filter(|it| matches!(it.action, Action::Wait { .. }))
+            .count()
+    };
+    assert_eq!(waits(timeout), 2);
+    assert!(waits(&timeout.replace("9000", "8000")) > 2);
+}
+
+#[test]
+fn the_hexadecimal_body_in_an_older_file_matches_the_inflated_text() {
+    let file = |text: &str| {
+        format!(
+            r#"{{"do": "wait", "node": "n1", "limit_ms": 9000}},
+            {{"do": "deliver", "from": "n1", "to": "n2", "sent_in": 1, "text": "{text}"}}"#
+        )
+    };
+    for text in ["Packet 1f8b0800 00000000 'zzzz' 0203", "789c4bcb 07000146"] {
+        assert!(replay(&file(text)).is_exact(), "{text}");
+    }
+    assert!(replay(&file("Other 1f8b0800 00000000")).first_failure().is_some());
 }
 
 /// Stored step files depend on these numbers. If they have to change, add a [`Timing`].
