@@ -70,6 +70,8 @@ fn compressed(payload: &[u8]) -> Option<String> {
             if lines.len() == STREAMS_MAX
                 || lines.iter().map(String::len).sum::<usize>() > stream::TEXT_BYTES_MAX
             {
+                // A sender that spins repeats one message.
+                lines.dedup();
                 return Some(lines.join("\n") + "\n…");
             }
             let content = inflate::next(&mut rest)?;

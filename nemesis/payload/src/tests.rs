@@ -167,8 +167,9 @@ fn inflation_needs_a_whole_stream_and_stays_within_the_limits() {
     ] {
         assert_eq!(text(&bytes), None, "{}", hex(&bytes));
     }
-    let many = text(&packed.repeat(10_000)).unwrap();
-    assert_eq!(many, "PREPARE 3\n".repeat(STREAMS_MAX) + "…");
+    assert_eq!(text(&packed.repeat(10_000)).unwrap(), "PREPARE 3\n…");
+    let many = text(&[packed, zlib(b"OK")].concat().repeat(10_000)).unwrap();
+    assert_eq!(many, "PREPARE 3\nOK\n".repeat(STREAMS_MAX / 2) + "…");
     let large = text(&zlib(&vec![b'a'; 100_000]).repeat(50)).unwrap();
     assert_eq!(large.len(), 100_000 + "\n…".len());
     assert_eq!(guess(&[zlib(b"\x08\x0c")]).unwrap().texts, [r##"{"#1":12}"##]);
