@@ -89,7 +89,6 @@ static void bootstrap(char *peers) {
 
 static void route(struct http_request *request) {
     if (http_has_path(request, "/members")) members_list(&raft, request);
-    else if (raft_state(&raft) != RAFT_LEADER) http_error(request, 503, "not the leader");
     else if (http_has_path(request, "/read")) store_submit(&raft, request, READ);
     else if (http_has_path(request, "/write")) store_submit(&raft, request, WRITE);
     else if (http_has_path(request, "/cas")) store_submit(&raft, request, CAS);

@@ -33,16 +33,22 @@ static void finish_change(struct raft_change *change, int error) {
     free(change);
 }
 
+/* The library refuses a change at once unless this node leads. */
+static void refuse_change(struct raft_change *change, int error) {
+    http_error(change->data, error == RAFT_NOTLEADER ? 503 : 504, raft_strerror(error));
+    free(change);
+}
+
 void members_add(struct raft *raft, struct http_request *request) {
     struct raft_change *change = new_change(request);
     int error = raft_add(raft, change, http_number(request, "id"), http_text(request, "address"), finish_change);
-    if (error) finish_change(change, error);
+    if (error) refuse_change(change, error);
 }
 
 void members_remove(struct raft *raft, struct http_request *request) {
     struct raft_change *change = new_change(request);
     int error = raft_remove(raft, change, http_number(request, "id"), finish_change);
-    if (error) finish_change(change, error);
+    if (error) refuse_change(change, error);
 }
 
 static void finish_promotion(struct raft_change *change, int error) {
