@@ -161,7 +161,7 @@ fn missed_by_interrupt(history: &History) -> Option<&'static str> {
         match crate::search_report(history) {
             None => Some("the end of its steps"),
             Some(report) => {
-                (!report.plans_not_played.is_empty()).then_some("the search had aimed at each protocol rule")
+                (report.sufficiency().needs_rounds()).then_some("the search had enough rounds for a verdict")
             }
         }
     }

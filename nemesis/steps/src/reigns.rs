@@ -1,10 +1,21 @@
-//! Finds the steps of a trace in which nodes became leaders, without knowing the protocol.
+//! Infers the leaders of a round from its trace, for the search, for coverage and for reports.
 //!
-//! A node that sends a client's call to all its peers is a leader. Its reign began when a response made it address them
-//! all. A leader that gets no call in the trace stays unknown, and so does a leader that sends nothing when it wins.
+//! The recogniser knows no protocol, and no plan. It first collects *evidence* that a node leads:
+//!
+//! | evidence | used |
+//! |---|---|
+//! | The node prints a [line that claims the lead](crate::LogLine::claims_lead). | always |
+//! | The node sends a client's call to several peers, or does the work for a call that succeeds. | before the first such line |
+//! | The node broadcasts as another leader of the round did at its victory. | before the first such line |
+//!
+//! It then looks back for the election. A deposed leader gives evidence too, so a node gets another reign only if its
+//! peers have answered it after its successor's victory. `victory` finds the exact step, if winning causes a broadcast.
 
-use crate::content::Content;
-use crate::trace::{Action, Call, Message, Outcome, Trace};
+mod victory;
+
+use std::collections::BTreeSet;
+
+use crate::trace::{Action, Call, Fate, Message, Outcome, Trace};
 
 /// The beginning of a reign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,160 +26,214 @@ pub struct Reign {
     pub leader: usize,
     /// The other nodes whose responses the leader had got by then. Empty if the trace does not show all of them.
     pub voters: Vec<usize>,
+    /// Index of the step in which the election began.
+    pub(crate) campaign: usize,
+    /// Otherwise both steps may be too late, because the victory was silent.
+    pub(crate) is_exact: bool,
 }
 
-/// The reigns of a round with keys, in order.
-pub fn reigns(trace: &Trace) -> Vec<Reign> {
-    let calls = trace.calls.iter().filter(|_| trace.has_keys());
-    let mut victories: Vec<usize> = (calls.flat_map(|call| evidence(trace, call)))
-        .filter_map(|(leader, step)| victory(trace, leader, step))
-        .collect();
-    victories.sort_unstable();
-    victories.dedup();
-    let mut reigns: Vec<Reign> = Vec::new();
-    for reign in victories.into_iter().filter_map(|step| reign(trace, step)) {
-        let restarts = |step: usize| trace.is_restart(step) && trace.actor(step) == Some(reign.leader);
-        let goes_on = |last: &Reign| last.leader == reign.leader && !(last.step..reign.step).any(restarts);
-        if !reigns.last().is_some_and(goes_on) {
-            reigns.push(reign);
+impl Reign {
+    fn exact(trace: &Trace, leader: usize, step: usize) -> Reign {
+        let chain = std::iter::successors(Some(trace.input_step(step)), |&step| {
+            let sent = trace.first_sent(trace.delivered(step)?);
+            (sent < step).then(|| trace.input_step(sent))
+        });
+        let own = chain.filter(|&step| trace.actor(step) == Some(leader));
+        Reign {
+            is_exact: true,
+            ..Reign::silent(leader, own.last().unwrap_or(step), step)
         }
     }
+
+    pub(crate) fn silent(leader: usize, campaign: usize, step: usize) -> Reign {
+        Reign {
+            step,
+            leader,
+            voters: Vec::new(),
+            campaign,
+            is_exact: false,
+        }
+    }
+}
+
+/// The reigns of a round with keys whose first step is known, in order.
+pub fn reigns(trace: &Trace) -> Vec<Reign> {
+    let mut reigns = all_reigns(trace, &[]);
+    reigns.retain(|reign| reign.is_exact);
     reigns
 }
 
-/// The steps in which a call shows that its node leads.
-fn evidence(trace: &Trace, call: &Call) -> Vec<(usize, usize)> {
-    let mut receivers = sent_by(trace, call.node, call.started).map(|message| message.to);
-    let first = receivers.next();
-    let is_broadcast = receivers.any(|receiver| Some(receiver) != first);
-    // A follower would forward the call to one node.
-    let success = call
-        .ended
-        .filter(|_| call.is_ok() && (is_broadcast || first.is_none()));
-    let steps = is_broadcast.then_some(call.started).into_iter().chain(success);
-    steps.map(|step| (call.node, step)).collect()
-}
-
-fn sent_by(trace: &Trace, node: usize, step: usize) -> impl Iterator<Item = &Message> {
-    let messages = trace.messages.iter();
-    messages.filter(move |message| message.sent == step && message.from == node && message.to != node)
-}
-
-/// The step in which a node won the last election before a step.
-fn victory(trace: &Trace, leader: usize, before: usize) -> Option<usize> {
-    let is_own = |step: &usize| trace.actor(*step) == Some(leader);
-    let is_relay = |step: &usize| {
-        is_own(step)
-            && trace.is_relay(*step)
-            && !asks_next_peer(trace, leader, *step)
-            && trace.delivered(*step).is_some_and(|vote| trace.is_reply(vote))
-    };
-    let root = |step: usize| trace.lineage(step).last().unwrap_or(step);
-    // A campaign begins with a timer, or with a call that the node refuses at once.
-    let is_refused = |call: &Call| call.outcome == Outcome::Fail && call.ended == Some(call.started);
-    let is_campaign = |step: &usize| match trace.steps[root(*step)].action {
-        Action::Call { .. } => trace
-            .calls
-            .iter()
-            .any(|call| call.started == root(*step) && is_refused(call)),
-        _ => true,
-    };
-    let since_restart = (0..=before)
-        .rev()
-        .take_while(|step| !(is_own(step) && trace.is_restart(*step)));
-    // A late response can wake a leader whose heartbeat is overdue. That broadcast only repeats the answered request.
-    let last = since_restart
-        .filter(is_relay)
-        .filter(is_campaign)
-        .min_by_key(|step| is_repetition(trace, leader, *step))?;
-    // Pre-votes precede the victory, and news of the first commit can follow it. An earlier broadcast was already a
-    // leader's only if it has the words that tell a leader's requests from the campaign.
-    let request = |step: usize| sent_by(trace, leader, step).last().map(Content::of);
-    let latest = (last + 1..=before).rev().find_map(request);
-    // If a pre-vote is followed by a silent victory, the last broadcast is the request for votes.
-    let calls = trace.calls.iter().map(|call| call.started);
-    let of_call = calls
-        .filter(|step| (last..=before).contains(step))
-        .find_map(request);
-    if let (Some(own), Some(of_call), Some(earlier)) =
-        (request(last), of_call, answered(trace, last).map(Content::of))
-        && earlier.has_words_common_to(&own, &of_call)
-        && !of_call.has_words_common_to(&own, &earlier)
-    {
-        return None;
+/// Also has the reigns after silent victories. `background` flags the messages that are no part of the protocol.
+pub(crate) fn all_reigns(trace: &Trace, background: &[bool]) -> Vec<Reign> {
+    if !trace.has_keys() {
+        return Vec::new();
     }
-    let is_leaders = |step: &usize| {
-        let (Some(own), Some(latest), Some(broadcast)) = (request(*step), &latest, request(last)) else {
-            return false;
-        };
-        let has_common_words = |content: &Content| content.has_words_common_to(latest, &broadcast);
-        has_common_words(&own) && request(root(last)).is_some_and(|campaign| !has_common_words(&campaign))
-    };
-    Some(
-        trace
-            .lineage(last)
-            .filter(is_relay)
-            .take_while(is_leaders)
-            .last()
-            .unwrap_or(last),
-    )
+    let traffic = Traffic { trace, background };
+    let mut evidence = Vec::new();
+    for (step, it) in trace.steps.iter().enumerate() {
+        let claims = it.log.iter().filter(|line| line.claims_lead);
+        evidence.extend(claims.map(|line| (step, line.node, Evidence::Line)));
+    }
+    let first_line = evidence.first().map_or(trace.steps.len(), |it| it.0);
+    // The calls of a fill share one step.
+    let early = &trace.calls[..trace.calls.partition_point(|it| it.started < first_line)];
+    for calls in early.chunk_by(|a, b| a.started == b.started) {
+        evidence.extend(traffic.evidence(&calls[0]).filter(|it| it.0 < first_line));
+    }
+    let proven = traffic.reigns(&mut evidence);
+    let exact = proven.iter().filter(|reign| reign.is_exact);
+    let signatures = BTreeSet::from_iter(exact.filter_map(|reign| victory::signature(trace, reign.step)));
+    let is_alike = |&step: &usize| victory::signature(trace, step).is_some_and(|it| signatures.contains(&it));
+    let alike = (0..first_line).filter(is_alike);
+    evidence.extend(alike.filter_map(|step| Some((step, trace.actor(step)?, Evidence::Victory))));
+    traffic.reigns(&mut evidence)
 }
 
-/// The request whose response arrives in a step.
-fn answered(trace: &Trace, step: usize) -> Option<&Message> {
-    Some(&trace.messages[trace.delivered(trace.lineage(step).nth(1)?)?])
+/// How a step shows that a node leads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    Line,
+    /// A broadcast like another leader's, or a call that succeeds without messages. It needs a visible victory.
+    Victory,
+    /// The node sends a call to several peers.
+    Broadcast,
+    /// The call that began in this step succeeds through the node's messages.
+    Success(usize),
 }
 
-/// Whether a response makes a node send the same type of request again.
-fn is_repetition(trace: &Trace, node: usize, step: usize) -> bool {
-    let kind = |message: &Message| Content::of(message).type_hash();
-    answered(trace, step).map(kind) == sent_by(trace, node, step).last().map(kind)
+#[derive(Clone, Copy)]
+struct Traffic<'a> {
+    trace: &'a Trace,
+    background: &'a [bool],
 }
 
-/// Whether a step only continues a broadcast, as in a program that calls one peer after another.
-fn asks_next_peer(trace: &Trace, node: usize, step: usize) -> bool {
-    let sent = Vec::from_iter(sent_by(trace, node, step));
-    let ([next], Some(previous)) = (&sent[..], answered(trace, step)) else {
-        return false;
-    };
-    // Encrypted requests show their type at most by their size.
-    let is_alike = is_repetition(trace, node, step) || next.text.is_none() && next.bytes == previous.bytes;
-    is_alike && sent_by(trace, node, previous.sent).all(|it| it.to != next.to)
-}
+impl<'a> Traffic<'a> {
+    /// The messages of the protocol that a node sends to its peers, from a step on.
+    fn sent_since(self, node: usize, step: usize) -> impl Iterator<Item = (usize, &'a Message)> {
+        let first = self.trace.messages.partition_point(|it| it.sent < step);
+        let later = (first..).zip(&self.trace.messages[first..]);
+        later.filter(move |&(index, it)| it.from == node && it.to != node && self.is_protocol(index))
+    }
 
-fn reign(trace: &Trace, step: usize) -> Option<Reign> {
-    let (leader, request) = (trace.actor(step)?, answered(trace, step));
-    let asked_in = |step: usize| trace.lineage(step).nth(2);
-    let campaign = Vec::from_iter(std::iter::successors(asked_in(step), |&step| {
-        asked_in(step).filter(|_| asks_next_peer(trace, leader, step))
-    }));
-    let is_vote = |other: &usize| {
-        asked_in(*other).is_some_and(|it| campaign.contains(&it))
-            || answered(trace, *other)
-                .zip(request)
-                .is_some_and(|(it, last)| it.from == leader && Content::of(it) == Content::of(last))
-    };
-    let own = (0..=step).rev().filter(|&it| trace.actor(it) == Some(leader));
-    let votes = own
-        .take_while(|&it| !trace.is_restart(it))
-        .filter(is_vote)
-        .filter_map(|it| trace.delivered(it));
-    let mut voters = Vec::from_iter(
-        votes
-            .map(|vote| trace.messages[vote].from)
-            .filter(|&it| it != leader),
-    );
-    voters.sort_unstable();
-    voters.dedup();
-    // A victory without a majority accuses the program, so it needs a new type of request, and a complete count.
-    if voters.len() < trace.nodes.len() / 2 {
-        if is_repetition(trace, leader, step) {
-            return None;
-        } else if campaign.iter().all(|&it| sent_by(trace, leader, it).count() < 2) {
-            voters.clear();
+    fn is_protocol(self, message: usize) -> bool {
+        self.background.get(message) != Some(&true)
+    }
+
+    /// The number of peers that a node addresses in the steps from `first` to `last`.
+    fn reach(self, node: usize, first: usize, last: usize) -> usize {
+        let sent = self.sent_since(node, first).take_while(|(_, it)| it.sent <= last);
+        BTreeSet::from_iter(sent.map(|(_, it)| it.to)).len()
+    }
+
+    fn evidence(self, call: &Call) -> impl Iterator<Item = (usize, usize, Evidence)> {
+        let (trace, node, started) = (self.trace, call.node, call.started);
+        // A node that polls reacts in a later step.
+        let reaction = (started + 1..trace.steps.len()).take_while(|&step| trace.input_step(step) == started);
+        let reaction = reaction.last().unwrap_or(started);
+        let is_refused = call.outcome == Outcome::Fail && call.ended <= Some(reaction);
+        let is_broadcast = !is_refused && self.reach(node, started, reaction) > 1;
+        let success = call.ended.filter(|_| call.is_ok()).map(|ended| {
+            let reach = |node| self.reach(node, started, ended);
+            let arrivals = (started..=ended).rev().filter_map(|step| trace.delivered(step));
+            let mut arrivals = arrivals
+                .filter(|&it| self.is_protocol(it))
+                .map(|it| &trace.messages[it]);
+            // A follower forwards a call to one node, which addresses all others.
+            match arrivals.find(|it| it.to == node) {
+                Some(last) if reach(last.from) > reach(node) => {
+                    (ended, last.from, Evidence::Success(started))
+                }
+                None if !trace.is_fill(started) => (ended, node, Evidence::Victory),
+                _ => (ended, node, Evidence::Success(started)),
+            }
+        });
+        let broadcast = is_broadcast.then_some((reaction, node, Evidence::Broadcast));
+        broadcast.into_iter().chain(success)
+    }
+
+    /// `evidence` has steps, each with a node.
+    fn reigns(self, evidence: &mut [(usize, usize, Evidence)]) -> Vec<Reign> {
+        let trace = self.trace;
+        let restarts = Vec::from_iter((0..trace.steps.len()).filter(|&step| trace.is_restart(step)));
+        let mut reigns: Vec<Reign> = Vec::new();
+        evidence.sort_unstable();
+        for &(step, leader, evidence) in &*evidence {
+            let restart = restarts
+                .iter()
+                .rfind(|&&it| it <= step && trace.actor(it) == Some(leader));
+            let mut since = restart.copied().unwrap_or(0);
+            if let Some(own) = reigns
+                .iter()
+                .rposition(|it| it.leader == leader && it.step >= since)
+            {
+                let Some(successor) = reigns.get(own + 1) else {
+                    continue;
+                };
+                since = successor.step;
+            }
+            if let Evidence::Success(started) = evidence {
+                // A deposed leader completes no new call.
+                let earlier = reigns.iter().rfind(|it| it.step <= started);
+                since = since.max(earlier.map_or(0, |it| it.step));
+            }
+            let visible = || victory::reign(trace, victory::victory(trace, leader, since..=step)?);
+            let found = match evidence {
+                Evidence::Line => {
+                    let counted = victory::reign(trace, step).filter(|it| it.leader == leader);
+                    counted.or_else(|| Some(Reign::exact(trace, leader, step)))
+                }
+                Evidence::Victory => visible(),
+                _ => visible().or_else(|| self.silent_victory(leader, since, step, evidence)),
+            };
+            if let Some(reign) = found {
+                reigns.insert(reigns.partition_point(|it| it.step <= reign.step), reign);
+            }
         }
+        reigns
     }
-    Some(Reign { step, leader, voters })
+
+    /// Takes the last request that enough peers have answered before the call for the campaign, or else the first request
+    /// during the call. The evidence is in the step `last`.
+    fn silent_victory(self, leader: usize, since: usize, last: usize, evidence: Evidence) -> Option<Reign> {
+        let trace = self.trace;
+        let (started, needed) = match evidence {
+            // The system has had its quorum, whatever its size.
+            Evidence::Success(started) => (started.max(since), 1),
+            _ => (trace.input_step(last), trace.nodes.len() / 2),
+        };
+        let answered = |campaign: usize, last: usize| {
+            let step = *self.answers(leader, campaign).get(needed.checked_sub(1)?)?;
+            (step <= last).then_some((campaign, step))
+        };
+        let before = (since..started).rev().find_map(|step| answered(step, started));
+        let during = || (started..=last).find_map(|step| answered(step, last));
+        let (campaign, step) = before.or_else(|| during().map(|_| (started, started)))?;
+        Some(Reign::silent(leader, campaign, step))
+    }
+
+    /// The steps in which a node hears from each peer that has got its request of a step, in order. A call that goes to
+    /// one peer is no such request, because the node may only be forwarding it.
+    fn answers(self, node: usize, step: usize) -> Vec<usize> {
+        let trace = self.trace;
+        let is_timer = matches!(trace.steps[trace.input_step(step)].action, Action::Wait { .. });
+        if trace.actor(step) != Some(node) || !is_timer && self.reach(node, step, step) < 2 {
+            return Vec::new();
+        }
+        let arrival = |message: &Message| match message.fate {
+            Fate::Delivered(step) => Some(step),
+            _ => None,
+        };
+        let answer = |(_, request): (usize, &Message)| {
+            let (_, reply) = self
+                .sent_since(request.to, arrival(request)?)
+                .find(|(_, it)| it.to == node)?;
+            Some((arrival(reply)?, request.to))
+        };
+        let requests = self.sent_since(node, step).take_while(|(_, it)| it.sent == step);
+        let mut peers = BTreeSet::new();
+        let answers = BTreeSet::from_iter(requests.filter_map(answer)).into_iter();
+        Vec::from_iter(answers.filter(|it| peers.insert(it.1)).map(|it| it.0))
+    }
 }
 
 #[cfg(test)]
@@ -180,9 +245,9 @@ mod tests {
     const ASK: &str = "RequestVote term=1 last=0";
     const HEARTBEAT: &str = "Append term=1 entries=[]";
 
-    /// The step and the voters of each reign of node 0, among five nodes. In each turn, a peer responds, or with 0 a timer
-    /// fires. Node 0 then sends a text to some peers. A call follows the last turn.
-    fn marks(turns: &[(usize, &str, &[usize])]) -> Vec<(usize, Vec<usize>)> {
+    /// In each turn, one of four peers responds to node 0, or with 0 a timer fires. Node 0 then sends a text to some
+    /// peers. A call follows the last turn.
+    fn trace(turns: &[(usize, &str, &[usize])]) -> Trace {
         let (mut steps, mut messages) = (Vec::new(), Vec::new());
         let mut step = |action, from: usize, text: &str, receivers: &[usize]| {
             let first = messages.len();
@@ -214,7 +279,18 @@ mod tests {
             "nodes": ["a", "b", "c", "d", "e"], "key": 1, "steps": steps, "messages": messages,
             "calls": [call], "is_violation": true
         });
-        let reigns = reigns(&serde_json::from_value(trace).unwrap());
+        let mut trace: Trace = serde_json::from_value(trace).unwrap();
+        for step in 0..trace.steps.len() {
+            if let Some(message) = trace.delivered(step) {
+                trace.messages[message].fate = Fate::Delivered(step);
+            }
+        }
+        trace
+    }
+
+    /// The step and the voters of each reign.
+    fn marks(turns: &[(usize, &str, &[usize])]) -> Vec<(usize, Vec<usize>)> {
+        let reigns = reigns(&trace(turns));
         reigns.into_iter().map(|it| (it.step, it.voters)).collect()
     }
 
@@ -241,6 +317,20 @@ mod tests {
         assert_eq!(
             marks(&[pre_vote, (1, "", &[]), (2, ASK, ALL), (1, "", &[]), (2, "", &[])]),
             []
+        );
+    }
+
+    #[test]
+    fn a_line_marks_a_victory_that_no_message_shows() {
+        let mut trace = trace(&[(0, ASK, ALL), (1, "", &[]), (2, "", &[])]);
+        let silent = all_reigns(&trace, &[]);
+        assert_eq!((silent, reigns(&trace)), (vec![Reign::silent(0, 0, 4)], vec![]));
+        let line = json!({"node": 0, "text": "leader in term 1", "claims_lead": true});
+        trace.steps[4].log.push(serde_json::from_value(line).unwrap());
+        let [reign] = &reigns(&trace)[..] else { panic!() };
+        assert_eq!(
+            (reign.campaign, reign.step, &reign.voters[..]),
+            (0, 4, &[1, 2][..])
         );
     }
 

@@ -346,6 +346,16 @@ impl Search {
         )
     }
 
+    /// The names of the rules that a finished round exercises, by what the search has recognised so far.
+    pub fn exercised_rules(&self, trace: &Trace) -> Vec<&'static str> {
+        let occurrences = match &self.strategy {
+            Strategy::Decree(search) => search.judge(trace),
+            Strategy::Log(search) => search.judge(trace, &self.options),
+        };
+        let exercised = occurrences.into_iter().filter(|it| it.is_exercised);
+        exercised.map(|it| it.rule.name).collect()
+    }
+
     fn standings(&self) -> Vec<Standing> {
         match &self.strategy {
             Strategy::Decree(search) => search.standings(&self.options),

@@ -307,6 +307,9 @@ pub struct LogLine {
     /// The timestamp of the line in the node's log file, in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_us: Option<u64>,
+    /// Whether the line matches a pattern of `[[node.agreement]]` without a value, such as `leader in term 3`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub claims_lead: bool,
 }
 
 impl LogLine {

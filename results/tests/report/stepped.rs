@@ -164,6 +164,7 @@ fn a_step_with_many_log_lines_shows_the_rare_ones_without_colours() {
         node: 0,
         text: text.to_owned(),
         time_us: None,
+        claims_lead: false,
     };
     trace
         .steps
@@ -184,6 +185,7 @@ fn a_step_shows_its_exception_and_the_message_of_a_json_line() {
         node: 0,
         text: text.to_owned(),
         time_us: None,
+        claims_lead: false,
     };
     let exception = "IndexError: no such entry";
     trace.steps[2].log = vec![line(exception)];

@@ -43,9 +43,9 @@ pub(crate) struct Rule {
 
 /// A rule whose situation has occurred in a round.
 pub(crate) struct Occurrence {
-    rule: &'static Rule,
+    pub(crate) rule: &'static Rule,
     /// Whether the round would have shown the damage of a mistake.
-    is_exercised: bool,
+    pub(crate) is_exercised: bool,
 }
 
 /// How often the stepped rounds have exercised one rule of the protocol.

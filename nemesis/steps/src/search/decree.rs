@@ -34,7 +34,7 @@ use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::{self, Need, Standing, Tally};
+use super::coverage::{self, Need, Occurrence, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
 use super::saves::Places;
@@ -192,6 +192,12 @@ impl DecreeSearch {
     /// Whether the search has recognised the protocol, or has failed to at least once.
     pub(super) fn has_examined_protocol(&self) -> bool {
         self.recognition.is_settled()
+    }
+
+    pub(super) fn judge(&self, trace: &crate::Trace) -> Vec<Occurrence> {
+        let knows_phases = self.profile.has_quorums() && !self.recognition.needs_experiment();
+        let journal = knows_phases.then(|| recognise::follow(&self.profile, trace).1.journal);
+        coverage::decree::judge(trace, &journal.unwrap_or_default())
     }
 
     pub(super) fn label_phases(&self, trace: &mut crate::Trace) {

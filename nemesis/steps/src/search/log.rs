@@ -33,11 +33,13 @@ use rand_chacha::ChaCha8Rng;
 
 use serde::{Deserialize, Serialize};
 
-use super::coverage::{self, Need, Standing, Tally};
+use super::coverage::log::Record;
+use super::coverage::{self, Need, Occurrence, Standing, Tally};
 use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
 use super::saves::Places;
 use super::{End, LogReport, Played, SearchReport};
+use crate::reigns::all_reigns;
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::{Finding, Trace};
 use crate::trial::Clusters;
@@ -70,6 +72,9 @@ impl LogSearch {
         rng: &mut ChaCha8Rng,
     ) -> Result<(), Stopped> {
         self.profile.nodes = stepper.trace().nodes.len();
+        if self.profile.needs_revision() {
+            self.profile.revise();
+        }
         self.pace.is_known = self.profile.is_known();
         self.profile.leave_out(options);
         // Nodes get a warm-up if they start in an order, and so probably join each other.
@@ -90,24 +95,27 @@ impl LogSearch {
         };
         round.player.flag_background();
         let trace = round.player.trace();
-        self.tally.add(coverage::log::judge(
-            round.ledger.record(trace, &round.player.background),
-        ));
-        if !round.profile.has_sent_snapshot {
-            let signs = SnapshotSigns::new(trace);
-            round.profile.has_sent_snapshot =
-                (0..trace.steps.len()).any(|step| signs.receiver(step).is_some());
-        }
+        let reigns = round.reigns();
+        let record = Record::new(trace, options, &round.player.background, &reigns);
+        self.tally.add(coverage::log::judge(record));
+        round.profile.observe(trace, options);
         if let Some(Theme::Plan(plan, _)) = theme {
             self.agenda
                 .record(plan, &round, matches!(played, Err(End::Stopped)));
+            if let Some((steps, winner)) = &round.elected {
+                let mut won = reigns
+                    .iter()
+                    .filter(|it| it.step >= steps.start && (it.step < steps.end || !it.is_exact));
+                round.profile.record_aim(won.any(|it| it.leader == *winner));
+            }
+        } else if round.profile.has_new_sign() {
+            self.agenda.rewind();
         }
         self.pace = round.player.pace.clone();
-        round.ledger.count(
-            round.player.trace(),
-            round.profile.is_leaderless,
-            &mut self.report,
-        );
+        let is_leaderless = round.profile.is_leaderless;
+        round
+            .ledger
+            .count(trace, &reigns, is_leaderless, &mut self.report);
         let is_first = round.majorities.known_symptoms.is_empty();
         if round
             .player
@@ -118,6 +126,13 @@ impl LogSearch {
             self.moves = round.player.into_moves();
         }
         stop_only(played)
+    }
+
+    pub(super) fn judge(&self, trace: &Trace, options: &Options) -> Vec<Occurrence> {
+        let mut background = Vec::new();
+        self.pace.background.flag(trace, &mut background);
+        let reigns = all_reigns(trace, &background);
+        coverage::log::judge(Record::new(trace, options, &background, &reigns))
     }
 
     pub(super) fn play_sequence(
@@ -143,6 +158,7 @@ impl LogSearch {
         !self.profile.is_known()
             || self.profile.suspects_background == Some(true)
             || self.profile.untried_sign().is_some()
+            || self.profile.needs_revision()
     }
 
     /// A copy for the next round. `None` if that round has to find out how the system elects.

@@ -9,8 +9,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use steps::{
-    Action, Attempt, Call, Crash, Exit, Fate, MemberStep, Message, Operation, Options, Outcome, Request,
-    Step, Stepper, Stopped, Trace,
+    Action, Attempt, Call, Crash, Exit, Fate, LogLine, MemberStep, Message, Operation, Options, Outcome,
+    Request, Step, Stepper, Stopped, Trace,
 };
 
 use super::registers::{Command, first_attempt, has_one_value, is_linearizable};
@@ -30,6 +30,7 @@ pub struct Machine<P> {
     pub client: usize,
     rng: ChaCha8Rng,
     packets: VecDeque<(usize, P)>,
+    lines: Vec<LogLine>,
     /// Each response, with the time from which a timer sends it. 0 sends it at once.
     responses: Vec<(usize, Outcome, u64)>,
 }
@@ -60,6 +61,16 @@ impl<P> Machine<P> {
 
     pub fn send(&mut self, to: usize, packet: P) {
         self.packets.push_back((to, packet));
+    }
+
+    pub fn print(&mut self, text: &str) {
+        self.lines
+            .extend((self.setup.habit == Habit::Prints).then(|| LogLine {
+                node: self.id,
+                text: text.to_owned(),
+                time_us: None,
+                claims_lead: text.starts_with("leader"),
+            }));
     }
 
     pub fn respond(&mut self, call: usize, outcome: Outcome) {
@@ -185,6 +196,7 @@ impl<R: Replica> Cluster<R> {
             has_disagreed: false,
             client: 0,
             packets: VecDeque::new(),
+            lines: Vec::new(),
             responses: Vec::new(),
         };
         (R::start(disk, &mut machine), machine)
@@ -433,7 +445,11 @@ impl<R: Replica> Cluster<R> {
         self.trace.steps.push(Step {
             action,
             elapsed_ms: self.now_ms - start_ms,
-            log: Vec::new(),
+            log: self
+                .replicas
+                .iter_mut()
+                .flat_map(|it| it.1.lines.drain(..))
+                .collect(),
             waiting: Vec::new(),
         });
     }

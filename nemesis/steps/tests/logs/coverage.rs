@@ -5,7 +5,7 @@ use steps::{Coverage, Depth, Options, Search, Stepper};
 use crate::cluster::Cluster;
 use crate::raft::Raft;
 use crate::run::options;
-use crate::styles::{OPERATED, STYLES, Setup};
+use crate::styles::{OPERATED, PRINTS, STYLES, Setup};
 
 fn search(setup: Setup, options: Options, rounds: usize) -> Search {
     let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
@@ -33,13 +33,9 @@ fn untested(setup: Setup, options: Options) -> Vec<(String, String)> {
 
 #[test]
 fn only_a_raft_with_snapshots_reaches_the_plans_for_snapshots() {
-    let [with, without] = [STYLES[0], STYLES[1]];
-    // The situation of this rule occurs, but only a lucky round also checks it.
-    let is_lucky = |(rule, gap): &(String, String)| {
-        rule == "compacted-follower" && gap.starts_with("the situation occurred")
-    };
-    let gaps = untested(with, options(with));
-    assert!(gaps.iter().all(is_lucky), "{gaps:?}");
+    // Only its output shows when a follower compacts its log.
+    let [with, without] = [PRINTS, STYLES[1]];
+    assert_eq!(untested(with, options(with)), []);
     let plans = [
         "needless-snapshot",
         "snapshot",
@@ -70,7 +66,7 @@ fn a_rule_has_a_few_rounds_and_then_enough_with_or_without_the_list_of_sequences
         rule(&search(STYLES[1], options, rounds), "longer-log").depth()
     };
     assert_eq!(
-        [depth("", 4), depth("", 80), depth("sequence", 80)],
+        [depth("", 4), depth("", 120), depth("sequence", 80)],
         [Depth::Few, Depth::Enough, Depth::Enough]
     );
 }
@@ -114,7 +110,7 @@ fn the_scripts_reach_the_rules_for_an_operator() {
 
 #[test]
 fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_rule_has_enough_rounds() {
-    let setup = STYLES[0].with("skipped-entries-count");
+    let setup = PRINTS.with("skipped-entries-count");
     let others = "sequence walk crossing script competing-calls needless-snapshot";
     for seed in 1..=3 {
         let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
@@ -126,7 +122,7 @@ fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_r
             seed,
         );
         let is_found =
-            (0..200).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
+            (0..60).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
         assert!(is_found, "seed {seed}");
         assert_ne!(rule(&search, "compacted-follower").depth(), Depth::Enough);
     }
@@ -143,7 +139,7 @@ fn a_script_reaches_other_rules_than_its_own_but_orderly_elections_are_no_tie() 
         quorums: None,
         ..options(STYLES[1])
     };
-    let reached = search(STYLES[1], options, 4).report().plans_reached;
+    let reached = search(STYLES[1], options, 12).report().plans_reached;
     assert!(
         reached.contains(&"overwritten".to_owned()) && !reached.contains(&"tie".to_owned()),
         "{reached:?}"

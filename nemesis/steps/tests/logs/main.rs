@@ -15,6 +15,7 @@ mod raft;
 mod rates;
 mod registers;
 mod replays;
+mod rules;
 mod run;
 mod search;
 mod shrinking;

@@ -306,3 +306,18 @@ fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
     steps::replay(&script, &mut cluster).unwrap();
     assert_eq!(*cluster.trace(), trace);
 }
+
+#[test]
+fn a_search_that_its_first_rounds_have_misled_learns_the_elections_again() {
+    // The first program has no pre-vote, so its sign of a victory is wrong for the second.
+    let setup = STYLES[0].with("figure-8");
+    for seed in 1..=3 {
+        let mut search = Search::new(options(setup), seed);
+        let mut first = Cluster::<Raft>::new(STYLES[1], seed, i64::MAX);
+        (0..2).for_each(|_| search.run_round(&mut first).unwrap());
+        let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
+        let is_found =
+            (0..40).any(|_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation);
+        assert!(is_found, "seed {seed}");
+    }
+}

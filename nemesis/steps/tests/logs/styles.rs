@@ -48,6 +48,8 @@ pub enum Habit {
     Ranked,
     /// Except in the first node, timers start only with the first message.
     Joins,
+    /// A node prints its victories and its compactions.
+    Prints,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -138,6 +140,11 @@ pub const SINGLE_PRE_VOTE: Setup = Setup {
 pub const SERVES_LATE: Setup = Setup {
     name: "serves-late",
     habit: Habit::ServesLate,
+    ..TICKS
+};
+pub const PRINTS: Setup = Setup {
+    name: "prints",
+    habit: Habit::Prints,
     ..TICKS
 };
 pub const OPERATED: Setup = Setup {

@@ -220,6 +220,7 @@ impl Round {
             node: to,
             text,
             time_us: None,
+            claims_lead: false,
         });
     }
 

@@ -2,6 +2,7 @@
 
 use super::Nodes;
 use cluster::{Backend, LogMatch, LogStream};
+use history::text::without_terminal_codes;
 use steps::LogLine;
 
 /// A round keeps all output up to this size, so that its trace can still be shown.
@@ -17,6 +18,7 @@ impl Nodes<'_> {
     pub fn take_log(&mut self) -> Vec<LogLine> {
         let mut lines = Vec::new();
         let is_maelstrom = self.cluster.network().backend() == Backend::Messages;
+        let patterns = &self.cluster.system().node.agreement;
         for (node, log) in self.logs.iter_mut().enumerate() {
             let mut new: Vec<LogMatch> = std::iter::from_fn(|| log.try_recv().ok()).collect();
             // The stdout of a Maelstrom node has its messages.
@@ -34,8 +36,12 @@ impl Nodes<'_> {
                 } else {
                     it.line
                 };
+                let plain = without_terminal_codes(&text);
                 LogLine {
                     node,
+                    claims_lead: patterns
+                        .iter()
+                        .any(|it| !it.has_value() && it.find(&plain).is_some()),
                     text: protocols::secret::mask(&text).into_owned(),
                     time_us: Some(it.at_ns / 1000),
                 }

@@ -27,6 +27,8 @@ pub(crate) enum Need {
     FiveNodes,
     /// An election has to end before the new leader has replicated anything.
     VisibleVictory,
+    /// A leader serves reads without asking its peers.
+    Leases,
     /// The search can overlook a snapshot.
     Snapshots,
     SpareAcceptor,
@@ -64,7 +66,7 @@ impl Need {
     pub(crate) fn is_inferred(self) -> bool {
         matches!(
             self,
-            Need::Snapshots | Need::SecondAttempts | Need::UnpromisedRequests
+            Need::VisibleVictory | Need::Snapshots | Need::SecondAttempts | Need::UnpromisedRequests
         )
     }
 
@@ -103,9 +105,10 @@ impl Need {
                 Gap::new("it needs five nodes", "use --node-count 5").about("cases that need five nodes")
             }
             Need::VisibleVictory => Gap::new(
-                "only a write shows that a node has won an election",
-                "let a new leader send a heartbeat at once",
+                "so far, only a write has shown that a node has won an election",
+                "let a new leader print its term, and match that line in [[node.agreement]]",
             ),
+            Need::Leases => Gap::not_applicable("no node has served a read without asking its peers"),
             Need::Snapshots => Gap::new(
                 "none was seen",
                 "lower the threshold to 100 entries, and log \"installed snapshot\"",

@@ -14,6 +14,7 @@ mod traffic;
 mod unasked;
 mod votes;
 
+pub(super) use labels::follow;
 pub(crate) use profile::{ACCEPT, POLL_MS_MAX, PREPARE, Profile};
 pub(crate) use traffic::{Broadcast, Role, Traffic};
 

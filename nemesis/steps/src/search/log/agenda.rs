@@ -108,6 +108,14 @@ impl Agenda {
         self.turns[plan] += usize::from(!is_cut_off);
     }
 
+    /// Plays the sequences and scripts from their beginning.
+    pub(super) fn rewind(&mut self) {
+        for plan in [SEQUENCE, SCRIPT].into_iter().filter_map(plans::index_of) {
+            self.turns[plan] = 0;
+            self.work[plan] = 0;
+        }
+    }
+
     /// Counts a plan as running, so that the next cluster gets another plan or its next turn.
     pub(super) fn reserve(&mut self, plan: usize) {
         self.running[plan] += 1;

@@ -18,6 +18,8 @@ pub(super) use compaction::{FILL_KEYS, PAIRS_MAX, SHORT_FILL};
 pub(super) use ledger::{Ledger, keys};
 pub(super) use sides::Side;
 
+use std::ops::Range;
+
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
@@ -46,6 +48,8 @@ pub(crate) struct Round<'a> {
     pub(crate) audited: usize,
     /// The number of earlier rounds with this plan.
     pub(crate) turn: usize,
+    /// The steps and the apparent winner of the last election that a move has held. Only steering may use it.
+    pub(crate) elected: Option<(Range<usize>, usize)>,
     crashes: usize,
     /// The first step after the cluster has formed, or 0.
     first_step: usize,
@@ -87,6 +91,7 @@ impl<'a> Round<'a> {
             is_formed: false,
 
             turn: 0,
+            elected: None,
             needs_checks: false,
             majorities,
             player,
@@ -194,7 +199,7 @@ impl<'a> Round<'a> {
         }
         let methods = self.profile.methods(&self.player.pace, self.rng);
         let election = self.election(group, methods, self.profile.broadcasts());
-        if !self.ledger.reigns.is_empty() || self.player.now() > self.first_step {
+        if self.elected.is_some() || self.player.now() > self.first_step {
             return self.hold(election);
         }
         match self.hold(election)? {
@@ -237,7 +242,7 @@ impl<'a> Round<'a> {
         let Some(victory) = self.player.play(Move::Elect(election))? else {
             return Ok(None);
         };
-        self.ledger.reigns.push((start, victory.leader));
+        self.elected = Some((start..self.player.now(), victory.leader));
         Ok(Some(victory.leader))
     }
 

@@ -205,7 +205,7 @@ impl Tour<'_, '_> {
     fn leader(&self) -> Option<usize> {
         let calls = self.round.player.trace().calls.iter().rev();
         let server = calls.filter(|call| call.is_ok()).map(|call| call.node).take(1);
-        let mut candidates = self.round.ledger.leader().into_iter().chain(server);
+        let mut candidates = self.round.leader().into_iter().chain(server);
         candidates.find(|&node| self.round.is_leading(node))
     }
 

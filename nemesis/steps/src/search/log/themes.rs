@@ -62,7 +62,7 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
         return Ok(());
     }
     round.audit_last_writes()?;
-    match round.ledger.leader().filter(|_| round.options.compares_replicas) {
+    match round.leader().filter(|_| round.options.compares_replicas) {
         // A follower prints its state only when it hears of a commit.
         Some(leader) => round.update_all(leader, &others(&Vec::from_iter(0..round.profile.nodes), leader)),
         None => Ok(()),
@@ -81,10 +81,7 @@ fn survey(round: &mut Round<'_>) -> Played {
 fn hold_elections(round: &mut Round<'_>) -> Played {
     for _ in 0..SURVEY_ELECTIONS {
         let mut nodes = round.shuffled_nodes();
-        let leader = round
-            .ledger
-            .leader()
-            .or(nodes.iter().copied().find(|&node| round.is_leading(node)));
+        let leader = round.leader();
         nodes.sort_by_key(|&node| Some(node) == leader);
         let group = &nodes[..round.majority()];
         let had_leader = leader.is_some();
@@ -101,9 +98,9 @@ fn hold_elections(round: &mut Round<'_>) -> Played {
         let Some(victory) = victory? else {
             break;
         };
-        round.profile.record(victory, had_leader);
-
-        round.ledger.reigns.push((start, victory.leader));
+        let reigns = round.reigns();
+        round.profile.record(victory, had_leader, &reigns);
+        round.elected = Some((start..round.player.now(), victory.leader));
         let peers = others(&nodes, victory.leader);
         round.audit(victory.leader, &others(group, victory.leader), 3)?;
         if round.profile.is_known() {
@@ -185,12 +182,11 @@ fn elect_by_sign(
     round.hold(Election::new(group.to_vec(), methods, sign.clone()))
 }
 
-/// Whether a call has succeeded since the first election.
+/// Whether a call has succeeded since the election.
 fn has_served(round: &Round<'_>) -> bool {
     let calls = &round.player.trace().calls;
     round
-        .ledger
-        .reigns
-        .first()
-        .is_some_and(|&(start, _)| calls.iter().any(|it| it.started >= start && it.is_ok()))
+        .elected
+        .as_ref()
+        .is_some_and(|(steps, _)| calls.iter().any(|it| it.started >= steps.start && it.is_ok()))
 }

@@ -90,6 +90,7 @@ impl Raft {
             return self.campaign(false, m);
         }
         self.role = Role::Leader;
+        m.print("leader");
         self.reset_timer(m);
         for peer in &mut self.peers {
             let matched = if m.has("stale-match") { peer.matched } else { 0 };

@@ -181,7 +181,7 @@ impl Raft {
         }
     }
 
-    pub(super) fn take_snapshot(&mut self, m: &Machine) {
+    pub(super) fn take_snapshot(&mut self, m: &mut Machine) {
         if self.applied == self.state.log.start.1 {
             return;
         }
@@ -194,5 +194,6 @@ impl Raft {
             .compact((self.state.log.term(self.applied), self.applied), data);
         self.old_log = None;
         self.save_all(m);
+        m.print("took a snapshot");
     }
 }

@@ -1,24 +1,32 @@
 //! What a trace shows about leaders, writes and snapshots, whatever the plan has intended.
 
-use super::{Record, reads};
-use crate::handshake;
+use super::pattern::Role;
+use super::{Record, reads, terms};
+use crate::reigns::Reign;
 use crate::search::log::SnapshotSigns;
-use crate::trace::{Action, Attempt, Call, Fate, MemberStep, OperatorCall, Outcome, Trace};
+use crate::trace::{Attempt, Call, Fate, MemberStep, OperatorCall, Outcome, Trace};
 
 /// `N` is a node, or its role in a situation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Event<N> {
-    /// An election begins that the node wins.
+    /// Only in a pattern: this event does not occur between its neighbours.
+    Not(&'static Event<Role>),
     Wins(N),
-    /// A timer makes the node address a peer.
-    TimesOut(N),
     /// The first node gets a message from the second.
     Hears(N, N),
-    /// The node gets a message from before the last election.
-    HearsOld(N),
-    /// The first node gets a request for its vote. The second node has timed out after the last but one election, and had
-    /// heard nothing of the last election, so it probably campaigns in the same term.
+    /// A timer makes a node that does not lead address a peer.
+    Campaigns(N),
+    /// The first node gets a request of the second node's campaign.
+    HearsCandidate(N, N),
+    /// The same for a campaign in the term that the first node has last heard of.
     HearsRival(N, N),
+    /// The node gets a response to a campaign that it has given up.
+    HearsLateVote(N),
+    /// The node gets a request of a leader, and has heard of a later term.
+    HearsDeposed(N),
+    /// The node has got a write that succeeds. It gets an older request of that leader, or one that a timer has repeated
+    /// before that success.
+    HearsOutdated(N),
     Restarts(N),
     GetsRead(N),
     GetsRetry(N),
@@ -60,10 +68,14 @@ pub(super) enum Event<N> {
 impl<N> Event<N> {
     pub(super) fn map<M>(self, node: impl Fn(N) -> M) -> Event<M> {
         match self {
+            Event::Not(event) => Event::Not(event),
             Event::Wins(a) => Event::Wins(node(a)),
-            Event::TimesOut(a) => Event::TimesOut(node(a)),
+            Event::Campaigns(a) => Event::Campaigns(node(a)),
+            Event::HearsCandidate(a, b) => Event::HearsCandidate(node(a), node(b)),
             Event::Hears(a, b) => Event::Hears(node(a), node(b)),
-            Event::HearsOld(a) => Event::HearsOld(node(a)),
+            Event::HearsLateVote(a) => Event::HearsLateVote(node(a)),
+            Event::HearsDeposed(a) => Event::HearsDeposed(node(a)),
+            Event::HearsOutdated(a) => Event::HearsOutdated(node(a)),
             Event::HearsRival(a, b) => Event::HearsRival(node(a), node(b)),
             Event::Restarts(a) => Event::Restarts(node(a)),
             Event::GetsRead(a) => Event::GetsRead(node(a)),
@@ -95,12 +107,7 @@ pub(super) type Timeline = Vec<(usize, Event<usize>)>;
 /// The events of a round, in their order.
 pub(super) fn events(record: Record<'_>) -> Vec<Event<usize>> {
     let trace = record.trace;
-    let mut timeline = Vec::from_iter(
-        record
-            .reigns
-            .iter()
-            .map(|&(step, node)| (step, Event::Wins(node))),
-    );
+    let mut timeline = Vec::from_iter(record.reigns.iter().map(|it| (it.step, Event::Wins(it.leader))));
     let snapshots = SnapshotSigns::new(trace);
     let mut compactions = vec![None; trace.nodes.len()];
     for step in 0..trace.steps.len() {
@@ -116,6 +123,7 @@ pub(super) fn events(record: Record<'_>) -> Vec<Event<usize>> {
             timeline.push((step, event));
         }
     }
+    terms::add(&mut timeline, record);
     for call in &trace.calls {
         add_call(&mut timeline, trace, record, call);
     }
@@ -134,30 +142,15 @@ fn of_step(
     step: usize,
 ) -> impl Iterator<Item = Event<usize>> {
     let mut events = Vec::new();
-    if let Some(message) = record.delivered(step).map(|index| &trace.messages[index])
-        && !handshake::is_tls_control(message)
-    {
-        let is_old = record
-            .reigns
-            .iter()
-            .any(|(start, _)| (message.sent + 1..step).contains(start));
+    if let Some(message) = record.delivered(step).map(|index| &trace.messages[index]) {
         events.push(Event::Hears(message.to, message.from));
-        events.extend(
-            is_from_rival(trace, record, step, message.from)
-                .then_some(Event::HearsRival(message.to, message.from)),
-        );
-        events.extend(is_old.then_some(Event::HearsOld(message.to)));
     }
     if let Some(node) = snapshots.receiver(step) {
         events.extend([Event::GetsSnapshot(node), Event::Compacts(node)]);
     }
     events.extend(snapshots.owners(step).map(Event::Compacts));
-    match trace.steps[step].action {
-        Action::Wait { node, .. } if record.has_sent(node, step) => {
-            events.push(Event::TimesOut(node));
-        }
-        _ if trace.is_restart(step) => events.extend(trace.actor(step).map(Event::Restarts)),
-        _ => {}
+    if trace.is_restart(step) {
+        events.extend(trace.actor(step).map(Event::Restarts));
     }
     events.into_iter()
 }
@@ -206,29 +199,11 @@ fn add_call(timeline: &mut Timeline, trace: &Trace, record: Record<'_>, call: &C
     }
 }
 
-/// Whether another node begins to win between the start of a request and its success.
+/// Whether another node wins between the start of a request and its success.
 fn is_overtaken(record: Record<'_>, node: usize, started: usize, success: Option<usize>) -> bool {
-    let overtakes = |&(start, leader): &(usize, usize)| {
-        leader != node && start > started && success.is_none_or(|end| end >= start)
-    };
+    let overtakes =
+        |it: &Reign| it.leader != node && it.step > started && success.is_none_or(|end| end >= it.step);
     record.reigns.iter().any(overtakes)
-}
-
-/// Whether the message of a step goes back to the timer of a node that has not led, and knew nothing of the last election.
-fn is_from_rival(trace: &Trace, record: Record<'_>, step: usize, sender: usize) -> bool {
-    let reigns = &record.reigns[..record.reigns.partition_point(|it| it.0 <= step)];
-    // The rival may go on to win, by a mistake or in a later term.
-    let wins = reigns.last().is_some_and(|it| it.1 == sender);
-    let reigns = &reigns[..reigns.len() - usize::from(wins)];
-    let ([.., (election, _)], Some(timeout)) = (reigns, trace.lineage(step).last()) else {
-        return false;
-    };
-    let mut recent = reigns.iter().rev().take(2);
-    matches!(trace.steps[timeout].action, Action::Wait { node, .. } if node == sender)
-        && recent.all(|&(start, leader)| leader != sender && (start == *election || start < timeout))
-        // A second timeout begins a later term.
-        && (!wins || (*election..timeout).all(|it| !record.has_sent(sender, it)))
-        && (*election..timeout).all(|it| record.delivered(it).is_none() || trace.actor(it) != Some(sender))
 }
 
 /// The nodes that take no part in the steps from `first` to `last`.

@@ -66,9 +66,13 @@ fn success(call: &Call) -> Option<usize> {
     call.ended.filter(|_| call.is_ok())
 }
 
-/// The winner of the last election that had begun by a step.
+/// The winner of the last election by a step.
 fn leader_at(record: Record<'_>, step: usize) -> Option<usize> {
-    record.reigns.iter().rfind(|it| it.0 <= step).map(|it| it.1)
+    record
+        .reigns
+        .iter()
+        .rfind(|it| it.step <= step)
+        .map(|it| it.leader)
 }
 
 /// Whether a read has to return an update that another node has acknowledged.
@@ -82,7 +86,7 @@ fn must_show(read: &Call, update: &Call) -> bool {
 fn audits(record: Record<'_>, read: &Call, update: &Call) -> bool {
     read.is_ok()
         && must_show(read, update)
-        && leader_at(record, read.started) != leader_at(record, update.started)
+        && read.ended.and_then(|end| leader_at(record, end)) != leader_at(record, update.started)
 }
 
 /// Whether the node of a read has neither won an election nor heard from the node of an update, since that update began.
@@ -91,7 +95,7 @@ fn is_behind(record: Record<'_>, read: &Call, update: &Call) -> bool {
         && record
             .reigns
             .iter()
-            .all(|&(start, leader)| leader != read.node || !(update.started..=read.started).contains(&start))
+            .all(|it| it.leader != read.node || !(update.started..=read.started).contains(&it.step))
         && !senders(record.trace, read.node, update.started..=read.started).contains(&update.node)
 }
 
@@ -107,6 +111,7 @@ fn senders(trace: &Trace, node: usize, steps: RangeInclusive<usize>) -> BTreeSet
 mod tests {
     use super::Event::{Audits, Commits, GetsStaleRead, Rereads};
     use super::*;
+    use crate::reigns::Reign;
     use crate::stepper::Store;
     use crate::trace::Attempt;
 
@@ -130,6 +135,11 @@ mod tests {
             ..Trace::default()
         };
         let store = &Store::Registers { has_cas: false };
+        let reigns = &Vec::from_iter(
+            reigns
+                .iter()
+                .map(|&(step, leader)| Reign::silent(leader, step, step)),
+        );
         let mut timeline = Timeline::new();
         add(
             &mut timeline,

@@ -24,7 +24,14 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[],
                 enough: 15,
             },
-            situation: &[Wins(A), Strands(A), Wins(B), Acknowledges(B), Hears(P, A)],
+            situation: &[
+                Wins(A),
+                Strands(A),
+                Wins(B),
+                Acknowledges(B),
+                Not(&Hears(A, B)),
+                HearsCandidate(Any, A),
+            ],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -34,7 +41,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Reads],
                 enough: 10,
             },
-            situation: &[Wins(A), Acknowledges(B), GetsRead(A)],
+            situation: &[Wins(A), Acknowledges(B), Not(&Hears(A, B)), GetsRead(A)],
             check: &[GetsStaleRead(A)],
         },
         LogRule {
@@ -50,11 +57,11 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "transfer",
-                text: "a transfer during writes",
+                text: "a transfer of the leadership",
                 needs: &[Need::Transfers],
                 enough: 20,
             },
-            situation: &[Transfers(A, B), Hears(B, A), Wins(B)],
+            situation: &[Transfers(A, B), Hears(B, A), Not(&Wins(Any)), Wins(B)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -74,7 +81,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Transfers],
                 enough: 20,
             },
-            situation: &[Transfers(A, B), Misses(B), Hears(B, A)],
+            situation: &[Transfers(A, B), Not(&Hears(B, A)), Misses(B), Hears(B, A)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -94,7 +101,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Members],
                 enough: 20,
             },
-            situation: &[Leaves(B), Restarts(P), TimesOut(P)],
+            situation: &[Leaves(B), Restarts(P), Campaigns(P)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -144,8 +151,8 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Transfers],
                 enough: 20,
             },
-            situation: &[Transfers(A, B), Hears(A, P), Hears(B, Any)],
-            check: &[Acknowledges(Any), Rereads(Any)],
+            situation: &[Transfers(A, B), Not(&Hears(B, Any)), Acknowledges(A)],
+            check: &[Rereads(Any)],
         },
         LogRule {
             rule: Rule {
@@ -154,23 +161,22 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[],
                 enough: 30,
             },
-            situation: &[Misses(B), TimesOut(B), Hears(P, B)],
+            situation: &[
+                Acknowledges(A),
+                Misses(B),
+                Not(&Hears(B, A)),
+                HearsCandidate(Any, B),
+            ],
             check: &[Audits(Any)],
         },
         LogRule {
             rule: Rule {
                 name: "shorter-request",
-                text: "a request that lacks acknowledged entries",
+                text: "a late or repeated request that may lack entries",
                 needs: &[],
                 enough: 50,
             },
-            situation: &[
-                Hears(P, A),
-                Hears(P, A),
-                Acknowledges(A),
-                TimesOut(B),
-                Hears(P, B),
-            ],
+            situation: &[HearsOutdated(Any)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -190,7 +196,15 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::VisibleVictory],
                 enough: 10,
             },
-            situation: &[Strands(A), Wins(B), Strands(B), Wins(A), Hears(P, A)],
+            situation: &[
+                Strands(A),
+                Wins(B),
+                Not(&Acknowledges(B)),
+                Strands(B),
+                Not(&Acknowledges(B)),
+                Wins(A),
+                Hears(P, A),
+            ],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -200,7 +214,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Crashes, Need::VisibleVictory],
                 enough: 10,
             },
-            situation: &[Wins(A), Restarts(P), HearsRival(P, B)],
+            situation: &[Wins(A), Restarts(P), Not(&Hears(P, A)), HearsRival(P, B)],
             check: &[Commits(Any)],
         },
         LogRule {
@@ -210,7 +224,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[],
                 enough: 35,
             },
-            situation: &[Wins(A), Wins(B), HearsOld(Any)],
+            situation: &[HearsDeposed(Any)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -220,7 +234,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::VisibleVictory],
                 enough: 25,
             },
-            situation: &[TimesOut(A), Wins(B), HearsOld(A)],
+            situation: &[HearsLateVote(Any)],
             check: &[Commits(Any)],
         },
         LogRule {
@@ -230,7 +244,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Crashes, Need::VisibleVictory],
                 enough: 10,
             },
-            situation: &[Wins(A), Wins(B), Restarts(P), Hears(P, A)],
+            situation: &[Wins(B), Restarts(P), Not(&Hears(P, B)), HearsDeposed(P)],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -240,7 +254,13 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::FiveNodes],
                 enough: 20,
             },
-            situation: &[Wins(A), Wins(B), Hears(P, B), Acknowledges(B), Hears(P, A)],
+            situation: &[
+                Campaigns(B),
+                Not(&Hears(P, B)),
+                Wins(B),
+                Hears(P, B),
+                HearsDeposed(P),
+            ],
             check: &[Audits(Any)],
         },
         LogRule {
@@ -250,7 +270,13 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[],
                 enough: 20,
             },
-            situation: &[Acknowledges(A), TimesOut(B), TimesOut(B), Misses(B)],
+            situation: &[
+                Acknowledges(A),
+                Campaigns(B),
+                Not(&Hears(B, Any)),
+                Campaigns(B),
+                Misses(B),
+            ],
             check: &[Acknowledges(Any), Rereads(Any)],
         },
         LogRule {
@@ -260,7 +286,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[],
                 enough: 20,
             },
-            situation: &[Misses(B), Hears(B, A), Wins(B), Hears(P, B)],
+            situation: &[Acknowledges(A), Misses(B), Hears(B, A), Campaigns(B), Wins(B)],
             check: &[Audits(B)],
         },
         LogRule {
@@ -270,7 +296,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Snapshots],
                 enough: 15,
             },
-            situation: &[Hears(B, A), Acknowledges(A), GetsSnapshot(B)],
+            situation: &[Hears(B, A), Acknowledges(A), Not(&Misses(B)), GetsSnapshot(B)],
             check: &[Audits(B)],
         },
         LogRule {
@@ -290,18 +316,24 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Snapshots],
                 enough: 10,
             },
-            situation: &[Misses(B), Compacts(Any), TimesOut(B), Hears(P, B)],
+            situation: &[Misses(B), Compacts(Any), Campaigns(B), HearsCandidate(P, B)],
             check: &[Audits(Any)],
         },
         LogRule {
             rule: Rule {
                 name: "forgotten-lease",
                 text: "a lease that has to survive a restart",
-                needs: &[Need::Crashes, Need::VisibleVictory],
+                needs: &[Need::Leases, Need::Crashes],
                 enough: 15,
             },
-            situation: &[Wins(A), Hears(P, A), Restarts(P), Hears(P, B)],
-            check: &[Commits(Any)],
+            situation: &[
+                Wins(A),
+                Hears(P, A),
+                Restarts(P),
+                Not(&Hears(P, A)),
+                HearsCandidate(P, B),
+            ],
+            check: &[GetsRead(A)],
         },
         LogRule {
             rule: Rule {
@@ -310,7 +342,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 needs: &[Need::Crashes, Need::VisibleVictory],
                 enough: 20,
             },
-            situation: &[TimesOut(A), Restarts(A), Hears(A, Any)],
+            situation: &[Campaigns(A), Not(&Wins(Any)), Restarts(A), Hears(A, Any)],
             check: &[Acknowledges(Any), Rereads(Any)],
         },
         LogRule {
@@ -318,7 +350,7 @@ pub(super) static RULES: [LogRule; 32] = {
                 name: "compacted-follower",
                 text: "entries that a follower has compacted",
                 needs: &[Need::Snapshots],
-                enough: 5,
+                enough: 20,
             },
             situation: &[Compacts(B), HearsCompacted(B)],
             check: &[BacksCompacted(B)],
@@ -336,11 +368,11 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "walk",
-                text: "long random combinations of faults",
+                text: "an open write and late requests across two takeovers",
                 needs: &[],
                 enough: 20,
             },
-            situation: &[Wins(A), Misses(Any), Wins(B), GetsRead(B)],
+            situation: &[Strands(Any), Wins(Any), HearsDeposed(Any), Wins(Any)],
             check: &[Audits(Any)],
         },
     ]

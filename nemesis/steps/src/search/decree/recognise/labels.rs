@@ -7,21 +7,27 @@ use super::votes::Votes;
 use crate::search::decree::ledger::Ledger;
 use crate::trace::{MessagePhase, Trace};
 
+/// Observes all steps of a finished round.
+pub(crate) fn follow(profile: &Profile, trace: &Trace) -> (Traffic, Ledger, Profile) {
+    let (mut traffic, mut profile) = (
+        Traffic::new(trace.nodes.len(), profile.own_value.is_some()),
+        profile.clone(),
+    );
+    let mut ledger = Ledger::new(trace.nodes.len());
+    for step in 0..trace.steps.len() {
+        traffic.observe(trace, step, profile.response_ms.is_some(), &mut profile);
+        ledger.observe(trace, step, &traffic, &mut profile);
+    }
+    (traffic, ledger, profile)
+}
+
 impl Recognition {
     /// Fills [`Trace::phases`] and [`Trace::votes`]. A wrong label would mislead, so guessed phases and encrypted messages get none.
     pub(crate) fn label_phases(&self, profile: &Profile, trace: &mut Trace) {
         if !self.is_confirmed || profile.stages.is_opaque {
             return;
         }
-        let (mut traffic, mut profile) = (
-            Traffic::new(trace.nodes.len(), profile.own_value.is_some()),
-            profile.clone(),
-        );
-        let mut ledger = Ledger::new(trace.nodes.len());
-        for step in 0..trace.steps.len() {
-            traffic.observe(trace, step, profile.response_ms.is_some(), &mut profile);
-            ledger.observe(trace, step, &traffic, &mut profile);
-        }
+        let (traffic, ledger, profile) = follow(profile, trace);
         let votes = Votes {
             trace,
             traffic: &traffic,

@@ -20,6 +20,7 @@ impl Player<'_> {
     pub(crate) fn elect(&mut self, election: &Election) -> Played<Option<Victory>> {
         let mut split_votes = 0;
         for (attempt, &method) in election.methods.iter().enumerate() {
+            let start = self.now();
             let mut won = if method == Method::Open {
                 self.run_freely(election)?
             } else {
@@ -58,6 +59,7 @@ impl Player<'_> {
                 return Ok(Some(Victory {
                     leader,
                     attempt,
+                    start,
                     broadcasts,
                     is_late,
                     follows_split_vote: split_votes > 0,
@@ -72,7 +74,7 @@ impl Player<'_> {
     fn has_won_only_pre_vote(&self, election: &Election) -> bool {
         self.broadcasts(election.group[0]) > 0
             && match election.sign {
-                Sign::Broadcasts(_) => true,
+                Sign::Broadcasts(_) | Sign::Claim => true,
                 Sign::Completes(_) => self
                     .trace()
                     .calls
@@ -199,6 +201,10 @@ impl Player<'_> {
                 self.broadcasts(candidate),
                 self.next_fresh(candidate, voters, false),
             );
+            if let Some(leader) = self.claimant(election, start) {
+                self.began[leader] = self.began[leader].max(self.began[candidate]);
+                return Ok(Some((leader, self.broadcasts(leader).max(1))));
+            }
             // The requests of a voter's own campaign may have been ahead of its response.
             let has_won = |&&voter: &&usize| matches!(election.sign, Sign::Broadcasts(needed @ 2..) if self.broadcasts_since(voter, start) >= needed);
             if let Some(&voter) = voters.iter().find(has_won) {
@@ -245,6 +251,13 @@ impl Player<'_> {
         let may_lead =
             matches!(election.sign, Sign::Broadcasts(_)) && (broadcasts > 0 || self.trace().has_removals());
         Ok((may_lead && self.has_pulse(candidate, 0)?).then_some((candidate, broadcasts)))
+    }
+
+    /// The member that has printed that it leads, from a step on. An election that has to end with a write ignores that.
+    fn claimant(&self, election: &Election, start: usize) -> Option<usize> {
+        let mut lines = self.trace().steps[start..].iter().flat_map(|step| &step.log);
+        let claim = lines.find(|line| line.claims_lead && election.group.contains(&line.node))?;
+        (!matches!(election.sign, Sign::Completes(_))).then_some(claim.node)
     }
 
     /// Tells without a write that a candidate has lost. The write might wait for a leader, while probes wake the voters

@@ -40,7 +40,7 @@ fn compete(round: &mut Round<'_>, key: u64) -> Played {
     let leader = if round.profile.is_leaderless {
         None
     } else {
-        round.ledger.leader()
+        round.leader()
     };
     for _ in 0..round.rng.random_range(nodes + 1..4 * nodes) {
         if actor.is_none_or(|node| !is_waiting(round, node, key)) || round.rng.random_bool(switch) {
@@ -161,7 +161,7 @@ fn audit(round: &mut Round<'_>, key: u64) -> Played {
         nodes.sort_by_key(|&node| (Some(node) == winner) == avoids_winner);
         let (node, mut server) = (nodes[0], nodes[0]);
         let mut peers = others(&nodes, node);
-        match round.ledger.leader() {
+        match round.leader() {
             Some(leader) if !round.profile.is_leaderless => {
                 (server, peers) = (leader, others(&nodes, leader))
             }

@@ -127,7 +127,7 @@ impl<'a, 'b> Walk<'a, 'b> {
     /// Goes on with the winner of the last election, and with the members that have last heard something.
     fn follow_leader(&mut self) -> Played {
         let round = &*self.round;
-        let leader = round.ledger.leader().unwrap_or(self.order[0]);
+        let leader = round.leader().unwrap_or(self.order[0]);
         self.order
             .sort_by_key(|&node| (node != leader, round.is_out(node), Reverse(round.last_news(node))));
         if !round.is_leading(leader) || round.player.trace().is_removed(leader) {
@@ -157,12 +157,7 @@ impl<'a, 'b> Walk<'a, 'b> {
         if self.is_follow_up && Some(self.touched) != self.down {
             return self.touched;
         }
-        let former = self
-            .round
-            .ledger
-            .reigns
-            .choose(self.round.rng)
-            .map(|(_, leader)| *leader);
+        let former = self.round.reigns().choose(self.round.rng).map(|it| it.leader);
         let preferred = [Some(self.touched), former, None][self.round.rng.random_range(0..3)];
         let any = *self
             .running()

@@ -28,6 +28,8 @@ pub(crate) enum Sign {
     /// After the votes, the candidate sends again sooner than it could time out. Its timer first fires `timeouts`
     /// times, because some programs count their votes only then.
     Heartbeat { timeouts: usize },
+    /// A member of the group prints that it leads.
+    Claim,
     /// The candidate completes this write.
     Completes(Operation),
 }
@@ -38,6 +40,8 @@ pub(crate) struct Victory {
     pub(crate) leader: usize,
     /// The index of the attempt that succeeded.
     pub(crate) attempt: usize,
+    /// The first step of that attempt.
+    pub(crate) start: usize,
     /// How often responses had made the leader broadcast when it accepted a write.
     pub(crate) broadcasts: usize,
     /// Whether the leader still refused a write after its last broadcast. Either that broadcast only asked for votes, or a

@@ -9,16 +9,20 @@ use serde::{Deserialize, Serialize};
 
 use super::elections::{Method, Sign, Victory};
 use super::pace::Pace;
+use super::snapshots::SnapshotSigns;
+use crate::reigns::Reign;
 use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
-use crate::trace::{Action, Trace};
+use crate::trace::{Action, Call, Trace};
 
 /// The number of observations from which the search draws a conclusion.
 const SAMPLES_MIN: usize = 3;
 /// The further attempts of each election, in a system whose elections also fail by chance.
 const EXTRA_ATTEMPTS: usize = 5;
 const BROADCASTS_WITH_PRE_VOTE: usize = 2;
+/// The surveys are repeated after this many rounds that could not be aimed, and then after this many times as many.
+const REVISION_FACTOR: usize = 4;
 
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct Profile {
@@ -29,9 +33,20 @@ pub(crate) struct Profile {
     pub(crate) walks: usize,
     /// The elections of surveys in which the voters had a leader.
     victories: Vec<Victory>,
+    /// The number of such elections that were ignored.
+    accidents: usize,
     /// If the surveys have shown no sign of victory: the sign that has worked, and the number of trials.
     tried_sign: Option<Sign>,
     sign_trials: usize,
+    /// The rounds of plans since the last survey that lacked a working sign, and those that had one.
+    aimed_rounds: [usize; 2],
+    /// How often the surveys have been repeated, and the result of [`Profile::broadcasts`] before the last time.
+    revisions: u32,
+    former_broadcasts: Option<usize>,
+    /// Whether a node has printed that it leads.
+    has_claims: bool,
+    /// Whether a read has succeeded without any message.
+    has_local_reads: bool,
     /// Whether a round has written enough for a late snapshot, and whether a few writes have led to a snapshot.
     pub(crate) has_had_long_fill: bool,
     pub(crate) has_early_snapshots: bool,
@@ -65,6 +80,7 @@ impl Profile {
             Need::VisibleVictory => {
                 self.is_known() && self.broadcasts().is_none() && self.untried_sign().is_none()
             }
+            Need::Leases => !self.has_local_reads,
             Need::Snapshots => !self.has_sent_snapshot,
             need => need.is_denied_by(options),
         }
@@ -119,6 +135,7 @@ impl Profile {
     pub(crate) fn broadcasts(&self) -> Option<usize> {
         match self.tried_sign {
             Some(Sign::Broadcasts(count)) => Some(count),
+            Some(Sign::Claim) => self.median(|victory| victory.broadcasts).max(Some(1)),
             Some(_) => Some(1),
             None => self
                 .median(|victory| if victory.is_late { 0 } else { victory.broadcasts })
@@ -130,6 +147,7 @@ impl Profile {
     pub(crate) fn sign(&self, broadcasts: usize) -> Sign {
         match &self.tried_sign {
             Some(sign @ Sign::Heartbeat { .. }) if broadcasts > 0 => sign.clone(),
+            Some(Sign::Claim) if Some(broadcasts) == self.broadcasts() => Sign::Claim,
             _ => Sign::Broadcasts(broadcasts),
         }
     }
@@ -144,15 +162,65 @@ impl Profile {
             .median(|victory| victory.broadcasts)
             .filter(|&count| count > 0);
         let heartbeats = [0, 1, 0].map(|timeouts| Sign::Heartbeat { timeouts });
+        // The trial of broadcasts also finds out whether a leader serves late.
         broadcasts
             .map(Sign::Broadcasts)
             .into_iter()
+            .chain(self.has_claims.then_some(Sign::Claim))
             .chain(heartbeats)
             .nth(self.sign_trials)
     }
 
     pub(crate) fn record_sign_trial(&mut self, working: Option<Sign>) {
         (self.tried_sign, self.sign_trials) = (working, self.sign_trials + 1);
+    }
+
+    /// Learns from any finished round.
+    pub(crate) fn observe(&mut self, trace: &Trace, options: &Options) {
+        let is_local_read = |call: &Call| {
+            let is_prompt = call
+                .ended
+                .is_some_and(|end| trace.input_step(end) == call.started);
+            call.is_ok() && is_prompt && !options.is_update(call)
+        };
+        self.has_local_reads |= trace.calls.iter().any(is_local_read);
+        self.has_claims |= trace
+            .steps
+            .iter()
+            .flat_map(|step| &step.log)
+            .any(|it| it.claims_lead);
+        if !self.has_sent_snapshot {
+            let signs = SnapshotSigns::new(trace);
+            self.has_sent_snapshot = (0..trace.steps.len()).any(|step| signs.receiver(step).is_some());
+        }
+    }
+
+    /// Learns from a round of a plan whether its last election has had the apparent winner.
+    pub(crate) fn record_aim(&mut self, is_confirmed: bool) {
+        self.aimed_rounds[usize::from(is_confirmed && self.broadcasts().is_some())] += 1;
+    }
+
+    /// Whether the surveys may have been unlucky, because most rounds since then could not be aimed.
+    pub(crate) fn needs_revision(&self) -> bool {
+        let [misses, hits] = self.aimed_rounds;
+        !self.is_leaderless && misses >= REVISION_FACTOR.pow(self.revisions + 1) && misses > 2 * hits
+    }
+
+    /// Forgets the results of the surveys and trials, so that the agenda plays them again.
+    pub(crate) fn revise(&mut self) {
+        self.former_broadcasts = self.broadcasts();
+        self.victories.clear();
+        self.accidents = 0;
+        self.tried_sign = None;
+        self.sign_trials = 0;
+        self.aimed_rounds = [0; 2];
+        self.revisions += 1;
+    }
+
+    /// Whether a revision has just found a sign, with which the earlier plans are worth another turn.
+    pub(crate) fn has_new_sign(&self) -> bool {
+        let is_new = self.broadcasts().is_some() && self.broadcasts() != self.former_broadcasts;
+        self.revisions > 0 && self.aimed_rounds == [0; 2] && is_new
     }
 
     /// Whether an election needs the timers and messages of all members.
@@ -198,7 +266,13 @@ impl Profile {
     }
 
     /// Learns from an election of a survey. Only the first election of a round is easier than others.
-    pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool) {
+    pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool, reigns: &[Reign]) {
+        // A voter may have won an earlier attempt by accident. The method that has found that leader says nothing then.
+        let is_accident = |it: &Reign| it.is_exact && it.leader == victory.leader && it.step < victory.start;
+        if had_leader && reigns.last().is_some_and(is_accident) && self.accidents < SAMPLES_MIN {
+            self.accidents += 1;
+            return;
+        }
         if victory.follows_split_vote {
             victory.is_late &= victory.broadcasts >= BROADCASTS_WITH_PRE_VOTE;
             victory.broadcasts = victory.broadcasts.max(BROADCASTS_WITH_PRE_VOTE);
@@ -221,7 +295,7 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections,
-            changes_after_resets, needs_forming, walks, has_sent_snapshot;
-            except suspects_background, nodes, is_leaderless, victories, tried_sign, sign_trials);
+            changes_after_resets, needs_forming, walks, has_sent_snapshot, aimed_rounds, has_claims, has_local_reads;
+            except suspects_background, nodes, is_leaderless, victories, accidents, tried_sign, sign_trials, revisions, former_broadcasts);
     }
 }

@@ -2,18 +2,18 @@
 //!
 //! Most writes get a new key. With one key, a later write would hide the loss of an earlier write.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 
+use crate::reigns::Reign;
 use crate::search::LogReport;
-use crate::search::coverage::log::Record;
 use crate::stepper::{Options, Store};
 use crate::trace::{Call, Operation, Outcome, Trace};
 
 pub(crate) struct Ledger<'a> {
     store: &'a Store,
     audits_with_writes: bool,
-    /// For each reign, the first step of its election, and its leader.
-    pub(crate) reigns: Vec<(usize, usize)>,
 }
 
 /// The keys that calls have used, in ascending order.
@@ -29,23 +29,7 @@ impl<'a> Ledger<'a> {
         Ledger {
             store: options.store.as_ref().expect("a log has a store"),
             audits_with_writes: options.audits_with_writes(),
-            reigns: Vec::new(),
         }
-    }
-
-    pub(crate) fn record<'b>(&'b self, trace: &'b Trace, background: &'b [bool]) -> Record<'b> {
-        Record {
-            trace,
-            background,
-            store: self.store,
-            audits_with_writes: self.audits_with_writes,
-            reigns: &self.reigns,
-        }
-    }
-
-    /// The winner of the last election.
-    pub(crate) fn leader(&self) -> Option<usize> {
-        self.reigns.last().map(|(_, leader)| *leader)
     }
 
     pub(crate) fn read(&self, key: u64) -> Operation {
@@ -145,40 +129,14 @@ impl<'a> Ledger<'a> {
         keys
     }
 
-    /// The first steps of the reigns in which another node than before completed a call.
-    fn changes(&self, trace: &Trace) -> Vec<usize> {
-        let ends = self
-            .reigns
-            .iter()
-            .skip(1)
-            .map(|(start, _)| *start)
-            .chain([usize::MAX]);
-        let has_served = |&(&(start, leader), end): &(&(usize, usize), usize)| {
-            let mut calls = trace
-                .calls
-                .iter()
-                .filter(|call| (start..end).contains(&call.started));
-            calls.any(|call| call.node == leader && call.is_ok())
-        };
-        let served = Vec::from_iter(
-            self.reigns
-                .iter()
-                .zip(ends)
-                .filter(has_served)
-                .map(|(reign, _)| *reign),
-        );
-        let changes = served.windows(2).filter(|pair| pair[0].1 != pair[1].1);
-        changes.map(|pair| pair[1].0).collect()
-    }
-
-    pub(crate) fn count(&self, trace: &Trace, is_leaderless: bool, report: &mut LogReport) {
+    pub(crate) fn count(&self, trace: &Trace, reigns: &[Reign], is_leaderless: bool, report: &mut LogReport) {
         let successes = || trace.calls.iter().filter(|call| call.is_ok());
         let changes = if is_leaderless {
             Vec::new()
         } else {
-            self.changes(trace)
+            changes(trace, reigns)
         };
-        report.plans_begun += usize::from(!self.reigns.is_empty());
+        report.plans_begun += usize::from(!reigns.is_empty());
         report.leader_changes += changes.len();
         for write in successes().filter(|call| !self.is_read(call)) {
             let change = changes.iter().find(|&&step| Some(step) > write.ended);
@@ -190,10 +148,20 @@ impl<'a> Ledger<'a> {
                 };
                 (self.is_read(read) || self.audits_with_writes)
                     && read.key == write.key
-                    && since.is_some_and(|at| read.started > at)
+                    && since.is_some_and(|at| read.started >= at)
             };
             report.acknowledged_writes += 1;
             report.writes_read_again += usize::from(successes().any(is_check));
         }
     }
+}
+
+/// The first steps of the reigns in which another node than before completed a call.
+fn changes(trace: &Trace, reigns: &[Reign]) -> Vec<usize> {
+    let successes = trace.calls.iter().filter(|call| call.is_ok());
+    let reign_at = |step| reigns.iter().rposition(|reign| Some(reign.step) <= step);
+    let served = BTreeSet::from_iter(successes.filter_map(|call| reign_at(call.ended)));
+    let served = Vec::from_iter(served.into_iter().map(|index| &reigns[index]));
+    let changes = served.windows(2).filter(|pair| pair[0].leader != pair[1].leader);
+    changes.map(|pair| pair[1].step).collect()
 }

@@ -1,12 +1,28 @@
-//! Changes of the leader in which any member of a majority may win.
+//! The current leader, and changes of the leader in which any member of a majority may win.
 
 use super::{Round, others};
+use crate::reigns::{Reign, all_reigns};
 use crate::search::Played;
 
 /// The most keys that are read after the last election of a round.
 const FINAL_READS_MAX: usize = 8;
 
 impl Round<'_> {
+    /// The reigns that the trace shows so far. This reads the whole trace.
+    pub(crate) fn reigns(&self) -> Vec<Reign> {
+        all_reigns(self.player.trace(), &self.player.background)
+    }
+
+    /// The latest leader. The winner of the last move counts although the trace may show its lead only at its first call.
+    pub(crate) fn leader(&self) -> Option<usize> {
+        let shown = self.reigns().pop().map(|reign| (reign.step, reign.leader));
+        let elected = self
+            .elected
+            .as_ref()
+            .map(|(steps, leader)| (steps.start, *leader));
+        shown.max(elected).map(|(_, leader)| leader)
+    }
+
     /// If some writes have not been read again, asks the majority for them that has heard least.
     pub(crate) fn audit_last_writes(&mut self) -> Played {
         if self
@@ -17,7 +33,8 @@ impl Round<'_> {
             return Ok(());
         }
         let mut nodes = self.shuffled_nodes();
-        nodes.sort_by_key(|&node| (Some(node) == self.ledger.leader(), self.last_news(node)));
+        let leader = self.leader();
+        nodes.sort_by_key(|&node| (Some(node) == leader, self.last_news(node)));
         if self.faults.crashes && self.chance(0.35) {
             self.crash(nodes[self.majority() - 1])?;
         }

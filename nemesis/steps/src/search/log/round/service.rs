@@ -21,7 +21,7 @@ impl Round<'_> {
             return Ok(());
         };
         let span_ms = self.span_ms(quorums);
-        let (mut nodes, leader) = (self.shuffled_nodes(), self.ledger.leader());
+        let (mut nodes, leader) = (self.shuffled_nodes(), self.leader());
         nodes.sort_by_key(|&node| (Some(node) != leader, self.last_news(node)));
         if !self.has_formed() {
             if !quorums.must_serve(&nodes, self.player.stepper()) {
@@ -47,13 +47,12 @@ impl Round<'_> {
                     .any(|other| members.iter().all(|node| other.contains(node)))
             };
             if let Some(members) = quorums.majority(&order, self.player.stepper()).filter(is_new) {
-                let start = self.player.now();
+                let leader = self.leader();
                 let server = self.serve_within(&members, span_ms)?;
                 for _ in 1..writes {
                     self.serve_within(&[vec![server], others(&members, server)].concat(), span_ms)?;
                 }
-                if self.ledger.leader() != Some(server) {
-                    self.ledger.reigns.push((start, server));
+                if leader != Some(server) {
                     self.read_through(server, &members)?;
                 }
                 checked.push(members);

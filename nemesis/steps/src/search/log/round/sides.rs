@@ -28,7 +28,8 @@ impl Round<'_> {
     /// The two sides and the pivot. With an even number of nodes, the majorities share a second node.
     pub(crate) fn sides(&mut self) -> (Side, Side, usize) {
         let (mut nodes, size) = (self.shuffled_nodes(), self.majority());
-        nodes.sort_by_key(|&node| Some(node) != self.ledger.leader());
+        let leader = self.leader();
+        nodes.sort_by_key(|&node| Some(node) != leader);
         let side = |nodes: Vec<usize>| Side {
             leader: nodes[0],
             voters: nodes[1..size].to_vec(),

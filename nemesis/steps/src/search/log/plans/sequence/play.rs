@@ -62,10 +62,12 @@ impl Sequence {
     fn play_moves(&self, round: &mut Round<'_>, mut nodes: Vec<usize>) -> Played {
         for next in &self.moves {
             let group = self.group(next, &nodes, round);
-            let reigns = round.ledger.reigns.len();
+            let start = round.player.now();
             make(round, next.verb, &group)?;
             // Where any member can win, the winner takes over the actor's part.
-            if let (Elect, Some(&(_, winner))) = (next.verb, round.ledger.reigns.get(reigns)) {
+            if let (Elect, Some((_, winner))) =
+                (next.verb, round.elected.clone().filter(|it| it.0.start >= start))
+            {
                 for node in nodes.iter_mut().filter(|node| [winner, group[0]].contains(node)) {
                     *node = winner + group[0] - *node;
                 }

@@ -261,12 +261,8 @@ impl Walk<'_, '_> {
     /// A crossed sequence. Its elections expect logs that are equally long, but a lag makes other races.
     pub(super) fn race(&mut self) -> Played {
         self.down = None;
-        let leader = self
-            .round
-            .ledger
-            .leader()
-            .filter(|_| self.round.rng.random_bool(0.7));
-        if self.round.ledger.leader().is_some() && self.round.chance(0.6) {
+        let leader = self.round.leader().filter(|_| self.round.rng.random_bool(0.7));
+        if self.round.leader().is_some() && self.round.chance(0.6) {
             self.round.lose_backlog(self.leader(), &self.order[1..])?;
             self.connect_all()?;
         }
@@ -441,10 +437,6 @@ impl Walk<'_, '_> {
             .rfind(|call| call.started >= start && call.is_ok())
             .map(|call| call.node)
         {
-            self.round
-                .ledger
-                .reigns
-                .extend((server != self.order[0]).then_some((start, server)));
             self.order = [vec![server], others(nodes, server)].concat();
         }
         Ok(())
