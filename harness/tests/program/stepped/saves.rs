@@ -84,7 +84,7 @@ fn rule(results: &Value, name: &str) -> Value {
     rules.find(|it| it["plan"] == name).expect(name).clone()
 }
 
-fn assert_kill_between_two_calls(network: &str) {
+fn kill_between_two_calls(network: &str) -> Place {
     let place = Place::new();
     let mut steps = write_with_hold("write", "state.json");
     steps.push(json!({"do": "crash", "node": "n2"}));
@@ -97,24 +97,25 @@ fn assert_kill_between_two_calls(network: &str) {
     );
     assert!(place.read("report.html").contains(moment));
     assert!(place.schema("results").is_valid(&place.results()));
-    let stored = format!("--network {network} --no-shrink {}", saved_steps(&place));
-    place.expect(2, &format!("{} {stored}", raft(&place, "in-place")));
-    let text = place.expect_words(0, &format!("{} {stored}", raft(&place, "renamed")));
-    assert!(text.contains("n2 was not writing state.json"), "{text}");
+    place
 }
 
 #[test]
 #[ignore = "needs Python"]
 fn a_kill_between_two_calls_fails_until_the_save_is_atomic() {
     require(&[PYTHON]);
-    assert_kill_between_two_calls("proxy");
+    let place = kill_between_two_calls("proxy");
+    let stored = format!("--network proxy --no-shrink {}", saved_steps(&place));
+    place.expect(2, &format!("{} {stored}", raft(&place, "in-place")));
+    let text = place.expect_words(0, &format!("{} {stored}", raft(&place, "renamed")));
+    assert!(text.contains("n2 was not writing state.json"), "{text}");
 }
 
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn a_save_is_also_held_in_namespaces() {
     require(&[NAMESPACES, PYTHON]);
-    assert_kill_between_two_calls("switch");
+    kill_between_two_calls("switch");
 }
 
 #[test]

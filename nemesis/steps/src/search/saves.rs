@@ -80,7 +80,7 @@ impl Places {
             SHARE
         };
         let expected = EXPECTED_WORK * work / rounds.max(1) as f64 * (1 + self.running) as f64;
-        self.has_files && options.uses("saves") && own_work + expected <= share * work
+        self.has_files && options.uses("saves") && own_work + expected < share * work
     }
 
     /// Counts a round of saves as running on another cluster.

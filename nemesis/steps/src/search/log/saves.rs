@@ -21,9 +21,9 @@ use activities::{Activity, Occasion};
 /// The activities that a round explores while some are new. Later rounds explore one.
 const EXPLORATIONS_MAX: usize = 3;
 const TRIALS_MAX: usize = 4;
-/// No trial begins after this many steps or messages.
+/// The explorations end after this many steps, and so do the trials. Fills count only as messages.
 const STEPS_MAX: usize = 400;
-const MESSAGES_MAX: usize = 1200;
+const MESSAGES_MAX: usize = 900;
 /// The keys that a new leader is asked for.
 const READS: usize = 4;
 
@@ -63,13 +63,17 @@ impl Tour<'_, '_> {
             if let Some(node) = self.prepare(occasion)? {
                 self.perform(occasion.activity, node)?;
             }
-            if earlier_turns > 0 {
+            if earlier_turns > 0 || self.round.player.now() > STEPS_MAX {
                 break;
             }
         }
+        let (first_step, first_message) = (self.round.player.now(), self.round.player.trace().messages.len());
+        self.round.player.steps_max += first_step.min(STEPS_MAX);
         for _ in 0..TRIALS_MAX {
             let trace = self.round.player.trace();
-            if trace.steps.len() > STEPS_MAX || trace.messages.len() > MESSAGES_MAX {
+            if trace.steps.len() > first_step + STEPS_MAX
+                || trace.messages.len() > first_message + MESSAGES_MAX
+            {
                 break;
             }
             if let Some(trial) = self
