@@ -42,6 +42,7 @@ const FINDINGS: [(&str, &[(&str, Expected)]); 5] = [
             ),
             ("self-removal.json", Stall),
             ("stale-configuration-0.15.json", LOST),
+            ("truncation-0.15.json", Crash),
             // These bugs were fixed before 0.15.0.
             ("old-term-0.13.json --set pre_vote=true", Passes),
             ("removed-leader-0.11.2.json", Passes),
