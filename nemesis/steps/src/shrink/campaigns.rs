@@ -1,7 +1,7 @@
 //! Finds the exchanges in which a node's timer and the responses of its peers make it address further nodes.
 //!
-//! Unlike [`crate::reigns()`], this needs no call at the winner, and it includes pre-votes that led to no victory. A wrong guess
-//! only wastes a try.
+//! Unlike [`crate::reigns()`], this needs no evidence that the node leads, and has the steps that a variant has to repeat. A wrong
+//! guess only wastes a try.
 
 use crate::content::Content;
 use crate::trace::{Action, Trace};

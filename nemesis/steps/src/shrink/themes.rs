@@ -19,6 +19,8 @@ const BACKLOG_MIN: usize = 3;
 pub(crate) enum Class {
     Reads,
     Updates,
+    /// Waits without any output, after which the same node waits again.
+    RepeatedWaits,
     /// Waits none of whose messages arrive.
     IdleWaits,
     /// Other waits that neither pass on a call nor bring a response to a client.
@@ -41,6 +43,7 @@ impl Class {
         match self {
             Class::Reads => [0.8, 0.9],
             Class::Updates => [0.25, 0.4],
+            Class::RepeatedWaits => [0.85, 0.9],
             Class::IdleWaits => [0.6, 0.75],
             Class::Heartbeats => [0.4, 0.6],
             Class::Timers => [0.15, 0.4],
@@ -115,6 +118,14 @@ impl Themes<'_> {
                     .count()
         };
         let mut bounds = Vec::from_iter(self.campaigns.iter().map(start).chain([0, trace.steps.len()]));
+        // A silent victory is no campaign here.
+        let is_known = |step: &usize| self.campaigns.iter().any(|it| it.steps.contains(step));
+        bounds.extend(
+            crate::reigns(trace)
+                .iter()
+                .map(|it| it.campaign)
+                .filter(|it| !is_known(it)),
+        );
         bounds.sort_unstable();
         bounds.dedup();
         bounds
@@ -284,10 +295,17 @@ impl Themes<'_> {
                 .iter()
                 .any(|it| it.started == step && it.argument.is_none())
         };
+        let waits_again = |node: usize| {
+            let next = trace.steps.get(step + 1).map(|it| it.action);
+            matches!(next, Some(Action::Wait { node: own, .. }) if own == node)
+        };
         match trace.steps[step].action {
             Action::Call { .. } if is_read() => vec![Class::Reads],
             Action::Call { .. } | Action::Fill { .. } => vec![Class::Updates],
             Action::Wait { .. } if trace.polled_input(step).is_some() => Vec::new(),
+            Action::Wait { node, .. } if !self.causes.has_output(step) && waits_again(node) => {
+                vec![Class::RepeatedWaits, Class::IdleWaits]
+            }
             Action::Wait { .. } if is_heard() && self.is_heartbeat(step) => vec![Class::Heartbeats],
             Action::Wait { .. } if is_heard() => vec![Class::Timers],
             Action::Wait { .. } => vec![Class::IdleWaits],

@@ -11,10 +11,12 @@
 //! | the deciding vote of a campaign | repeats the campaign if the node has not won |
 //! | the success of a call on the key of the violation | lets the node's timers fire until the call ends |
 //!
-//! `twins` pairs the messages, and `ending` looks for the violation if the steps have not shown it. All of these are ordinary
-//! steps, so the resulting trace replays literally.
+//! `twins` pairs the messages, `network` handles them, and `election` repeats campaigns. `ending` looks for the violation if
+//! the steps have not shown it. All of these perform ordinary steps, so the resulting trace replays literally.
 
+mod election;
 mod ending;
+mod network;
 mod twins;
 
 use super::campaigns::{Campaign, campaigns};
@@ -23,14 +25,10 @@ use crate::fill::fill;
 use crate::progress::{self, KnownSymptoms, Rigour};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Crash, Fate, SLOW_POLL_MS, Trace};
-use twins::{Twins, is_alike, similarity};
+use twins::Twins;
 
 /// The limit of a wait that has to end with a message.
 const LONG_WAIT_MS: u64 = 10_000;
-/// A candidate may have to catch up with the voters' term, and to outlast their loyalty.
-const CAMPAIGN_RETRIES: usize = 2;
-/// The most replies that continue one exchange.
-const REPLIES_MAX: usize = 8;
 
 type Played<T = ()> = Result<T, Stopped>;
 
@@ -277,160 +275,5 @@ impl Variant<'_> {
             [node] => self.perform(Action::Wait { node, limit_ms }),
             _ => self.act(|stepper| stepper.wait_together(nodes, limit_ms)),
         }
-    }
-
-    fn play_delivery(&mut self, step: usize, recorded: usize) -> Played {
-        let original = self.original;
-        let (sent, node) = (original.messages[recorded].sent, original.messages[recorded].to);
-        // A removed step must not deliver later news, which the recorded round may have held back.
-        let horizon = if self.is_removed(step) {
-            sent
-        } else {
-            self.position
-        };
-        let end = self.origins.partition_point(|&origin| origin <= horizon);
-        if let Some(message) = self.twins.find(original, recorded, self.now(), end) {
-            self.deliver_earlier(message)?;
-            let first = self.now().steps.len();
-            match original.steps[step].action {
-                _ if !self.now().is_ready(message) => {}
-                action if self.edits[step] != Edit::Soften => self.perform(action.renumbered(|_| message))?,
-                _ => self.perform(Action::Deliver { message })?,
-            }
-            self.pair(step, first);
-            if self.now().steps.len() > first {
-                self.continue_exchange(step)?;
-            }
-        }
-        // Input also wakes timers, which are no longer overdue without the removed waits.
-        let is_missing = |&it: &usize| {
-            original.messages[it].to != original.messages[recorded].from
-                && !self.twins.has_any(original, it, self.now())
-        };
-        if !self.is_removed(step)
-            && !original.is_response(recorded)
-            && self.awaited(step).iter().any(is_missing)
-        {
-            let first = self.now().steps.len();
-            self.wait(&[node], LONG_WAIT_MS)?;
-            self.pair(step, first);
-        }
-        Ok(())
-    }
-
-    /// Delivers the messages that a message has to wait for on its TCP connection.
-    fn deliver_earlier(&mut self, message: usize) -> Played {
-        let stream =
-            |trace: &Trace, it: usize| Some((trace.messages[it].from, trace.messages[it].connection?));
-        let own = stream(self.now(), message);
-        for earlier in 0..message {
-            if own.is_some() && stream(self.now(), earlier) == own && self.now().is_ready(earlier) {
-                self.perform(Action::Deliver { message: earlier })?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Delivers the replies that the recorded exchange did not need, if their links were open.
-    fn continue_exchange(&mut self, step: usize) -> Played {
-        for _ in 0..REPLIES_MAX {
-            let now = self.now();
-            let mut sent = now.indexes_sent_in(now.steps.len() - 1);
-            let (Some(message), None) = (sent.next(), sent.next()) else {
-                break;
-            };
-            let (from, to) = (now.messages[message].from, now.messages[message].to);
-            if self.twins.is_paired(message)
-                || !now.is_reply(message)
-                || !now.is_ready(message)
-                || !self.is_open(from, to, step)
-            {
-                break;
-            }
-            self.deliver(message)?;
-        }
-        Ok(())
-    }
-
-    /// Delivers a message for which the recorded round has no step.
-    fn deliver(&mut self, message: usize) -> Played {
-        self.perform(Action::Deliver { message })?;
-        let node = self.now().messages[message].to;
-        self.poll_ms
-            .map_or(Ok(()), |limit_ms| self.wait(&[node], limit_ms))
-    }
-
-    /// Whether the last recorded message on a link had arrived by a step.
-    fn is_open(&self, from: usize, to: usize, step: usize) -> bool {
-        let mut messages = self.original.messages.iter();
-        let last = messages.rfind(|it| (it.from, it.to) == (from, to) && it.sent <= step);
-        last.is_some_and(|it| matches!(it.fate, Fate::Delivered(at) if at <= step))
-    }
-
-    /// A reset has to happen as long as any message that it has lost is left.
-    fn play_loss(&mut self, step: usize, recorded: usize) -> Played {
-        let (original, now) = (self.original, self.now());
-        let lost = (0..original.messages.len()).filter(|&it| original.messages[it].fate == Fate::Lost(step));
-        let twin = lost.filter_map(|it| self.twins.held(it, now)).next();
-        let twin = twin.or_else(|| self.twins.find(original, recorded, now, now.steps.len()));
-        twin.map_or(Ok(()), |twin| self.lose(twin))
-    }
-
-    /// Loses a held message, with all other messages of its connection.
-    fn lose(&mut self, twin: usize) -> Played {
-        let now = self.now();
-        let connection = now.messages[twin].connection;
-        let message = now
-            .ready()
-            .find(|&it| it == twin || connection.is_some() && now.messages[it].connection == connection);
-        message.map_or(Ok(()), |message| self.perform(Action::Drop { message }))
-    }
-
-    /// Repeats a campaign if the current step has not had the recorded effect.
-    fn win_campaign(&mut self) -> Played {
-        let (original, step) = (self.original, self.position);
-        let campaign = self.campaigns.iter().find(|it| it.broadcasts.contains(&step));
-        let Some(campaign) = campaign
-            .filter(|it| !self.is_removed(step) && !self.is_removed(it.steps[0]) && !it.voters.is_empty())
-        else {
-            return Ok(());
-        };
-        let campaign = campaign.clone();
-        for retry in 1..=CAMPAIGN_RETRIES {
-            let has_broadcast = original
-                .indexes_sent_in(step)
-                .any(|it| self.twins.has_any(original, it, self.now()));
-            if has_broadcast || self.leads_already(&campaign) {
-                break;
-            }
-            // With pre-votes, a voter stays loyal to its leader until its own timeout.
-            if retry == CAMPAIGN_RETRIES || campaign.broadcasts.len() > 1 && campaign.broadcasts[0] == step {
-                for &voter in &campaign.voters {
-                    self.wait(&[voter], LONG_WAIT_MS)?;
-                }
-            }
-            let first = self.now().steps.len();
-            self.wait(&[campaign.node], LONG_WAIT_MS)?;
-            self.twins.forget(original, campaign.steps[0]);
-            self.pair(campaign.steps[0], first);
-            for &again in campaign.steps[1..].iter().filter(|&&it| it <= step) {
-                self.twins.forget(original, again);
-                self.play_step(again)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Whether the timer of a campaign has sent a heartbeat instead, because the node has never lost the lead.
-    fn leads_already(&self, campaign: &Campaign) -> bool {
-        let original = self.original;
-        let heartbeat = original.sent_in(campaign.victory()).last();
-        original.indexes_sent_in(campaign.steps[0]).any(|request| {
-            let twin = self.twins.of(request).map(|it| &self.now().messages[it]);
-            twin.zip(heartbeat).is_some_and(|(twin, heartbeat)| {
-                let request = &original.messages[request];
-                !is_alike(twin, request) || similarity(twin, heartbeat) > similarity(twin, request)
-            })
-        })
     }
 }
