@@ -171,12 +171,20 @@ pub fn stalled(history: &History, stall: &StallNote) -> Rule {
     if !stall.removed.is_empty() {
         circumstance += &format!(", after the removal of {}", names(&stall.removed));
     }
-    let value = format!(
-        "no {} succeeded on {} for {} s, although {circumstance}",
-        visible(&stall.function, 40),
-        names(&stall.nodes),
-        stall.elapsed_ms / 1000
-    );
+    let seconds = stall.elapsed_ms / 1000;
+    let value = match &stall.lag {
+        Some(lag) => format!(
+            "{} printed no position after {} for {seconds} s, while other members went on to {}, although {circumstance}",
+            visible(&lag.node, 40),
+            lag.position,
+            lag.others_position
+        ),
+        None => format!(
+            "no {} succeeded on {} for {seconds} s, although {circumstance}",
+            visible(&stall.function, 40),
+            names(&stall.nodes)
+        ),
+    };
     Rule::of_system(failure, crate::progress::NAME, false, value)
 }
 

@@ -44,8 +44,8 @@ pub use trace::{
     Step, Trace,
 };
 pub use trace::{
-    Attempt, Conditions, Disagreement, Exit, Finding, MemberStep, OperatorCall, OtherFinding, PrintedLine,
-    ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
+    Attempt, Conditions, Disagreement, Exit, Finding, Lag, MemberStep, OperatorCall, OtherFinding,
+    PrintedLine, ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use trace::{OpenWait, Timing};

@@ -1,5 +1,5 @@
 //! The progress check: some nodes run without faults while the others stay silent, and have to complete an update.
-//! A store then has to complete a read too.
+//! A store then has to complete a read too. In a check of *convergence*, each member finally has to catch up.
 //!
 //! The check is fair. Held saves complete first, messages among the nodes arrive before more time passes, timers fire in the order of their
 //! deadlines, and clients retry at every node. If the first span brings no success, the check *confirms* the stall with
@@ -13,9 +13,10 @@
 //! | have proposers that duel in lockstep | prefers the newest messages in every other span |
 //! | block on a silent peer until the kernel's TCP timeout | resets the connections to the silent nodes |
 //!
-//! Read next: `offers` for the calls, `members` for the majorities, `sample` for the steps that a story shows,
+//! Read next: `offers` for the calls, `members` for the majorities, `lag` for convergence, `sample` for the steps that a story shows,
 //! `symptoms` for telling stalls apart.
 
+mod lag;
 mod members;
 mod offers;
 mod sample;
@@ -29,6 +30,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::stepper::{Stepper, Stopped, complete_saves};
 use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
+use lag::CatchUp;
 use offers::Offers;
 
 /// The number of further spans that confirm a stall.
@@ -70,16 +72,20 @@ pub(crate) struct Rigour {
     pub(crate) is_quick: bool,
     /// Whether a store has to complete a read after the update.
     pub(crate) needs_read: bool,
+    /// Whether each member then has to catch up.
+    pub(crate) converges: bool,
 }
 
 impl Rigour {
     pub(crate) const QUICK: Rigour = Rigour {
         is_quick: true,
         needs_read: true,
+        converges: false,
     };
     pub(crate) const CONFIRMED: Rigour = Rigour {
         is_quick: false,
         needs_read: true,
+        converges: false,
     };
 }
 
@@ -107,6 +113,8 @@ pub(crate) fn check(
         elapsed_ms: 0,
         is_stall: false,
         awaited_read: None,
+        converges: rigour.converges,
+        lag: None,
     };
     let Some(offers) = Offers::new(stepper.options(), trace, &check, update) else {
         return Ok(Service::Undecided("none of its nodes serves writes"));
@@ -132,6 +140,7 @@ pub(crate) fn check(
         reset_ms: 0,
         shuffle: None,
         has_jumped: false,
+        catch_up: None,
     };
     let mut played = run.play(rigour, known);
     if let Err(Ok(Service::Prompt(server))) = played
@@ -142,7 +151,18 @@ pub(crate) fn check(
         (run.check.awaited_read, run.check.elapsed_ms) = (Some(function), 0);
         played = run.play(rigour, known);
     }
+    if let Err(Ok(Service::Prompt(server))) = played
+        && rigour.converges
+        && let Some(catch_up) = CatchUp::new(run.stepper, nodes, server)
+    {
+        run.offers.keep_writing(run.stepper.trace(), server);
+        (run.check.awaited_read, run.check.elapsed_ms) = (None, 0);
+        run.catch_up = Some(catch_up);
+        played = run.play(rigour, known);
+    }
+    let lag = run.catch_up.as_ref().map(|it| it.lag(run.stepper));
     let ended = match played {
+        Ok(()) if lag == Some(None) => Ok(Service::Undecided("a member may still be catching up")),
         Ok(()) if run.offers.reach_silent_nodes(run.stepper.trace(), nodes) => Ok(Service::Undecided(
             "the clients turned to nodes outside the check",
         )),
@@ -150,7 +170,7 @@ pub(crate) fn check(
             Ok(Service::Undecided("it needed a removed node that has shut down"))
         }
         Ok(()) => {
-            run.check.is_stall = true;
+            (run.check.is_stall, run.check.lag) = (true, lag.flatten());
             Ok(Service::Finding)
         }
         Err(ended) => ended,
@@ -180,6 +200,8 @@ struct FairRun<'a> {
     /// Without it, the oldest message arrives first.
     shuffle: Option<ChaCha8Rng>,
     has_jumped: bool,
+    /// Once a check of convergence only waits for members that are behind.
+    catch_up: Option<CatchUp>,
 }
 
 impl FairRun<'_> {
@@ -277,7 +299,11 @@ impl FairRun<'_> {
         perform(self.stepper).map_err(Err)?;
         let trace = self.stepper.trace();
         self.check.elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
-        match self.offers.server(trace) {
+        let server = match &mut self.catch_up {
+            Some(catch_up) => catch_up.update(self.stepper, self.check.elapsed_ms >= self.check.span_ms),
+            None => self.offers.server(trace),
+        };
+        match server {
             _ if trace.has_finding() => Err(Ok(Service::Finding)),
             Some(_) if self.has_jumped => Err(Ok(Service::AfterJump)),
             Some(_) if self.check.confirms_from.is_some() => Err(Ok(Service::Late)),

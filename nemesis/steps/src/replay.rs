@@ -199,11 +199,14 @@ impl<'a> Replay<'a> {
             Instruction::Wait { limit_ms: 0, .. } => self.fire_overdue_timer(node),
             Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
             Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
-            Instruction::Serve { limit_ms, .. } => {
+            Instruction::Serve {
+                limit_ms, converges, ..
+            } => {
                 let known = KnownSymptoms::default();
                 // The messages of a read would get in the way of further steps.
                 let rigour = Rigour {
-                    needs_read: self.position + 1 == self.script.steps.len(),
+                    needs_read: converges || self.position + 1 == self.script.steps.len(),
+                    converges,
                     ..self.rigour
                 };
                 if let Service::Undecided(reason) =

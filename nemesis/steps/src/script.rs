@@ -103,6 +103,7 @@ pub(crate) enum Instruction {
     Serve {
         nodes: Vec<String>,
         limit_ms: u64,
+        converges: bool,
     },
     Hold {
         node: String,
@@ -227,6 +228,7 @@ impl Script {
             instruction: Instruction::Serve {
                 nodes: names(&check.nodes),
                 limit_ms: check.span_ms,
+                converges: check.converges,
             },
             elapsed_ms: None,
             returns: Vec::new(),

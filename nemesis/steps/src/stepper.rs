@@ -75,6 +75,12 @@ pub trait Stepper {
         false
     }
 
+    /// For each pattern of lines with a position and a value, and for each node: the highest number that the node has
+    /// printed as a position since its last start.
+    fn printed_positions(&self) -> Vec<Vec<Option<u64>>> {
+        Vec::new()
+    }
+
     /// Whether a node is known to store its state. After a restart, any other node may rightly abstain.
     fn stores_state(&self, _node: usize) -> bool {
         true

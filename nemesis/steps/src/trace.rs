@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
-pub use finding::{Exit, Finding, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
+pub use finding::{Exit, Finding, Lag, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub(crate) use repetition::JITTER_MS;

@@ -4,6 +4,7 @@ use super::Story;
 use crate::text::listed;
 use evidence::crashes::describe;
 use history::exit::NodeExit;
+use steps::Lag;
 
 impl Story<'_> {
     pub(super) fn names(&self, nodes: impl Iterator<Item = usize>) -> String {
@@ -32,13 +33,19 @@ impl Story<'_> {
         )
     }
 
+    /// The member that fails a check of convergence.
+    pub(super) fn lagging(&self) -> Option<(usize, &Lag)> {
+        let lag = self.trace.progress_check.as_ref()?.lag.as_ref()?;
+        Some((self.trace.nodes.iter().position(|name| *name == lag.node)?, lag))
+    }
+
     /// The nodes that exit in a step, after their decision.
     pub fn finishing(&self, step: usize) -> impl Iterator<Item = usize> {
         let finished = self.trace.finished.iter();
         finished.filter(move |it| *it.1 == step).map(|it| *it.0)
     }
 
-    /// What follows the last step: a node that exits, or calls that never end. Each text has its node.
+    /// What follows the last step: a node that exits, a member that lags, or calls that never end. Each text has its node.
     pub fn endings(&self, step: usize) -> Vec<(usize, String)> {
         let trace = self.trace;
         if step + 1 < trace.steps.len() {
@@ -53,6 +60,13 @@ impl Story<'_> {
             return vec![(
                 exit.node,
                 format!("exits{when}: {}", describe(&NodeExit::parse(&exit.status).ending)),
+            )];
+        }
+        if let Some((node, lag)) = self.lagging() {
+            let (own, others) = (lag.position, lag.others_position);
+            return vec![(
+                node,
+                format!("stays at position {own}, while others reach {others}"),
             )];
         }
         let is_stall = trace.progress_check.as_ref().is_some_and(|check| check.is_stall);

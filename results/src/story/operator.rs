@@ -29,7 +29,7 @@ impl Story<'_> {
             Some(MemberStep::Confirm) if self.trace.follows_removal(call) => {
                 format!("no member lists {node} any more")
             }
-            Some(MemberStep::Confirm) => format!("all nodes list {node} as a member"),
+            Some(MemberStep::Confirm) => format!("{node} lists itself as a member, as a majority does"),
             Some(MemberStep::Remove) | None => format!("operator asks {node}: {request}"),
         })
     }

@@ -137,11 +137,13 @@ impl Story<'_> {
             let text = format!("{} exits", self.node(exit.node));
             events.push((trace.steps.len().saturating_sub(1), vec![Span::plain(text)]));
         } else if let Some(check) = trace.progress_check.as_ref().filter(|check| check.is_stall) {
-            let text = format!(
-                "from here on, {} are connected, but no {} succeeds",
-                self.names(check.nodes.iter().copied()),
-                check.awaited_read.as_ref().map_or("call", |_| "read")
-            );
+            let failure = match (self.lagging(), &check.awaited_read) {
+                (Some((node, _)), _) => format!("{} never catches up", self.node(node)),
+                (None, Some(_)) => "no read succeeds".to_owned(),
+                (None, None) => "no call succeeds".to_owned(),
+            };
+            let nodes = self.names(check.nodes.iter().copied());
+            let text = format!("from here on, {nodes} are connected, but {failure}");
             events.retain(|(step, _)| *step < check.first_step);
             lines_of_votes.retain(|&position, _| position < events.len());
             events.push((check.first_step, vec![Span::plain(text)]));

@@ -62,6 +62,8 @@ struct NodeOutput {
     last_read: (Duration, usize),
     /// Whether values have arrived in blocks, so that their times say nothing about the node.
     is_buffered: bool,
+    /// By the index of a pattern with a value: the highest numeric position since the node's last start.
+    positions: BTreeMap<usize, u64>,
 }
 
 impl AgreementMonitor {
@@ -100,6 +102,19 @@ impl AgreementMonitor {
         self.learn_threads(cluster);
         let findings = self.state().positions.findings_so_far();
         findings.disagreements.iter().map(|it| self.stored(it)).collect()
+    }
+
+    /// See [`steps::Stepper::printed_positions`].
+    pub fn printed_positions(&self) -> Vec<Vec<Option<u64>>> {
+        let state = lock(&self.state);
+        let of_pattern =
+            |pattern| Vec::from_iter(state.nodes.iter().map(|it| it.positions.get(&pattern).copied()));
+        (0..self.patterns.len()).map(of_pattern).collect()
+    }
+
+    /// Forgets how far a node had come, before its next start.
+    pub fn forget_positions(&self, node: usize) {
+        lock(&self.state).nodes[node].positions.clear();
     }
 
     /// The result since the last call. The positions keep their values.
@@ -270,9 +285,12 @@ impl LineFollower for AgreementMonitor {
                 value: value.clone(),
                 time_us,
             };
-            let agrees = state
-                .positions
-                .add_match(without_terminal_codes(position), printed);
+            let position = without_terminal_codes(position);
+            if let (Some(_), Ok(number)) = (&value, position.parse()) {
+                let highest = output.positions.entry(pattern).or_default();
+                *highest = (*highest).max(number);
+            }
+            let agrees = state.positions.add_match(position, printed);
             count.compared += usize::from(agrees);
             if let Some(value) = value {
                 output.last_value_us = Some(time_us);

@@ -43,6 +43,18 @@ impl<'a> Oracle<'a> {
         }
     }
 
+    pub fn printed_positions(&self) -> Vec<Vec<Option<u64>>> {
+        let monitor = self.agreement.as_ref();
+        monitor.map(|it| it.printed_positions()).unwrap_or_default()
+    }
+
+    /// The lines of a killed process say nothing about the next process of its node.
+    pub fn forget_positions(&self, node: usize) {
+        if let Some(monitor) = &self.agreement {
+            monitor.forget_positions(node);
+        }
+    }
+
     /// Adds the comparison of the round's lines to the history.
     pub fn record_lines(&self, trace: &Trace) {
         let Some(monitor) = &self.agreement else {

@@ -401,6 +401,7 @@ impl<'a> ClusterStepper<'a> {
 
     fn restart(&mut self, node: usize) -> Stepped {
         self.exceptions.unchecked.remove(&node);
+        self.oracle.forget_positions(node);
         let is_retired = self.trace.allows(MemberStep::Join, node) || self.trace.has_finished(node);
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
             return Ok(());
@@ -491,6 +492,10 @@ impl Stepper for ClusterStepper<'_> {
 
     fn stores_state(&self, node: usize) -> bool {
         self.cluster.node_files().stores_state(node)
+    }
+
+    fn printed_positions(&self) -> Vec<Vec<Option<u64>>> {
+        self.oracle.printed_positions()
     }
 
     fn needs_progress_check(&self, node: usize) -> bool {

@@ -181,3 +181,38 @@ fn doctor_reports_each_pattern() {
         assert!(text.contains(part), "{part}: {text}");
     }
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_member_that_stops_applying_entries_is_a_stall_unless_it_has_printed_nothing_since_its_start() {
+    let place = Place::new();
+    let all = r#""nodes": ["n1", "n2", "n3"]"#;
+    let steps = format!(
+        r#"{{"starts_cold": true, "seed": 1, "steps": [{{"do": "wait", "node": "n1"}},
+        {{"do": "deliver", "from": "n1", "to": "n2"}}, {{"do": "deliver", "from": "n2", "to": "n1"}},
+        {{"do": "fill", {all}, "key": 5, "count": 6}}, {{"do": "converge", {all}, "limit_ms": 2000}}]}}"#
+    );
+    let schedule = format!("--schedule {}", place.write("converge.json", &steps));
+    let descriptor = descriptor(&[LEADER, APPLIED], true);
+    let test = |program| printing(&place, program, PRINT, &descriptor);
+    let stops_at = |last: u32| {
+        let condition = format!("while self.commit_index < (min(index, {last}) if NUMBER == 3 else index):");
+        changed(
+            fixed_program(),
+            &[("while self.commit_index < index:", &condition)],
+        )
+    };
+
+    let text = place.expect_words(2, &format!("{} {schedule}", test(stops_at(2))));
+    assert!(
+        text.contains("STALL") && text.contains("printed no position after 2"),
+        "{text}"
+    );
+    assert_eq!(place.results()["steps"]["progress_check"]["lag"]["node"], "n3");
+    assert!(place.schema("results").is_valid(&place.results()));
+    assert!(place.read("report.html").contains("stays at position 2"));
+    let saved = saved_steps(&place);
+    place.expect(2, &format!("{} {saved}", test(stops_at(2))));
+    place.expect(0, &format!("{} {saved}", test(fixed_program())));
+    place.expect(0, &format!("{} {schedule}", test(stops_at(0))));
+}

@@ -258,6 +258,39 @@ fn a_step_file_cannot_wipe_a_member_or_demand_progress_of_a_removed_node() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Go"]
+fn a_new_member_starts_without_being_listed_and_counts_once_it_lists_itself() {
+    let place = Place::new();
+    let test = operated(&place);
+    let change = |request| json!({"do": "operate", "node": "n1", "request": request, "member": "n3"});
+    let at_member = |request| json!({"do": "operate", "node": "n3", "request": request});
+    let fill = |nodes: &[&str]| json!({"do": "fill", "nodes": nodes, "count": 6});
+    let heartbeat = json!({"do": "wait", "node": "n1"});
+    // n2 never hears of the addition.
+    let steps = [
+        heartbeat.clone(),
+        json!({"do": "serve", "nodes": ["n1", "n2", "n3"]}),
+        change("remove"),
+        fill(&["n1", "n2"]),
+        change("add"),
+        at_member("join"),
+        at_member("confirm"),
+        heartbeat,
+        fill(&["n1", "n3"]),
+        at_member("confirm"),
+        json!({"do": "drop", "from": "n1", "to": "n2"}),
+        json!({"do": "serve", "nodes": ["n2", "n3"]}),
+    ];
+    place.expect(0, &format!("{test} {}", step_file(&place, &steps)));
+    let results = place.results();
+    let calls = results["steps"]["operator_calls"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(calls.iter().map(|call| call["outcome"] != "fail")),
+        [true, true, true, false, true]
+    );
+}
+
+#[test]
 #[ignore = "needs namespaces, Python"]
 fn a_request_is_sent_twice_only_with_the_key_and_a_futile_operator_is_named() {
     require(&[NAMESPACES, PYTHON]);

@@ -64,6 +64,7 @@ func handle(words []string, output io.Writer) {
 		return
 	case "begin":
 		resetMachines()
+		printedIndex = -1
 		rand.Seed(int64(number(arguments[0])))
 		nodes, joinCounts, leaders = map[int]*node{}, map[int]int{}, map[int]int{}
 		sent, callNumbers = nil, map[chan result]int{}
@@ -114,6 +115,10 @@ func finish(n *node, output io.Writer) {
 	}
 	if *printsState && (hasDisagreed || n.role == leader && leaders[n.term] != n.id) {
 		fmt.Fprintln(output, "disagreement")
+	}
+	if printedIndex >= 0 {
+		fmt.Fprintln(output, "state", printedIndex)
+		printedIndex = -1
 	}
 	for _, m := range n.messages {
 		sent = append(sent, m)

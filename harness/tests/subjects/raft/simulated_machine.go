@@ -28,7 +28,11 @@ var (
 	hasDisagreed bool
 )
 
+// The last index that has been printed in the current event, or -1.
+var printedIndex = -1
+
 func printState(index int, digest string) {
+	printedIndex = index
 	if first, ok := digests[index]; !ok {
 		digests[index] = digest
 	} else if first != digest {

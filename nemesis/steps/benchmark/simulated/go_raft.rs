@@ -88,6 +88,7 @@ impl Node {
                 }
                 ["response", call, "fail", _] => machine.respond(number(call), Outcome::Fail),
                 ["response", call, "info", _] => machine.respond(number(call), Outcome::Info),
+                ["state", index] => machine.position = machine.position.max(index.parse().ok()),
                 ["disagreement"] => machine.has_disagreed = true,
                 ["exit"] => machine.has_exited = true,
                 _ => panic!("{line}"),

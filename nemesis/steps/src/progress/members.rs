@@ -80,7 +80,8 @@ fn has_all_original_nodes(trace: &Trace, nodes: &[usize]) -> bool {
             .any(|&node| trace.has_attempted(MemberStep::Add, node))
 }
 
-/// Whether these nodes need no help from a node that may have been removed. Such a node takes part only in a check of all nodes.
+/// Whether these nodes need no help from a node that may have been removed. Such a node takes part only in a check of all
+/// nodes, or as a new member that has started.
 fn certain_members_suffice(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
     let trace = stepper.trace();
     // A step file may expect service from any nodes.
@@ -102,5 +103,8 @@ fn certain_members_suffice(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
     };
     let is_majority = 2 * members(&all) > all.iter().filter(|&&node| !trace.has_left(node)).count();
     stepper.options().quorums.as_ref().map_or(is_majority, suffice)
-        && (members(&all) == nodes.len() || is_majority && has_all_original_nodes(trace, nodes))
+        && (nodes
+            .iter()
+            .all(|&node| !trace.may_be_no_member(node) || trace.is_joining(node))
+            || is_majority && has_all_original_nodes(trace, nodes))
 }

@@ -97,9 +97,20 @@ impl Offers {
             .as_ref()
             .filter(|_| !has_read && self.readers.contains(&server))?;
         self.readers.sort_by_key(|&node| node != server);
-        (self.goal, self.update, self.first_call) = (Goal::Read, None, trace.calls.len());
+        let function = store.read(self.key).function;
+        self.start_again(trace, Goal::Read);
+        Some(function)
+    }
+
+    /// Starts again with updates, after a success at `server`.
+    pub(super) fn keep_writing(&mut self, trace: &Trace, server: usize) {
+        self.servers.sort_by_key(|&node| node != server);
+        self.start_again(trace, Goal::Update);
+    }
+
+    fn start_again(&mut self, trace: &Trace, goal: Goal) {
+        (self.goal, self.update, self.first_call) = (goal, None, trace.calls.len());
         (self.started_ms, self.pass, self.next_pass_ms, self.waits) = Default::default();
-        Some(store.read(self.key).function)
     }
 
     /// The node at which a call has succeeded.

@@ -62,6 +62,7 @@ enum Verb {
     Drop,
     Wait,
     Serve,
+    Converge,
     Crash,
     DeliverAndCutPower,
     Hold,
@@ -371,7 +372,15 @@ impl Line {
                 ..at(Verb::Wait, node)
             },
             Instruction::WaitTogether { nodes, limit_ms } => among(Verb::Wait, nodes, limit_ms),
-            Instruction::Serve { nodes, limit_ms } => among(Verb::Serve, nodes, limit_ms),
+            Instruction::Serve {
+                nodes,
+                limit_ms,
+                converges,
+            } => among(
+                if converges { Verb::Converge } else { Verb::Serve },
+                nodes,
+                limit_ms,
+            ),
             Instruction::Crash { node, kind } => Line {
                 kind: Some(kind),
                 ..at(Verb::Crash, node)
@@ -550,10 +559,11 @@ impl Line {
                     member: self.member.take(),
                 });
             }
-            Verb::Serve => {
+            Verb::Serve | Verb::Converge => {
                 return Ok(Instruction::Serve {
                     nodes: self.take_nodes()?,
                     limit_ms: self.take_limit(DEFAULT_SPAN_MS, SPAN_MS_MIN)?,
+                    converges: self.verb == Verb::Converge,
                 });
             }
             Verb::Wait => {

@@ -69,7 +69,11 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
         None => variant.seek_finding()?,
         Some(check) => variant.act(|stepper| {
             let known = KnownSymptoms::default();
-            progress::check(stepper, &check.nodes, check.span_ms, None, Rigour::QUICK, &known).map(drop)
+            let rigour = Rigour {
+                converges: check.converges,
+                ..Rigour::QUICK
+            };
+            progress::check(stepper, &check.nodes, check.span_ms, None, rigour, &known).map(drop)
         })?,
     }
     Ok(variant.origins)

@@ -11,7 +11,7 @@ const LONG_CHAIN: usize = 24;
 /// The kind of a finding. A greater kind takes the headline from a lesser kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
-    /// A connected majority completes no update, or no read.
+    /// A connected majority completes no update or no read, or a connected member never catches up.
     Stall,
     /// A node exits, or cannot start again.
     Crash,
@@ -51,6 +51,24 @@ pub struct ProgressCheck {
     /// The function of the read that has to succeed, once an update has succeeded. The time then counts from that update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaited_read: Option<String>,
+    /// Whether each member also has to catch up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub converges: bool,
+    /// The member that has not caught up, although calls succeed. The time then counts from the first successes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag: Option<Lag>,
+}
+
+/// A connected member whose lines of `[[node.agreement]]` stay behind the lines of other members.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "MemberLag")]
+pub struct Lag {
+    /// The name of the member.
+    pub node: String,
+    /// The highest position that the member has printed since its last start.
+    pub position: u64,
+    /// The position that two other members have reached.
+    pub others_position: u64,
 }
 
 /// A trace for another process. Unlike a stored trace, it keeps the fields that only shrinking needs.
@@ -103,6 +121,9 @@ pub struct StallNote {
     pub follows_restart: bool,
     /// Whether several proposers of a decree kept beginning new attempts without waiting.
     pub is_duel: bool,
+    /// See [`ProgressCheck::lag`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lag: Option<Lag>,
 }
 
 impl StallNote {
@@ -130,6 +151,7 @@ impl StallNote {
             is_doubtful,
             follows_restart: check.nodes.iter().any(|&node| trace.has_restarted(node)),
             is_duel: trace.has_duel(check),
+            lag: check.lag.clone(),
         })
     }
 }
@@ -218,7 +240,8 @@ impl Trace {
             let check = trace.progress_check.as_ref()?;
             // Without the removals, the nodes may be a minority, which rightly stalls.
             let left = Vec::from_iter((0..trace.nodes.len()).filter(|&node| trace.has_left(node)));
-            Some((check.nodes.clone(), check.awaited_read.clone(), left))
+            let lagging = check.lag.as_ref().map(|lag| lag.node.clone());
+            Some((check.nodes.clone(), check.awaited_read.clone(), lagging, left))
         };
         self.finding() == other.finding()
             && check(self) == check(other)

@@ -37,10 +37,10 @@ pub enum MemberStep {
     Remove,
     /// The removed member is killed, and a node is asked to add it as a new member.
     Add,
-    /// The new member starts without data.
+    /// The new member starts without data, unless its addition has ended in an error and no other node lists it.
     Join,
-    /// All nodes list the new member, so that it counts for majorities again. Between the removal and the addition: no
-    /// member lists the removed node, so that majorities shrink.
+    /// The new member lists itself, as a majority does, so that it counts for majorities again. Between the removal and
+    /// the addition: no member lists the removed node, so that majorities shrink.
     Confirm,
 }
 
@@ -116,6 +116,23 @@ impl Trace {
         self.attempts(step, member).next().is_some()
     }
 
+    /// Whether a part of the current replacement of a member has succeeded.
+    fn has_succeeded(&self, step: MemberStep, member: usize) -> bool {
+        self.attempts(step, member).any(OperatorCall::is_ok)
+    }
+
+    /// Whether a new member may start although no node lists it. A learner is listed only after its start, and the
+    /// commit of an open addition may need the new member.
+    pub fn is_being_added(&self, member: usize) -> bool {
+        let mut additions = self.attempts(MemberStep::Add, member);
+        additions.any(|call| call.is_ok() || call.outcome == Outcome::Pending)
+    }
+
+    /// Whether a node has been added and has started, but may not have a vote yet.
+    pub(crate) fn is_joining(&self, node: usize) -> bool {
+        self.has_succeeded(MemberStep::Add, node) && self.has_succeeded(MemberStep::Join, node)
+    }
+
     /// Whether some membership that may be in force lacks this node. Even a refused removal may take effect.
     pub fn may_be_no_member(&self, node: usize) -> bool {
         self.has_attempted(MemberStep::Remove, node)
@@ -128,8 +145,7 @@ impl Trace {
 
     /// Whether the removal of a node has succeeded, and its addition has not begun. Some members may not know that yet.
     pub fn is_removed(&self, node: usize) -> bool {
-        self.attempts(MemberStep::Remove, node).any(OperatorCall::is_ok)
-            && !self.has_attempted(MemberStep::Add, node)
+        self.has_succeeded(MemberStep::Remove, node) && !self.has_attempted(MemberStep::Add, node)
     }
 
     /// Whether all members are known to count without a node. After a restart, a member may have to learn that again.
@@ -154,7 +170,7 @@ impl Trace {
     /// Whether a careful operator would take this step, given the responses so far. A node that loses its data too early
     /// breaks a correct system.
     pub fn allows(&self, step: MemberStep, member: usize) -> bool {
-        let has_succeeded = |step| self.attempts(step, member).any(OperatorCall::is_ok);
+        let has_succeeded = |step| self.has_succeeded(step, member);
         match step {
             MemberStep::Remove => !self.has_attempted(MemberStep::Add, member),
             MemberStep::Add => {
@@ -166,9 +182,7 @@ impl Trace {
             MemberStep::Join => {
                 self.has_attempted(MemberStep::Add, member) && !has_succeeded(MemberStep::Join)
             }
-            MemberStep::Confirm => {
-                self.is_removed(member) || has_succeeded(MemberStep::Add) && has_succeeded(MemberStep::Join)
-            }
+            MemberStep::Confirm => self.is_removed(member) || self.is_joining(member),
         }
     }
 }
@@ -210,6 +224,13 @@ mod tests {
             );
         }
         assert!(!after(&[(Remove, 2, OK), (Add, 2, OK), (Join, 2, OK)]).allows(Join, 2));
+    }
+
+    #[test]
+    fn a_node_is_being_added_unless_its_addition_has_ended_in_an_error() {
+        let outcomes = [OK, Outcome::Pending, Outcome::Info, Outcome::Fail];
+        let is_added = |outcome| after(&[(Remove, 2, OK), (Add, 2, outcome)]).is_being_added(2);
+        assert_eq!(outcomes.map(is_added), [true, true, false, false]);
     }
 
     #[test]

@@ -26,6 +26,8 @@ pub struct Machine<P> {
     pub has_exited: bool,
     /// Whether the replica has printed another state than its peers.
     pub has_disagreed: bool,
+    /// The highest position that the replica has printed since its start.
+    pub position: Option<u64>,
     /// The client of the latest call. A retry has the client of its first attempt.
     pub client: usize,
     rng: ChaCha8Rng,
@@ -194,6 +196,7 @@ impl<R: Replica> Cluster<R> {
             members: !0,
             has_exited: false,
             has_disagreed: false,
+            position: None,
             client: 0,
             packets: VecDeque::new(),
             lines: Vec::new(),
@@ -558,6 +561,11 @@ impl<R: Replica> Stepper for Cluster<R> {
 
     fn options(&self) -> &Options {
         &self.options
+    }
+
+    fn printed_positions(&self) -> Vec<Vec<Option<u64>>> {
+        let positions = self.replicas.iter().map(|(_, machine)| machine.position);
+        Vec::from_iter(self.options.compares_replicas.then(|| positions.collect()))
     }
 
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {

@@ -19,4 +19,5 @@ mod rules;
 mod run;
 mod search;
 mod shrinking;
+mod storms;
 mod styles;

@@ -222,12 +222,23 @@ impl Raft {
             .for_each(|(call, _)| m.respond(call, Outcome::Fail));
     }
 
+    /// These names plant no bug, but other habits of printing.
+    fn print_position(&self, m: &mut Machine) {
+        let is_silent = m.has("only-leader-prints") && self.role != Role::Leader
+            || m.has("buffered-lines") && !(self.applied + 3 * m.id).is_multiple_of(10)
+            || m.has("third-is-silent") && m.id == 2;
+        if !is_silent {
+            m.position = Some(self.applied as u64);
+        }
+    }
+
     /// Applies entries, serves reads, and sets the timer.
     fn finish_event(&mut self, m: &mut Machine) {
         while self.applied < self.commit.min(self.state.log.end()) {
             let (term, command) = self.state.log.entries[self.applied - self.state.log.start.1];
             let outcome = self.data.execute(command);
             self.applied += 1;
+            self.print_position(m);
             if let Some((call, own_term)) = self.writes.remove(&self.applied) {
                 let is_own = own_term == term || m.has("index-without-term");
                 m.respond(call, if is_own { outcome } else { Outcome::Fail });

@@ -34,9 +34,7 @@ impl ClusterStepper<'_> {
             Some(MemberStep::Remove) => self.remove(node, member)?,
             Some(MemberStep::Add) => self.add(node, member)?,
             Some(MemberStep::Join) => self.join(member)?.then(|| ready(SUCCESS).boxed()),
-            Some(MemberStep::Confirm) => self
-                .all_agree(member, !self.trace.is_removed(member))?
-                .then(|| ready(SUCCESS).boxed()),
+            Some(MemberStep::Confirm) => self.confirm(member)?.then(|| ready(SUCCESS).boxed()),
         };
         let response = response.unwrap_or_else(|| ready(Outcome::Fail).boxed());
         self.operator.start(&mut self.trace, node, request, response);
@@ -90,19 +88,32 @@ impl ClusterStepper<'_> {
         settled.map(|()| Handle::current().block_on(task).ok().flatten())
     }
 
-    /// Whether all nodes list a member, or no certain member does.
-    fn all_agree(&self, member: usize, is_listed: bool) -> Stepped<bool> {
-        for node in (0..self.plan.nodes.len()).filter(|&node| is_listed || !self.trace.may_be_no_member(node))
-        {
-            if self
-                .member_list(node)?
-                .map(|it| it.contains_key(&self.plan.nodes[member]))
-                != Some(is_listed)
-            {
+    fn lists(&self, node: usize, member: usize) -> Stepped<Option<bool>> {
+        let list = self.member_list(node)?;
+        Ok(list.map(|it| it.contains_key(&self.plan.nodes[member])))
+    }
+
+    /// Whether no certain member lists a node.
+    fn is_forgotten(&self, member: usize) -> Stepped<bool> {
+        for node in (0..self.plan.nodes.len()).filter(|&node| !self.trace.may_be_no_member(node)) {
+            if self.lists(node, member)? != Some(false) {
                 return Ok(false);
             }
         }
         Ok(true)
+    }
+
+    /// Whether a removal or an addition is in force. The success of an addition may mean only that a leader has accepted
+    /// it, and a new member may list itself from its start. So a majority has to list the new member too.
+    fn confirm(&self, member: usize) -> Stepped<bool> {
+        if self.trace.is_removed(member) {
+            return self.is_forgotten(member);
+        }
+        let mut listing = Vec::new();
+        for node in 0..self.plan.nodes.len() {
+            listing.extend((self.lists(node, member)? == Some(true)).then_some(node));
+        }
+        Ok(listing.contains(&member) && 2 * listing.len() > self.plan.nodes.len())
     }
 
     fn remove(&self, node: usize, member: usize) -> Stepped<Option<Response>> {
@@ -114,7 +125,7 @@ impl ClusterStepper<'_> {
 
     fn add(&mut self, node: usize, member: usize) -> Stepped<Option<Response>> {
         if !self.trace.has_attempted(MemberStep::Add, member) {
-            if !self.all_agree(member, false)? {
+            if !self.is_forgotten(member)? {
                 return Ok(None);
             }
             self.retire(member)?;
@@ -131,22 +142,30 @@ impl ClusterStepper<'_> {
             }
         }
         self.cluster().count_join(&self.plan.nodes[member]);
+        self.oracle.forget_positions(member);
         self.nodes.settle()
     }
 
-    /// Starts a node without data, if another node lists it. Returns whether it did.
+    /// Starts a node without data, if it is being added or another node lists it. Returns whether it did.
     fn join(&mut self, member: usize) -> Stepped<bool> {
-        let name = &self.plan.nodes[member];
+        let (name, is_added) = (&self.plan.nodes[member], self.trace.is_being_added(member));
+        let mut members = None;
         for node in (0..self.plan.nodes.len()).filter(|&node| node != member && self.can_join) {
-            if let Some(list) = self.member_list(node)?.filter(|list| list.contains_key(name)) {
-                Handle::current().block_on(
-                    self.cluster()
-                        .reset_as_new_member(name, list.into_keys().collect()),
-                )?;
-                return self.start_new_member(member).map(|()| true);
+            let Some(mut list) = self.member_list(node)? else {
+                continue;
+            };
+            if list.insert(name.clone(), String::new()).is_some() {
+                members = Some(list);
+                break;
             }
+            members = members.or(is_added.then_some(list));
         }
-        Ok(false)
+        let Some(members) = members else { return Ok(false) };
+        Handle::current().block_on(
+            self.cluster()
+                .reset_as_new_member(name, members.into_keys().collect()),
+        )?;
+        self.start_new_member(member).map(|()| true)
     }
 
     /// A new member may need its peers to start, so its exit is no finding.

@@ -1,10 +1,11 @@
-//! The ways to play a round. Sequences, scripts and walks share the moves of `verbs`. The plans in `membership` and
+//! The ways to play a round. Sequences, scripts and crossings consist of `verbs`. The plans in `membership` and
 //! `snapshots` are scripts that depend on the number of nodes, or on the moment of a compaction.
 
 mod competition;
 mod membership;
 mod sequence;
 mod snapshots;
+mod storm;
 mod verbs;
 mod walk;
 
@@ -20,6 +21,7 @@ pub(super) const SEQUENCE: &str = "sequence";
 pub(super) const SCRIPT: &str = "script";
 pub(super) const CROSSING: &str = "crossing";
 pub(super) const WALK: &str = "walk";
+pub(super) const STORM: &str = "storm";
 pub(super) const COMPETING_CALLS: &str = "competing-calls";
 
 #[derive(Debug)]
@@ -31,11 +33,12 @@ pub(super) struct Plan {
     pub(super) play: fn(&mut Round<'_>) -> Played,
 }
 
-pub(super) static PLANS: [Plan; 9] = [
+pub(super) static PLANS: [Plan; 10] = [
     plan(SEQUENCE, 15, sequence::play),
     plan(SCRIPT, 6, sequence::play_script),
     plan(CROSSING, 70, walk::cross),
     plan(WALK, 45, walk::play),
+    plan(STORM, 100, storm::play),
     plan(COMPETING_CALLS, 2, competition::play),
     plan("rival-removals", 6, membership::rival_removals),
     plan("removed-voters", 2, membership::removed_voters),
@@ -57,7 +60,9 @@ impl Plan {
     /// The scripts for snapshots are always played, because they provoke the first snapshot.
     pub(super) fn is_possible(&self, options: &Options, profile: &Profile) -> bool {
         let is_met = |&need: &Need| need == Need::Snapshots || !profile.lacks(need, options);
-        options.uses(self.name) && self.needs().iter().all(is_met)
+        options.uses(self.name)
+            && !(self.name == STORM && profile.is_leaderless)
+            && self.needs().iter().all(is_met)
     }
 }
 

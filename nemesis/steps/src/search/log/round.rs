@@ -21,7 +21,7 @@ pub(super) use sides::Side;
 use std::ops::Range;
 
 use rand::RngExt;
-use rand::seq::SliceRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
 use super::execute::{Election, Move, Player, Standing, Talk, Until};
@@ -50,6 +50,8 @@ pub(crate) struct Round<'a> {
     pub(crate) turn: usize,
     /// The steps and the apparent winner of the last election that a move has held. Only steering may use it.
     pub(crate) elected: Option<(Range<usize>, usize)>,
+    /// Whether the plan ends with its own progress checks.
+    pub(crate) has_checked: bool,
     crashes: usize,
     /// The first step after the cluster has formed, or 0.
     first_step: usize,
@@ -86,6 +88,7 @@ impl<'a> Round<'a> {
             ledger: Ledger::new(options),
             faults: Faults::default(),
             audited: 0,
+            has_checked: false,
             crashes: 0,
             first_step: 0,
             is_formed: false,
@@ -103,6 +106,15 @@ impl<'a> Round<'a> {
 
     pub(crate) fn chance(&mut self, probability: f64) -> bool {
         self.rng.random_bool(probability)
+    }
+
+    pub(crate) fn draw<T: Copy>(&mut self, values: &[T]) -> T {
+        *values.choose(self.rng).expect("the list has values")
+    }
+
+    pub(crate) fn draw_weighted<T: Copy>(&mut self, values: &[(T, f64)]) -> T {
+        let drawn = values.choose_weighted(self.rng, |it| it.1);
+        drawn.expect("some weight is positive").0
     }
 
     /// The size of a bare majority of the current members.
@@ -252,14 +264,17 @@ impl<'a> Round<'a> {
 
     pub(crate) fn crash(&mut self, node: usize) -> Played {
         if self.take_crash(node) {
-            let kind = if self.options.may_cut_power {
-                Crash::PowerFailure
-            } else {
-                Crash::Kill
-            };
-            self.make(Move::Crash(node, kind))?;
+            self.make(Move::Crash(node, self.crash_kind()))?;
         }
         Ok(())
+    }
+
+    fn crash_kind(&self) -> Crash {
+        if self.options.may_cut_power {
+            Crash::PowerFailure
+        } else {
+            Crash::Kill
+        }
     }
 
     /// Uses up a crash, and returns whether the node may have it.

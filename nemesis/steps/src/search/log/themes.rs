@@ -11,6 +11,8 @@ use crate::trace::Call;
 
 /// The number of elections in a round that only watches them.
 const SURVEY_ELECTIONS: usize = 4;
+/// The chance that a check of convergence follows the checks of the majorities.
+const CONVERGENCE: f64 = 0.25;
 
 pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     let played = match theme {
@@ -30,6 +32,7 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
         Theme::SignTrial(sign) => return try_sign(round, sign),
     };
     match played {
+        _ if round.has_checked => return played,
         // Nodes that are stuck may use up the steps of the round.
         Err(End::Over) if !round.player.trace().has_finding() => round.player.steps_max *= 2,
         played => played?,
@@ -38,7 +41,12 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     let has_exception =
         (0..round.profile.nodes).any(|node| round.player.stepper().needs_progress_check(node));
     if round.needs_checks || has_exception || round.majorities.are_due() {
-        round.check_majorities(1)
+        round.check_majorities(1)?;
+        if round.profile.is_known() && round.chance(CONVERGENCE) {
+            round.check_convergence()
+        } else {
+            Ok(())
+        }
     } else {
         Ok(())
     }
@@ -58,7 +66,7 @@ fn play_plan(round: &mut Round<'_>, plan: &Plan, turn: usize) -> Played {
         large_fill: false,
     };
     (plan.play)(round)?;
-    if round.needs_checks {
+    if round.needs_checks || round.has_checked {
         return Ok(());
     }
     round.audit_last_writes()?;

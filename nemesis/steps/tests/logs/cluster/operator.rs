@@ -51,11 +51,14 @@ impl<R: Replica> Cluster<R> {
             && match step {
                 MemberStep::Remove => lists_member(node),
                 MemberStep::Add => self.trace.has_attempted(step, member) || !others.any(lists_member),
-                MemberStep::Join => others.any(lists_member),
+                MemberStep::Join => self.trace.is_being_added(member) || others.any(lists_member),
                 MemberStep::Confirm if self.trace.is_removed(member) => {
                     !others.any(|node| !self.trace.may_be_no_member(node) && lists_member(node))
                 }
-                MemberStep::Confirm => (0..self.setup.nodes).all(lists_member),
+                MemberStep::Confirm => {
+                    lists_member(member)
+                        && 2 * (1 + others.filter(|&node| lists_member(node)).count()) > self.setup.nodes
+                }
             }
     }
 }

@@ -149,7 +149,9 @@ impl Raft {
         } else {
             after + entries.len()
         };
-        self.commit = self.commit.max(commit.min(limit));
+        if !(m.has("install-stops-commits") && self.installs > 0) {
+            self.commit = self.commit.max(commit.min(limit));
+        }
         (after + entries.len(), None)
     }
 

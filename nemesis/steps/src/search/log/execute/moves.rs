@@ -22,6 +22,8 @@ pub(crate) enum Move {
     Heartbeat(usize),
     /// The timers of a node run for at most this many milliseconds.
     Wait(usize, u64),
+    /// The same for several nodes, any of which may be elected.
+    Run(Vec<usize>, u64),
     Call(usize, Operation),
     /// The first of these nodes gets `count` writes, to the keys from `key` on.
     Fill {
@@ -69,8 +71,16 @@ pub(crate) enum Move {
     },
     /// All held messages arrive.
     Flush,
-    /// A progress check of these nodes, with its first span in milliseconds and its first write.
-    Serve(Vec<usize>, u64, Operation),
+    Serve(Check),
+}
+
+/// A progress check, with its first span and its first write.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Check {
+    pub(crate) nodes: Vec<usize>,
+    pub(crate) span_ms: u64,
+    pub(crate) write: Operation,
+    pub(crate) converges: bool,
 }
 
 /// A move, with the index of its first step.

@@ -1,6 +1,6 @@
 //! Carries out moves, and records them.
 
-use super::moves::{Move, PlayedMove, Talk, Until};
+use super::moves::{Check, Move, PlayedMove, Talk, Until};
 use crate::fill::fill;
 use crate::progress::{self, KnownSymptoms, Rigour, Service};
 use crate::search::log::recognise::{Pace, Victory};
@@ -102,6 +102,13 @@ impl<'a> Player<'a> {
                 self.wait(node, self.pace.heartbeat_limit_ms())?;
             }
             Move::Wait(node, limit_ms) => self.wait(node, limit_ms)?,
+            Move::Run(nodes, limit_ms) => {
+                self.standings.fill(Standing::WithoutLeader);
+                self.pass_background(&nodes)?;
+                if !self.unblock(&nodes)? {
+                    self.wait_together(&nodes, limit_ms)?;
+                }
+            }
             Move::Call(node, operation) => {
                 self.call(node, &operation)?;
                 if self.is_refused() && self.establish(node)? {
@@ -149,7 +156,7 @@ impl<'a> Player<'a> {
             Move::Complete(node) => self.step(Action::Complete { node })?,
             Move::Duplicates(duplicates) => self.duplicates = duplicates,
             Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
-            Move::Serve(nodes, span_ms, write) => drop(self.check_progress(&nodes, span_ms, write)?),
+            Move::Serve(check) => drop(self.check_progress(check)?),
         }
         Ok(None)
     }
@@ -194,22 +201,17 @@ impl<'a> Player<'a> {
     }
 
     /// Carries out a [`Move::Serve`].
-    pub(crate) fn serve(&mut self, nodes: Vec<usize>, span_ms: u64, write: Operation) -> Played<Service> {
-        self.moves
-            .push((self.now(), Move::Serve(nodes.clone(), span_ms, write.clone())));
-        self.check_progress(&nodes, span_ms, write)
+    pub(crate) fn serve(&mut self, check: Check) -> Played<Service> {
+        self.moves.push((self.now(), Move::Serve(check.clone())));
+        self.check_progress(check)
     }
 
-    fn check_progress(&mut self, nodes: &[usize], span_ms: u64, write: Operation) -> Played<Service> {
+    fn check_progress(&mut self, check: Check) -> Played<Service> {
         self.check()?;
-        let service = progress::check(
-            self.stepper,
-            nodes,
-            span_ms,
-            Some(write),
-            self.rigour,
-            &self.known_symptoms,
-        )?;
+        let (nodes, write, mut rigour) = (&check.nodes, Some(check.write), self.rigour);
+        rigour.converges = check.converges;
+        let known = &self.known_symptoms;
+        let service = progress::check(self.stepper, nodes, check.span_ms, write, rigour, known)?;
         self.flag_background();
         if let Service::Prompt(server) = service {
             self.began[server] = self.now();

@@ -1,4 +1,4 @@
-//! The vocabulary of sequences, scripts and walks. A move is a verb with an actor and its peers.
+//! The vocabulary of sequences, scripts and crossings. A move is a verb with an actor and its peers.
 //!
 //! Every move is legal in every state, and messages that no move delivers stay held. A move that the options rule out does nothing.
 
@@ -84,7 +84,7 @@ pub(super) enum Verb {
 }
 
 /// Each verb with its name, and its weight among the moves that a variant adds. The verbs without a weight need
-/// more than elections and writes to matter, so only crossings and walks add them.
+/// more than elections and writes to matter, so only crossings add them.
 pub(super) const VERBS: [(Verb, &str, usize); 38] = [
     (Timer, "timer", 12),
     (Idle, "idle", 1),

@@ -13,9 +13,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
+use crate::search::log::plans::Sequence;
 use crate::search::log::recognise::Method;
 use crate::search::log::round::{Round, others};
-use crate::trace::{Attempt, MemberStep, Outcome};
 use choice::{Choice, Kind};
 
 /// The first walk has the fewest moves. Each walk may have two more.
@@ -42,10 +42,6 @@ struct Walk<'a, 'b> {
     touched: usize,
     /// Whether the current move goes on with that node.
     is_follow_up: bool,
-    /// A node that takes no part until it restarts.
-    down: Option<usize>,
-    /// Whether isolated leaders are asked to remove a member. Such a member stays in doubt, which limits progress checks.
-    removes_in_isolation: bool,
 }
 
 pub(super) fn play(round: &mut Round<'_>) -> Played {
@@ -85,36 +81,24 @@ impl<'a, 'b> Walk<'a, 'b> {
         Walk {
             touched: order[order.len() - 1],
             is_follow_up: false,
-            down: None,
-            removes_in_isolation: !round.options.removable.is_empty() && round.chance(0.25),
             order,
             round,
         }
     }
 
     fn begin(&mut self) -> Played {
-        // Before the first leader, no node refuses its vote out of loyalty.
-        let has_early_campaign = self.round.chance(0.25);
-        if has_early_campaign {
-            self.campaign()?;
-            self.order.sort_by_key(|&node| node == self.touched);
-        }
         self.elect(self.order.clone())?;
-        if has_early_campaign {
-            Ok(())
-        } else {
-            self.connect_all()
-        }
+        self.connect_all()
     }
 
     fn wander(&mut self, moves: usize) -> Played {
-        let mut choice = Choice::new(self.round.options, self.round.rng);
+        let mut choice = Choice::new(self.round);
         for _ in 0..moves {
             let start = self.round.player.now();
             if start > STEPS_MAX || self.round.player.trace().messages.len() > MESSAGES_MAX {
                 break;
             }
-            let (kind, is_follow_up) = choice.next(self.round.rng);
+            let (kind, is_follow_up) = choice.next(self.round);
             self.is_follow_up = is_follow_up;
             self.make(kind)?;
             if self.has_lost_leader(start) && !self.find_leader()? {
@@ -124,8 +108,16 @@ impl<'a, 'b> Walk<'a, 'b> {
         Ok(())
     }
 
-    /// Goes on with the winner of the last election, and with the members that have last heard something.
-    fn follow_leader(&mut self) -> Played {
+    /// Plays a crossed sequence, and goes on with the last winner and with the members that have last heard something. The
+    /// elections of a sequence expect logs that are equally long, but a lag makes other races.
+    fn race(&mut self) -> Played {
+        let leader = self.round.leader();
+        if leader.is_some() && self.round.chance(0.6) {
+            self.round.lose_backlog(self.leader(), &self.order[1..])?;
+            self.connect_all()?;
+        }
+        let leader = leader.filter(|_| self.round.chance(0.7));
+        Sequence::crossing(self.round).play_after(self.round, leader)?;
         let round = &*self.round;
         let leader = round.leader().unwrap_or(self.order[0]);
         self.order
@@ -144,47 +136,26 @@ impl<'a, 'b> Walk<'a, 'b> {
         self.order[..self.round.majority()].to_vec()
     }
 
-    fn running(&self) -> Vec<usize> {
-        self.order
-            .iter()
-            .copied()
-            .filter(|&node| Some(node) != self.down)
-            .collect()
-    }
-
     /// The touched node in a follow-up. Otherwise equally often that node, a former leader, and any node.
     fn node(&mut self) -> usize {
-        if self.is_follow_up && Some(self.touched) != self.down {
+        if self.is_follow_up {
             return self.touched;
         }
         let former = self.round.reigns().choose(self.round.rng).map(|it| it.leader);
-        let preferred = [Some(self.touched), former, None][self.round.rng.random_range(0..3)];
-        let any = *self
-            .running()
-            .choose(self.round.rng)
-            .expect("only one node is down");
-        preferred.filter(|&node| Some(node) != self.down).unwrap_or(any)
+        let any = self.round.draw(&self.order);
+        self.round.draw(&[self.touched, former.unwrap_or(any), any])
     }
 
     /// Like [`Walk::node`], with the node that has heard nothing for longest in place of the leader.
     fn follower(&mut self) -> usize {
         let node = self.node();
         if node == self.leader() {
-            let peers = others(&self.running(), node).into_iter().rev();
+            let peers = others(&self.order, node).into_iter().rev();
             peers
                 .min_by_key(|&peer| self.round.last_news(peer))
                 .unwrap_or(node)
         } else {
             node
-        }
-    }
-
-    /// Half of the exchanges are cut short.
-    fn until(&mut self, usual: Until) -> Until {
-        match self.round.rng.random_range(0..4) {
-            0 => Until::Steps(self.round.rng.random_range(1..=2 * self.order.len())),
-            1 => Until::FirstSuccess,
-            _ => usual,
         }
     }
 
@@ -195,12 +166,16 @@ impl<'a, 'b> Walk<'a, 'b> {
         nodes.sort_by_key(|&node| {
             (
                 node != candidate,
-                Some(node) == self.down,
                 avoids_removed && trace.may_be_no_member(node),
                 node == self.leader(),
             )
         });
         nodes
+    }
+
+    fn elect_node(&mut self, candidate: usize) -> Played {
+        let nodes = self.order_for(candidate);
+        self.elect(nodes)
     }
 
     /// Elects the first of `nodes`, or else another member of its majority. After a failure, that majority gets a
@@ -233,15 +208,6 @@ impl<'a, 'b> Walk<'a, 'b> {
 
     /// Lets all nodes elect any leader, which works with every membership. Returns whether that leader serves.
     fn find_leader(&mut self) -> Played<bool> {
-        // An election would cure a leader that is stuck.
-        if self.round.chance(0.3) {
-            let start = self.round.player.now();
-            self.check_progress()?;
-            if self.round.player.now() > start {
-                return Ok(true);
-            }
-        }
-        self.down = None;
         self.round.lose_backlog(self.leader(), &self.order[1..])?;
         let election = self
             .round
@@ -253,26 +219,20 @@ impl<'a, 'b> Walk<'a, 'b> {
         Ok(leader.is_some())
     }
 
-    /// Lets all running nodes get a write.
+    /// Lets all nodes get a write.
     fn connect_all(&mut self) -> Played {
-        let peers = others(&self.running(), self.leader());
+        let peers = others(&self.order, self.leader());
         self.round.commit_with(self.leader(), &peers)?;
         self.round.update_all(self.leader(), &peers)
     }
 
-    /// Asks the leader for the newest acknowledged key, retried keys and random others, and for as many refused or open writes.
+    /// Asks the leader for the newest acknowledged key and random others, and for as many refused or open writes.
     fn audit(&mut self, count: usize) -> Played {
         let (trace, ledger, leader) = (self.round.player.trace(), &self.round.ledger, self.leader());
         let mut keys = ledger.promised_since(trace, 0);
         let mut unsettled = ledger.unsettled(trace);
         if let [_, older @ ..] = &mut keys[..] {
             older.shuffle(self.round.rng);
-            older.sort_by_key(|&key| {
-                !trace
-                    .calls
-                    .iter()
-                    .any(|it| it.key == key && it.attempt == Attempt::Retry)
-            });
         }
         keys.truncate(count);
         unsettled.truncate(count);
@@ -282,14 +242,8 @@ impl<'a, 'b> Walk<'a, 'b> {
         let voters = &self.group()[1..];
         self.round.talk(leader, voters, Until::Responses)?;
         // The next election would cure a leader that does not respond.
-        if self
-            .round
-            .player
-            .trace()
-            .calls
-            .last()
-            .is_some_and(|call| call.ended.is_none())
-        {
+        let last = self.round.player.trace().calls.last();
+        if last.is_some_and(|call| call.ended.is_none()) {
             self.check(&self.order.clone())
         } else if self.round.faults.retries {
             self.round.retry_one(leader, voters)
@@ -301,28 +255,15 @@ impl<'a, 'b> Walk<'a, 'b> {
     /// Each node catches up, leads and is read, the touched node first.
     fn conclude(&mut self) -> Played {
         self.round.make(Move::LateResponses(self.leader()))?;
-        // A node may have kept a removal that has never succeeded.
-        let mut removals = self
-            .round
-            .player
-            .trace()
-            .operator_calls
-            .iter()
-            .filter(|it| it.is(MemberStep::Remove));
-        if let Some(node) = removals
-            .find(|it| !it.is_ok() && it.outcome != Outcome::Fail && it.ended != Some(it.started))
-            .map(|it| it.node)
-            && self.round.chance(0.7)
-        {
-            (self.touched, self.removes_in_isolation) = (node, true);
-        }
         // An election would cure a leader that is stuck.
         if self.round.chance(0.4) {
-            self.check_progress()?;
+            let node = self.follower();
+            let (mut nodes, keeps_leader) = (self.order_for(node), self.round.chance(0.6));
+            nodes.sort_by_key(|&node| keeps_leader && node != self.leader());
+            self.check(&nodes)?;
         } else {
             self.audit(2)?;
         }
-        self.down = None;
         for node in self.order_for(self.touched) {
             if self.round.player.trace().is_removed(node) && self.round.chance(0.6) {
                 continue;
@@ -331,19 +272,14 @@ impl<'a, 'b> Walk<'a, 'b> {
                     if self.round.chance(0.3) {
                         self.round.maintain(self.leader())?;
                     }
-                    self.round.lose_backlog(self.leader(), &[node])?;
-                    self.round.repair(self.leader(), &[node])?;
+                    self.repair(node)?;
                 }
                 if self.round.faults.crashes && self.round.chance(0.3) {
                     self.round.crash(node)?;
                 }
-                let nodes = self.order_for(node);
-                self.elect(nodes)?;
+                self.elect_node(node)?;
             }
             self.audit(FINAL_READS)?;
-            if self.removes_in_isolation {
-                self.test_membership()?;
-            }
         }
         self.round.audited = self.round.player.now();
         Ok(())

@@ -1,18 +1,21 @@
 //! The end of a round: one bare majority after another has to complete a write, and is asked for earlier writes.
 //!
 //! The leader's majorities come first, because an election can cure a follower that never catches up. The last
-//! majority lacks the leader, so that a follower with a wrong state takes over.
+//! majority lacks the leader, so that a follower with a wrong state takes over. A check of convergence connects all members instead.
 
 use super::{Round, others};
 use crate::progress::Service;
-use crate::search::log::execute::{Move, Until};
+use crate::search::log::execute::{Check, Move, Until};
 use crate::search::{End, Played};
 use crate::stepper::Quorums;
+use crate::trace::MemberStep;
 
 /// The first span of a check lasts for this many election timeouts.
 const TIMEOUTS_PER_SPAN: u64 = 8;
 /// The most keys that are read through a new leader.
 const READS_MAX: usize = 3;
+/// The chance that all members restart before a check of convergence.
+const RESTARTS: f64 = 0.5;
 
 impl Round<'_> {
     /// Each majority has to complete this many writes, one after another.
@@ -61,6 +64,53 @@ impl Round<'_> {
         self.check_with_removed_nodes()
     }
 
+    /// Checks convergence and the bare majorities, in either order, because each check repairs damage that the other would show.
+    pub(crate) fn end_storm(&mut self) -> Played {
+        self.has_checked = self.options.quorums.is_some();
+        let converges_first = self.has_formed() && self.chance(0.5);
+        if converges_first {
+            self.check_convergence()?;
+        }
+        self.check_majorities(1)?;
+        if !converges_first {
+            self.check_convergence()?;
+        }
+        Ok(())
+    }
+
+    /// All members have to serve together, and each has to catch up. A new member starts, and may catch up too.
+    pub(crate) fn check_convergence(&mut self) -> Played {
+        let Some(quorums) = self.options.quorums.as_ref().filter(|_| self.has_formed()) else {
+            return Ok(());
+        };
+        let mut nodes = self.shuffled_nodes();
+        let leader = self.leader();
+        nodes.sort_by_key(|&node| Some(node) != leader);
+        self.continue_replacement(nodes[0], MemberStep::Join)?;
+        if self.options.may_crash() && self.chance(RESTARTS) {
+            for &node in &self.options.crashable {
+                if self.player.stepper().stores_state(node) && !self.player.trace().may_be_no_member(node) {
+                    self.make(Move::Crash(node, self.crash_kind()))?;
+                }
+            }
+        }
+        self.confirm_changes()?;
+        let trace = self.player.trace();
+        if !quorums.must_serve(&nodes, self.player.stepper()) {
+            nodes.retain(|&node| !trace.may_be_no_member(node) || trace.is_joining(node));
+        }
+        if !quorums.must_serve(&nodes, self.player.stepper()) {
+            return Ok(());
+        }
+        let key = trace.unused_key();
+        let server = self.run_check(&nodes, self.span_ms(quorums), true)?;
+        // An old value would be a violation. A follower may refuse the read.
+        for node in others(&nodes, server) {
+            self.read(node, key)?;
+        }
+        self.read_through(server, &nodes)
+    }
+
     /// Checks all nodes together if some may have been removed. A removed node that still runs must not block the members.
     pub(crate) fn check_with_removed_nodes(&mut self) -> Played {
         let trace = self.player.trace();
@@ -105,18 +155,26 @@ impl Round<'_> {
 
     /// Returns the node that has completed a write. Any other result ends the round.
     fn serve_within(&mut self, nodes: &[usize], span_ms: u64) -> Played<usize> {
+        self.run_check(nodes, span_ms, false)
+    }
+
+    fn run_check(&mut self, nodes: &[usize], span_ms: u64, converges: bool) -> Played<usize> {
         let start = self.player.now();
-        let service = self.player.serve(
-            nodes.to_vec(),
+        let service = self.player.serve(Check {
+            nodes: nodes.to_vec(),
             span_ms,
-            self.ledger.new_write(self.player.trace()),
-        );
+            write: self.ledger.new_write(self.player.trace()),
+            converges,
+        });
         if matches!(service, Err(End::Stopped)) && self.player.now() > start {
             self.majorities
                 .record(Service::Undecided("the round was stopped"), 0);
         }
         let service = service?;
-        self.majorities.record(service, self.player.now() - start);
+        // A storm's checks leave the share of the other checks alone, unless a known stall may make them long.
+        let is_counted = !self.has_checked || !self.majorities.known_symptoms.is_empty();
+        let steps = usize::from(is_counted) * (self.player.now() - start);
+        self.majorities.record(service, steps);
         match service {
             Service::Prompt(node) => Ok(node),
             _ => Err(End::Over),
