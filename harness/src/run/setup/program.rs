@@ -48,13 +48,15 @@ pub fn identify(plan: &Plan) -> JoinHandle<Option<ProgramFile>> {
 }
 
 async fn identify_command(command: CommandLine, system: &System) -> Option<ProgramFile> {
-    let path = find_program(&command)?;
+    let program = find_program(&command)?;
+    let path = program.canonicalize().ok()?;
     let file = File::open(&path).ok()?;
     let digest = tokio::task::spawn_blocking(|| digest(file));
     let version = if system.version_args.is_empty() {
         None
     } else {
-        version(&path, system, &command).await
+        // The name of a link can matter: Python finds its virtual environment by it.
+        version(&program, system, &command).await
     };
     let (bytes, sha256) = digest.await.ok()?.ok()?;
     Some(ProgramFile {
@@ -80,7 +82,7 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
     } else {
         return None;
     };
-    file.canonicalize().ok().filter(|file| file.is_file())
+    file.is_file().then_some(file)
 }
 
 /// Runs a program with its version arguments, and returns the first line of its output that is not
@@ -143,12 +145,7 @@ mod tests {
         std::os::unix::fs::symlink(first.join("db"), second.join("linked")).unwrap();
         let path = format!("{}:{}", second.display(), first.display());
         let file = find_program(&command("db", &path)).unwrap();
-        assert_eq!(
-            file,
-            first.join("db").canonicalize().unwrap(),
-            "a directory is not a program"
-        );
-        assert_eq!(find_program(&command("linked", &path)), Some(file.clone()));
+        assert_eq!(file, first.join("db"), "a directory is not a program");
         assert_eq!(find_program(&command("first/db", &path)), None);
         assert_eq!(find_program(&command("nowhere", &path)), None);
         // Example in FIPS 180-2.
@@ -158,6 +155,19 @@ mod tests {
             sha256,
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
         );
+    }
+
+    #[tokio::test]
+    async fn a_link_prints_the_version_and_its_target_is_identified() {
+        let directory = tempfile::tempdir().unwrap();
+        let link = directory.path().join("sh");
+        std::os::unix::fs::symlink("/bin/sh", &link).unwrap();
+        let mut system = crate::plan::systems::find("paxos").unwrap();
+        system.version_args = ["-c", "echo $0"].map(str::to_owned).into();
+        let command = command("sh", directory.path().to_str().unwrap());
+        let program = identify_command(command, &system).await.unwrap();
+        assert_eq!(program.version.as_deref(), link.to_str());
+        assert_eq!(Path::new(&program.path), link.canonicalize().unwrap());
     }
 
     #[tokio::test]
