@@ -93,7 +93,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         "./system.toml".clone_into(&mut argv[index]);
     }
     let system = system(run, &info);
-    let node_files = system.as_ref().map(|system| system.node.file_templates());
+    let node_files = system.as_ref().map(|system| node_files(system, &argv));
     let database = system.as_ref().and_then(|system| system.node.database.as_ref());
     let first = system
         .as_ref()
@@ -143,6 +143,20 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         files,
         database_url,
     })
+}
+
+/// The templates of a node's files, and the built-in programs in its command, which a maintainer cannot see otherwise.
+fn node_files(system: &System, argv: &[String]) -> Vec<(String, String)> {
+    let is_tested = |name: &str| replay::system(argv).is_some_and(|(_, typed)| typed == name);
+    let programs = systems::BUILT_IN
+        .iter()
+        .filter(|it| is_tested(it.name))
+        .flat_map(|it| it.programs);
+    let command = system.node.command_words();
+    let started = programs.filter(|(path, _)| command.iter().any(|word| word.ends_with(path)));
+    let mut files = system.node.file_templates();
+    files.extend(started.map(|&(path, text)| (path.to_owned(), text.to_owned())));
+    files
 }
 
 /// Formats a setting. The value is omitted if the name suggests a secret.

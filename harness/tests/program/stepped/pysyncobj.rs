@@ -84,4 +84,9 @@ fn the_service_is_valid_without_faults_and_its_messages_are_readable() {
         text.contains("append_entries term=1") && text.contains("[k2,22]"),
         "{text}"
     );
+    let issue = place.expect(0, "export issue latest");
+    assert!(
+        issue.starts_with("# pysyncobj 0.3.17: ") && issue.contains("class Store(SyncObj)"),
+        "{issue}"
+    );
 }
