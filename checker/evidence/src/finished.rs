@@ -160,9 +160,10 @@ fn missed_by_interrupt(history: &History) -> Option<&'static str> {
     } else {
         match crate::search_report(history) {
             None => Some("the end of its steps"),
-            Some(report) => {
-                (report.sufficiency().needs_rounds()).then_some("the search had enough rounds for a verdict")
-            }
+            Some(report) => report
+                .sufficiency()
+                .needs_rounds()
+                .then_some("the search had enough rounds for a verdict"),
         }
     }
 }
