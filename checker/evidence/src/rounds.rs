@@ -174,7 +174,7 @@ pub fn stalled(history: &History, stall: &StallNote) -> Rule {
     let seconds = stall.elapsed_ms / 1000;
     let value = match &stall.lag {
         Some(lag) => format!(
-            "{} printed no position after {} for {seconds} s, while other members went on to {}, although {circumstance}",
+            "member {} printed no position after {} for {seconds} s, while other members went on to {}, although {circumstance}",
             visible(&lag.node, 40),
             lag.position,
             lag.others_position

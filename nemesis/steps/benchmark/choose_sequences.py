@@ -22,7 +22,7 @@ def targets(runner: Simulated) -> Iterator[dict[str, object]]:
         if mutant.set in ("tuning", "surplus") and mutant.protocol == "raft":
             yield {"subject": runner.subject(mutant), "name": find_mutation(mutant)[1].place, "weight": 1}
     for bug in runner.planted("planted"):
-        kind, style, name = bug.split("/")
+        kind, style, name = bug.split("/", 2)
         if kind == "logs" and style in PLANTED_STYLES:
             yield {"subject": bug, "name": name, "weight": PLANTED_STYLES[style]}
 

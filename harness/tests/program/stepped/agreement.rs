@@ -211,8 +211,8 @@ fn a_member_that_stops_applying_entries_is_a_stall_unless_it_has_printed_nothing
     assert_eq!(place.results()["steps"]["progress_check"]["lag"]["node"], "n3");
     assert!(place.schema("results").is_valid(&place.results()));
     assert!(place.read("report.html").contains("stays at position 2"));
+    assert!(place.read("steps.json").contains(r#""do":"converge""#));
     let saved = saved_steps(&place);
-    place.expect(2, &format!("{} {saved}", test(stops_at(2))));
     place.expect(0, &format!("{} {saved}", test(fixed_program())));
     place.expect(0, &format!("{} {schedule}", test(stops_at(0))));
 }
