@@ -371,7 +371,8 @@ async fn report_spins(testbed: &Testbed, report: &mut Report) {
         .filter_map(|(node, spins)| spins.then_some(node.as_str()));
     let names = Vec::from_iter(spinners).join(", ");
     if !names.is_empty() {
-        let hint = "if a thread polls in a loop, add a sleep to that loop; a spin makes stepped rounds many times slower";
+        let hint = "if a thread polls in a loop, add a sleep to that loop; a spin makes stepped rounds many times slower. \
+                    A computation of several seconds in the background looks the same: let [node.ready] wait for its end";
         report.warn(
             &format!("a thread of {names} spins: it keeps a processor busy without any request"),
             &Evidence::default().hints(vec![hint.to_owned()]),

@@ -51,7 +51,10 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
             let remedy = match (project.has_methods(), &options.start) {
                 (true, Some(_)) => None,
                 (true, None) => Some(format!("{}. Otherwise {CHOICES}", grpc::NEEDS_START)),
-                (false, _) => Some(CHOICES.to_owned()),
+                (false, _) => Some(match project.lack_of_methods() {
+                    Some(cause) => format!("{cause}; {CHOICES}"),
+                    None => CHOICES.to_owned(),
+                }),
             };
             if let Some(remedy) = remedy {
                 eprint!("{}", project.warnings().trim_start());

@@ -90,6 +90,11 @@ fn for_start_error(error: &StartError) -> Vec<String> {
             "a node ends when one of its programs does, so {name} of [[node.also]] must keep running: see \
              its log, or run it by hand"
         ),
+        StartError::Exited { output, .. }
+            if output.iter().any(|line| line.contains("EOF when reading a line")) =>
+        {
+            Hindrance::Prompt.to_string() + ". For a console, `terminal = true` keeps stdin open"
+        }
         StartError::Exited { .. } => "the command exits by itself: see its log, or run it by hand".to_owned(),
         StartError::NotReady {
             probe,

@@ -14,6 +14,7 @@ use prost_reflect::{MessageDescriptor, MethodDescriptor};
 use request::Body;
 use response::Rules;
 use results::text::visible;
+use std::cmp::Reverse;
 use std::path::Path;
 
 /// The most files that are compiled.
@@ -47,12 +48,14 @@ pub struct Project {
     pub schema: ProtoSchema,
     /// Why other files cannot be used.
     problems: Vec<String>,
+    has_files: bool,
 }
 
 impl Project {
     pub fn find(directory: &Path) -> Project {
         let mut project = Project::default();
         for file in proto::files_below(directory).into_iter().take(FILES_MAX) {
+            project.has_files = true;
             let known = project.schema.methods.len();
             match project.add(directory, &file) {
                 Ok(()) if project.schema.methods.len() > known => project.files.push(file),
@@ -124,6 +127,12 @@ impl Project {
             .collect()
     }
 
+    /// Why there is no method to call, if there are files and each of them compiles.
+    pub fn lack_of_methods(&self) -> Option<&'static str> {
+        (self.has_files && self.problems.is_empty() && !self.has_methods())
+            .then_some("the .proto files define no service with a unary method")
+    }
+
     /// The paragraph about the services in the output of `init`.
     pub fn offer(&self, is_used: bool) -> String {
         let problems = self.warnings();
@@ -157,8 +166,13 @@ impl Project {
             .schema
             .unary_methods()
             .filter_map(|it| Some((it, request::fitness(it, function)?)));
+        // Of two equal updates, take the one beside the likeliest read: services may run on different ports.
+        let read_fitness = |method: &MethodDescriptor| {
+            let siblings = method.parent_service().methods();
+            siblings.filter_map(|it| request::fitness(&it, "read")).max()
+        };
         Ok(fitting
-            .min_by_key(|(_, fitness)| -fitness)
+            .min_by_key(|(method, fitness)| Reverse((*fitness, read_fitness(method))))
             .map(|(method, _)| method))
     }
 
@@ -206,6 +220,11 @@ impl Draft {
             if !has_argument && !history::functions::has_no_argument(function) {
                 notes.push(format!(
                     "{function}: `body` lacks the argument. Add {{value}} to the right field."
+                ));
+            }
+            if rules.lacks_result && function != "propose" {
+                notes.push(format!(
+                    "{function}: no field seems to hold the result. Add value = \"/FIELD\" to the last rule."
                 ));
             }
             list(rules.undecided_fields())

@@ -35,7 +35,7 @@ pub fn for_response(mismatch: &Mismatch<'_>) -> Option<String> {
         ("UNIMPLEMENTED", _) => "the server does not have this method on this port: check `port`, and that `proto` names the file \
              from which the server was built".to_owned(),
         _ if follower::is_refusal(exchange) => return None,
-        ("OK", _) if expects_null => return for_missing_key(&http_body(&exchange.received)?),
+        ("OK", _) if expects_null => return for_missing_key(&http_body(&exchange.received)?, &mismatch.completion.value),
         ("OK", _) | (_, Some(_)) => return None,
         ("NOT_FOUND", _) if expects_null => {
             r#"if NOT_FOUND means that the object is empty, add { status = "NOT_FOUND", outcome = "ok", empty = true }"#.to_owned()
@@ -49,14 +49,29 @@ pub fn for_response(mismatch: &Mismatch<'_>) -> Option<String> {
     })
 }
 
-fn for_missing_key(response: &Value) -> Option<String> {
+/// Suggests only a flag for presence, or the result. Other fields, such as an unset error, are the same for a key with a value.
+fn for_missing_key(response: &Value, result: &Value) -> Option<String> {
     let fields = response.as_object()?;
-    let (name, zero) = [json!(false), json!(""), json!(0)]
-        .iter()
-        .find_map(|zero| fields.iter().find(|(_, value)| *value == zero))?;
+    let has = |name: &str, words: &[&str]| words.iter().any(|it| name.to_lowercase().contains(it));
+    let flag = fields.iter().find(|(name, value)| {
+        **value == false
+            && has(name, &["found", "exist", "present", "has", "succe"])
+            && !has(name, &["not", "err"])
+    });
+    let zeros = [json!(""), json!(0)];
+    let (name, value) = flag.or_else(|| {
+        fields.iter().find(|(name, value)| {
+            if zeros.contains(value) {
+                has(name, &["val", "data", "result"])
+            } else {
+                !result.is_null() && *value == result
+            }
+        })
+    })?;
+    let (name, value) = (visible(name, 60), visible(&value.to_string(), 60));
     Some(format!(
         "protobuf has no null. If only an empty object gets this response, and no refusal does, begin `answers` with \
-         {{ status = \"OK\", where = {{ \"/{name}\" = {zero} }}, outcome = \"ok\", empty = true }}"
+         {{ status = \"OK\", where = {{ \"/{name}\" = {value} }}, outcome = \"ok\", empty = true }}"
     ))
 }
 

@@ -169,3 +169,55 @@ fn a_text_gets_the_hint_for_an_ok_rule_only_if_it_may_be_a_success() {
         assert_eq!(hint.contains(r#"outcome = "ok""#), is_ok, "{text}: {hint}");
     }
 }
+
+#[test]
+fn the_rule_for_a_missing_key_does_not_match_keys_with_a_value() {
+    for (response, result, condition) in [
+        (
+            json!({"redirect": "", "term": 0, "value": "None"}),
+            json!("None"),
+            Some(r#""/value" = "None""#),
+        ),
+        (
+            json!({"error": "", "wrong_leader": false, "value": 0}),
+            json!(0),
+            Some(r#""/value" = 0"#),
+        ),
+        (
+            json!({"busy": false, "found": false, "value": 0}),
+            json!(0),
+            Some(r#""/found" = false"#),
+        ),
+        (json!({"error": "", "not_found": false, "x": 0}), json!(0), None),
+    ] {
+        let received = format!("gRPC OK\n\n{response}");
+        let text = hints(
+            EventType::Ok,
+            result,
+            Expected::Ok(vec![Value::Null]),
+            &received,
+            OK_RULE,
+        );
+        let suggested = text
+            .split_once("where = { ")
+            .and_then(|it| it.1.split(" }").next());
+        assert_eq!(suggested, condition, "{text}");
+    }
+}
+
+#[test]
+fn a_node_that_exits_at_a_prompt_gets_a_hint_about_stdin() {
+    for (line, is_prompt) in [
+        ("EOFError: EOF when reading a line", true),
+        ("EOFError: Ran out of input", false),
+    ] {
+        let error = StartError::Exited {
+            node: "n1".to_owned(),
+            companion: None,
+            status: "exit status 1".to_owned(),
+            after: std::time::Duration::ZERO,
+            output: vec![line.to_owned()],
+        };
+        assert_eq!(for_start(&error)[0].contains("stdin"), is_prompt);
+    }
+}

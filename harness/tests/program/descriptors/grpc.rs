@@ -62,6 +62,9 @@ fn init_says_why_it_cannot_use_a_file() {
     place.write("store.proto", "edition = \"2023\";");
     let output = place.expect_words(254, &format!("init {dir} --start false"));
     assert!(output.contains("store.proto uses Protobuf editions"), "{output}");
+    place.write("store.proto", "syntax = 'proto3'; message Key {}");
+    let output = place.expect_words(254, &format!("init {dir} --start false"));
+    assert!(output.contains("define no service"), "{output}");
 }
 
 #[test]

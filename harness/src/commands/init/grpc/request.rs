@@ -10,7 +10,15 @@ const INTERNAL: &str = "vote* entries leader* snapshot* heartbeat* replicat* sta
      node* log logs";
 /// Words of methods that remove or change data.
 const DESTRUCTIVE: &str = "delete del remove clear reset";
-const UPDATES: &str = "set put write update insert create add append incr* cas swap";
+/// Words that make a `Get` an update, as in `GetAndTouch` or `GetNextId`.
+const UPDATES: &str = "set put write update insert create add append incr* decr* cas swap and or next new lock lease \
+     acquire pop take";
+/// Words of updates that may succeed without storing their value.
+const CONDITIONAL: &str = "if nx xx absent cond* compare cas";
+/// Words of updates that combine their argument with the old value.
+const CUMULATIVE: &str = "append incr* decr* merge";
+/// Words of reads that may be stale on purpose.
+const WEAK: &str = "local* stale eventual* cached dirty";
 const COMMAND_FIELDS: &str = "command* cmd request query op operation action";
 const KEY_FIELDS: &str = "key* k";
 const VALUE_FIELDS: &str = "val value* newval* v data";
@@ -39,6 +47,8 @@ pub fn fitness(method: &MethodDescriptor, function: &str) -> Option<i32> {
         // The acceptors of a Paxos call `Learn` with a value.
         let is_lesson = name.has("learn") && has_field(VALUE_FIELDS);
         (has_verb && !is_lesson || names_function) && !name.has(UPDATES)
+    } else if function == "write" && (name.has(CONDITIONAL) || name.has(CUMULATIVE) && !has_verb) {
+        false
     } else {
         has_verb || !name.has(verbs("read"))
     };
@@ -48,6 +58,7 @@ pub fn fitness(method: &MethodDescriptor, function: &str) -> Option<i32> {
         (has_field(KEY_FIELDS), 3),
         (name.has(GENERAL), 2),
         (names_function, 1),
+        (name.has(WEAK), -2),
         (name.has(INTERNAL), -5),
     ];
     let sum = signs

@@ -38,6 +38,10 @@ pub struct Rules {
     /// The conditions that apply only if no field confirms success.
     precautions: Vec<(String, String)>,
     is_confirmed: bool,
+    /// The pointers of numbers that name a node. Their 0 may be unset, or a redirect to node 0.
+    node_numbers: Vec<String>,
+    /// Whether the function returns a result, and no field fits.
+    pub lacks_result: bool,
     /// The pointers of fields for which the value that means success is unknown.
     undecided: Vec<String>,
     /// The condition for a missing key, if an enum has a value for it.
@@ -49,13 +53,23 @@ pub struct Rules {
 impl Rules {
     pub fn draft(output: &MessageDescriptor, function: &str, has_result: bool) -> Rules {
         let result = has_result.then(|| find_result(output, "", 1)).flatten();
-        let mut rules = Rules::default();
+        let mut rules = Rules {
+            lacks_result: has_result && result.is_none(),
+            ..Rules::default()
+        };
         rules.examine(output, "", result.as_ref().map(|it| it.0.as_str()), false);
         let precautions = std::mem::take(&mut rules.precautions);
         if rules.is_confirmed {
             rules.undecided.clear();
         } else {
             rules.conditions.extend(precautions);
+            if rules
+                .conditions
+                .iter()
+                .all(|it| rules.node_numbers.contains(&it.0))
+            {
+                rules.undecided.extend(rules.conditions.drain(..).map(|it| it.0));
+            }
         }
         if has_result && matches!(function, "read" | "dequeue") {
             let empty = rules
@@ -108,25 +122,36 @@ impl Rules {
     }
 
     /// In a harmless message, such as a header, only the fields for errors count.
-    fn examine(&mut self, message: &MessageDescriptor, path: &str, result: Option<&str>, is_harmless: bool) {
+    fn examine(&mut self, message: &MessageDescriptor, path: &str, result: Option<&str>, in_header: bool) {
         for field in message.fields().filter(|it| !it.is_map()) {
             let (at, name) = (format!("{path}/{}", field.name()), Words::of(field.name()));
             let is_refusal = name.has(REFUSAL) && !name.has(FOUND);
             let is_outcome = (name.has(OUTCOME) || name.has(SUCCESS)) && !name.ends_with(HARMLESS);
-            let is_harmless = !is_outcome && (is_harmless || is_harmless_name(&name));
+            let is_header = in_header || name.has("header* meta*");
+            let is_harmless = !is_outcome && (in_header || is_harmless_name(&name));
+            if !is_harmless
+                && name.has("leader* redirect* primary master")
+                && unset(&field, String::new()).1 == "0"
+            {
+                self.node_numbers.push(at.clone());
+            }
             let has_result = result.is_some_and(|it| format!("{it}/").starts_with(&format!("{at}/")));
             let inner =
                 plain_message(&field).filter(|_| !field.is_list() && at.matches('/').count() < DEPTH_MAX);
             match (field.kind(), inner) {
-                (_, Some(inner))
-                    if !is_refusal && (has_result || is_outcome || name.has("header* meta*")) =>
-                {
+                (_, Some(inner)) if !is_refusal && (has_result || is_outcome || is_header) => {
                     if name.has(SUCCESS) {
                         self.confirm(at.clone(), PRESENT);
                     }
                     self.examine(&inner, &at, result, is_harmless);
                 }
                 _ if has_result => {}
+                // The message is too deep to be examined, and may contain an error.
+                (_, None)
+                    if is_header && !is_refusal && !field.is_list() && plain_message(&field).is_some() =>
+                {
+                    self.precautions.push(unset(&field, at));
+                }
                 (Kind::Enum(values), _) if !field.is_list() && (!is_harmless || is_refusal) => {
                     self.examine_enum(&field, &values, at, is_refusal);
                 }
@@ -156,7 +181,9 @@ impl Rules {
         is_refusal: bool,
     ) {
         let find = |test: fn(&Words) -> bool| values.values().find(|it| test(&Words::of(it.name())));
-        let success = find(|it| it.ends_with(SUCCESS) && !it.has("not no") || it.spells("noerror"));
+        // `ACCEPTED` may come before the commit, so any other word for success is safer.
+        let success =
+            find(|it| is_success(it) && !it.ends_with("accepted ack*")).or_else(|| find(is_success));
         let quoted = |name: &str| format!("\"{name}\"");
         if let Some(value) = find(|it| it.spells("nokey") || it.spells("nosuchkey") || is_not_found(it)) {
             self.not_found = Some((at.clone(), quoted(value.name())));
@@ -178,6 +205,10 @@ impl Rules {
         self.conditions.push((at, value.to_owned()));
         self.is_confirmed = true;
     }
+}
+
+fn is_success(name: &Words) -> bool {
+    name.ends_with(SUCCESS) && !name.has("not no") || name.spells("noerror")
 }
 
 fn is_harmless_name(name: &Words) -> bool {

@@ -137,7 +137,12 @@ fn a_read_finds_its_value_or_a_missing_key() {
 
 #[test]
 fn a_field_whose_value_for_success_is_unknown_leaves_a_gap() {
-    for field in ["bool wrote", "int32 status"] {
+    for field in [
+        "bool wrote",
+        "int32 status",
+        "int32 leader_id",
+        "uint64 redirect_to",
+    ] {
         let drafted = store(&format!("{field} = 1;"));
         assert!(drafted.system.workloads.is_empty(), "{}", drafted.draft.text);
         assert!(drafted.draft.notes[0].contains(field.split(' ').nth(1).unwrap()));
@@ -169,6 +174,9 @@ fn no_update_is_offered_as_the_read() {
         ("Learn", "V"),
         ("DeleteRange", "K"),
         ("GetAndSet", "K"),
+        ("GetNextId", "K"),
+        ("GetLock", "K"),
+        ("FetchAndTouch", "K"),
         ("Ready", "K"),
         ("GetLeader", "V"),
     ];
@@ -183,5 +191,68 @@ fn no_update_is_offered_as_the_read() {
             read(&[&updates[1..], &[method]].concat()).as_deref(),
             Some(method.0)
         );
+    }
+}
+
+#[test]
+fn the_number_of_a_leader_is_no_gap_beside_another_sign_of_a_refusal() {
+    let drafted = store("int32 leader_id = 1; bool wrong_leader = 2; string value = 3;");
+    for (is_refusal, outcome) in [(false, Done), (true, Info)] {
+        let response = json!({"leader_id": 0, "wrong_leader": is_refusal});
+        assert_eq!(drafted.judge("write", &response).kind, outcome);
+    }
+}
+
+#[test]
+fn an_early_acknowledgement_or_a_deep_error_is_no_success() {
+    for (fields, success, other) in [
+        (
+            "enum E { ACCEPTED = 0; COMMITTED = 1; } E result = 1;",
+            json!({"result": "COMMITTED"}),
+            json!({"result": "ACCEPTED"}),
+        ),
+        (
+            "message A { Header origin = 1; } A header = 1;",
+            json!({"header": {"origin": {"member_id": 1}}}),
+            json!({"header": {"origin": {"error": {}}}}),
+        ),
+        (
+            "message A { Header meta = 1; } message B { A meta = 1; } B header = 1;",
+            json!({"header": {"meta": {}}}),
+            json!({"header": {"meta": {"meta": {"error": {}}}}}),
+        ),
+    ] {
+        let drafted = store(&format!("{fields} string value = 2;"));
+        let outcomes = [success, other].map(|it| drafted.judge("write", &it).kind);
+        assert_eq!(outcomes, [Done, Info], "{}", drafted.draft.text);
+    }
+}
+
+#[test]
+fn a_register_gets_a_plain_write_and_the_strongest_read_of_one_service() {
+    for (services, expected) in [
+        ("A: PutIfAbsent SetNX Append Increment Get", vec!["A/Get"]),
+        (
+            "A: PutAppend GetLocal LinearizableRead",
+            vec!["A/PutAppend", "A/LinearizableRead"],
+        ),
+        ("A: Put GetLocal; B: Put Get", vec!["B/Put", "B/Get"]),
+    ] {
+        let mut definitions = "message P { string key = 1; string value = 2; }".to_owned();
+        for (name, methods) in services.split("; ").filter_map(|it| it.split_once(": ")) {
+            let methods = methods.split(' ').map(|it| format!("rpc {it}(P) returns (P);"));
+            definitions += &format!("service {name} {{ {} }}", String::from_iter(methods));
+        }
+        let text = draft(&definitions, "register").draft.text;
+        let methods = text.lines().filter_map(|it| it.strip_prefix("grpc = "));
+        assert_eq!(Vec::from_iter(methods.map(|it| it.trim_matches('"'))), expected);
+    }
+}
+
+#[test]
+fn a_read_without_a_result_is_named() {
+    for (fields, is_named) in [("string message = 2;", true), ("string value = 2;", false)] {
+        let notes = store(&format!("bool ok = 1; {fields}")).draft.notes;
+        assert_eq!(notes.iter().any(|it| it.starts_with("read: no field")), is_named);
     }
 }

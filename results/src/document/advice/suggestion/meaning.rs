@@ -139,6 +139,8 @@ impl Response {
                 "OK" if self.error_values().is_some() => of_error(text),
                 "OK" => Meaning::Success,
                 "NOT_FOUND" => Meaning::NotFound,
+                // Its usual text is "Method not found".
+                "UNIMPLEMENTED" => Meaning::Error,
                 _ if telling_words(text).is_some() => of_error(text),
                 // No status of gRPC alone proves that a call had no effect.
                 _ => Meaning::Pending,

@@ -28,6 +28,7 @@ fn each_protocol_gets_a_rule_of_its_own_kind_and_unsafe_rules_have_a_condition()
         ("write", "status 500", "I am NOT the leader", r#"status = 500, match = '(?i)not the leader', outcome = "fail""#, IF_NO_EFFECT),
         ("write", "status 200", r#"{"ok": false}"#, r#"status = 200, where = { "/ok" = false }, outcome = "fail""#, IF_NO_EFFECT),
         ("read", "exit status 1", "cat: k7: No such file", r#"exit = 1, match = '(?i)no such', outcome = "ok", empty = true"#, IF_EMPTY),
+        ("read", "status UNIMPLEMENTED", "Method not found!", r#"status = "UNIMPLEMENTED", match = '(?i)not found', outcome = "fail""#, ""),
         ("write", "-MOVED 7 n2", "", r#"reply = "-MOVED *", outcome = "fail""#, IF_NO_EFFECT),
         ("write", "the response `BUSY (it's 7)`", "", r#"match = '^BUSY \(it', outcome = "fail""#, IF_NO_EFFECT),
         ("write", "the response `WAIT`", "", r#"match = '^WAIT$', outcome = "fail""#, IF_NO_EFFECT),
