@@ -140,6 +140,12 @@ fn title(results: &Results, faults: &Faults<'_>) -> String {
     let diagnosis = results.violations.first().and_then(|it| it.diagnosis.as_ref());
     let problem = match (results.stepped_finding(), diagnosis) {
         (Some(Finding::Stall), _) => "a connected quorum makes no progress",
+        // The final reads are not among the steps.
+        (_, Some(diagnosis))
+            if results.has_headline_of_trace() && diagnosis.title.starts_with("the final reads") =>
+        {
+            "a response contradicts earlier responses"
+        }
         (_, Some(diagnosis)) => &diagnosis.title,
         _ if results.is_disagreement() => "the nodes disagree",
         _ if results.crashes.is_empty() => "unavailable",
