@@ -2,8 +2,8 @@
 //!
 //! Go omits the fields that have their zero value. They are filled in, because `OK=false` is the point of a refusal.
 
+use super::format::Format;
 use super::reader::{Error, Reader, Result, ensure};
-use super::stream::Format;
 use super::value::Value;
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,107 +1,129 @@
-//! The gRPC calls of an HTTP/2 connection.
-//!
-//! A message has two texts. [`Direction`] writes the text that the search and step files compare, which never depends
-//! on a schema. [`GrpcCalls`] sees both directions, and writes the text for readers, with methods and field names.
+//! Joins the frames of each gRPC call into messages, in one direction of a connection.
 
-mod direction;
-mod named;
-#[cfg(test)]
-mod tests;
-
-pub(super) use direction::{Direction, Event, Part};
-
-use super::stream::{Stream, TEXT_BYTES_MAX};
-use prost_reflect::MethodDescriptor;
+use crate::reader::big_endian;
+use crate::{inflate, spelled};
 use std::collections::BTreeMap;
 
 /// The most calls of a connection that are followed. Beyond that, the oldest call is forgotten.
-const CALLS_MAX: usize = 1024;
+pub(super) const CALLS_MAX: usize = 1024;
+/// The flag for compression, and the length.
+const PREFIX_BYTES: usize = 5;
+/// Only this much of a message is kept.
+const MESSAGE_BYTES_MAX: usize = 256 << 10;
+/// The most compressed messages that are unpacked from one write.
+const UNPACKED_MAX: usize = 64;
 
-/// The methods of the calls on one connection.
+/// A part of a call.
+pub struct Event {
+    /// The number of the HTTP/2 stream.
+    pub stream: u64,
+    pub is_request: bool,
+    pub part: Part,
+}
+
+#[derive(PartialEq)]
+pub enum Part {
+    /// Headers or trailers. `text` lacks the standard headers.
+    Headers {
+        path: Option<String>,
+        text: String,
+    },
+    Message(Vec<u8>),
+    /// The size of a message that is too large, or has an unknown compression.
+    Unread(usize),
+    /// Bytes of a message that a later frame completes.
+    Fragment,
+    End,
+    Reset,
+}
+
 #[derive(Default)]
-pub struct GrpcCalls {
-    /// By the number of the HTTP/2 stream.
-    paths: BTreeMap<u64, String>,
+pub struct Direction {
+    pub is_client: bool,
+    pub events: Vec<Event>,
+    /// The unfinished message of each open call, by its stream.
+    buffers: BTreeMap<u64, Buffer>,
 }
 
-impl GrpcCalls {
-    /// The text for readers of the last message in one direction, with a line for each gRPC message. `None` if the message
-    /// has no part of a gRPC call. `methods` is the schema, and may be empty.
-    pub fn describe(&mut self, stream: &Stream, methods: &[MethodDescriptor]) -> Option<String> {
-        let mut events = Vec::from_iter(&stream.events);
-        events.sort_by_key(|event| event.stream);
+#[derive(Default)]
+struct Buffer {
+    kept: Vec<u8>,
+    /// The number of bytes so far, with the prefix.
+    length: usize,
+}
+
+impl Buffer {
+    /// The number of bytes up to the end of the prefix, and then up to the end of the message.
+    fn missing(&self) -> usize {
+        PREFIX_BYTES + self.kept.get(1..PREFIX_BYTES).map_or(0, big_endian) as usize - self.length
+    }
+}
+
+impl Direction {
+    /// Marks a stream as a gRPC call.
+    pub fn open(&mut self, stream: u64) {
+        if self.buffers.len() == CALLS_MAX {
+            self.buffers.pop_first();
+        }
+        self.buffers.entry(stream).or_default();
+    }
+
+    /// Records a part, if the stream is a call. A reset can follow the end of a call's direction.
+    pub fn add(&mut self, stream: u64, part: Part) {
+        if self.buffers.contains_key(&stream) || part == Part::Reset {
+            if matches!(part, Part::End | Part::Reset) {
+                self.buffers.remove(&stream);
+            }
+            self.events.push(Event {
+                stream,
+                is_request: self.is_client,
+                part,
+            });
+        }
+    }
+
+    /// Returns a line for each message that a DATA frame completes. `None` if the stream is no call.
+    pub fn read(&mut self, stream: u64, mut data: &[u8]) -> Option<String> {
         let mut text = String::new();
-        for call in events.chunk_by(|a, b| a.stream == b.stream) {
-            let number = call[0].stream;
-            if let Part::Headers { path: Some(path), .. } = &call[0].part {
-                if self.paths.len() == CALLS_MAX {
-                    self.paths.pop_first();
-                }
-                self.paths.insert(number, path.clone());
-            }
-            match self.paths.get(&number) {
-                // Some servers reset each stream after its response.
-                None if call.iter().all(|event| event.part == Part::Reset) => {}
-                path => write_call(call, path.map_or("gRPC", String::as_str), methods, &mut text),
-            }
-            if call
-                .iter()
-                .any(|event| !event.is_request && event.part == Part::End)
-            {
-                self.paths.remove(&number);
+        while !data.is_empty() {
+            let buffer = self.buffers.get_mut(&stream)?;
+            let bytes = data.split_off(..buffer.missing().min(data.len()))?;
+            buffer.kept.extend(bytes);
+            buffer.kept.truncate(MESSAGE_BYTES_MAX);
+            buffer.length += bytes.len();
+            if buffer.missing() == 0 {
+                let whole = std::mem::take(buffer);
+                text += &(self.complete(stream, &whole) + "\n");
+            } else if data.is_empty() {
+                self.add(stream, Part::Fragment);
             }
         }
-        (!text.is_empty()).then(|| text.trim_end().to_owned())
+        Some(text)
     }
-}
 
-fn write_call(events: &[&Event], path: &str, methods: &[MethodDescriptor], text: &mut String) {
-    let names = path.trim_start_matches('/').split_once('/');
-    let method = methods
-        .iter()
-        .find(|it| names == Some((it.parent_service().full_name(), it.name())));
-    let is_unique = |name: &&str| methods.iter().filter(|it| it.name() == *name).count() == 1;
-    let name = method
-        .map(MethodDescriptor::name)
-        .filter(is_unique)
-        .unwrap_or(path);
-    let (role, schema) = if events[0].is_request {
-        ("", method.map(MethodDescriptor::input))
-    } else {
-        (" reply", method.map(MethodDescriptor::output))
-    };
-    let start = text.len();
-    let mut headers = String::new();
-    let mut progress = "(headers)";
-    for event in events {
-        if text.len() > TEXT_BYTES_MAX {
-            return;
-        }
-        match &event.part {
-            Part::Headers { text, .. } => headers += text,
-            Part::Message(bytes) => {
-                let named = schema.as_ref().and_then(|schema| named::text(schema, bytes));
-                let content = named
-                    .or_else(|| unnamed(bytes))
-                    .unwrap_or_else(|| super::spelled(bytes));
-                *text += &format!("{name}{role} {}{content}\n", std::mem::take(&mut headers));
-            }
-            Part::Unread(bytes) => headers += &format!("({bytes} bytes) "),
-            Part::Fragment => progress = "(part of a message)",
-            Part::Reset if !event.is_request && events.iter().any(|it| it.part == Part::End) => {}
-            Part::Reset => headers += "(cancelled) ",
-            Part::End => progress = "(end)",
-        }
+    fn complete(&mut self, stream: u64, Buffer { kept, length }: &Buffer) -> String {
+        let content = &kept[PREFIX_BYTES..];
+        let (text, message) = match kept[0] {
+            // The fields that are cut off would read as zeros.
+            _ if kept.len() < *length => (None, None),
+            0 => (unnamed(content), Some(content.to_vec())),
+            _ if self.events.len() < UNPACKED_MAX => (None, inflate::whole(content)),
+            _ => (None, None),
+        };
+        self.add(
+            stream,
+            message.map_or(Part::Unread(length - PREFIX_BYTES), Part::Message),
+        );
+        text.unwrap_or_else(|| spelled(kept))
     }
-    if !headers.is_empty() {
-        *text += &format!("{name}{role} {}\n", headers.trim_end());
-    } else if text.len() == start {
-        *text += &format!("{name}{role} {progress}\n");
+
+    pub fn has_partial_message(&self) -> bool {
+        self.events.iter().any(|event| event.part == Part::Fragment)
     }
 }
 
 /// The text of a message without a schema. Some programs send JSON or pickles in place of protobuf.
-fn unnamed(message: &[u8]) -> Option<String> {
+pub(super) fn unnamed(message: &[u8]) -> Option<String> {
     super::protobuf::message(message)
         .map(|value| value.to_string())
         .or_else(|| super::body(message))

@@ -1,8 +1,8 @@
 //! HTTP/2 without encryption (RFC 9113). `grpc` reads the streams that are gRPC calls.
 
+use super::format::Format;
 use super::grpc::{Direction, Event, Part};
 use super::reader::{Error, Reader, Result, ensure};
-use super::stream::Format;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const DATA: u8 = 0;

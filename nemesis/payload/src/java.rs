@@ -1,8 +1,8 @@
 //! Java's object streams, after the grammar in chapter 6 of the Java Object Serialization Specification, and the
 //! calls and returns of RMI, which are such streams.
 
+use super::format::Format;
 use super::reader::{Error, Reader, Result, ensure};
-use super::stream::Format;
 use super::value::Value;
 use std::sync::Arc;
 
@@ -314,7 +314,7 @@ fn primitives(bytes: &[u8]) -> Value {
     let words: Vec<i32> = words.iter().map(|word| i32::from_be_bytes(*word)).collect();
     match string {
         Some((_, text)) => Value::bytes(text),
-        None if rest.is_empty() && words.iter().all(|word| super::raw::is_small(*word)) => {
+        None if rest.is_empty() && words.iter().all(|word| super::guess::is_small(*word)) => {
             Value::list(words.into_iter().map(Value::scalar))
         }
         None => Value::bytes(bytes),

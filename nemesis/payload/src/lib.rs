@@ -1,16 +1,19 @@
 //! The readable form of the bytes of a message.
 //!
 //! A format that identifies itself becomes text when the message is sent, with JSON for its values. The search, step
-//! files and stories then treat it like any text. Other content stays binary, and [`guess`] reads it for a story.
+//! files and stories then treat it like any text. Other content stays binary, and [`guess()`] reads it for a story.
 //!
 //! The bytes are untrusted: nothing is executed, and `reader`, `value` and `inflate` bound depth, work and size. The
 //! caller removes secrets from the results, and escapes them.
 //!
-//! Read next: `stream` for the interface of a format, then any format.
+//! Read next: `format` and `stream`, then any format.
 
 mod abridge;
+mod format;
 mod gob;
 mod grpc;
+mod grpc_calls;
+mod guess;
 mod http;
 mod http2;
 mod inflate;
@@ -28,10 +31,11 @@ mod websocket;
 mod xml_rpc;
 
 pub use abridge::abridged;
-pub use grpc::GrpcCalls;
+pub use grpc_calls::GrpcCalls;
+pub use guess::{Guess, guess};
 pub use http::{StartLine, http};
 pub use http2::CONTROL_FRAMES;
-pub use raw::{Guess, from_hex, guess, hex, spelled};
+pub use raw::{from_hex, hex, spelled};
 pub use stream::Stream;
 
 /// The sizes of a length prefix.
@@ -68,7 +72,7 @@ fn compressed(payload: &[u8]) -> Option<String> {
     for mut rest in compressed_frames(payload)? {
         while !rest.is_empty() {
             if lines.len() == STREAMS_MAX
-                || lines.iter().map(String::len).sum::<usize>() > stream::TEXT_BYTES_MAX
+                || lines.iter().map(String::len).sum::<usize>() > format::TEXT_BYTES_MAX
             {
                 // A sender that spins repeats one message.
                 lines.dedup();

@@ -1,8 +1,8 @@
 //! Python's pickles, of protocols 2 to 5. A pickle is a program for a stack machine. Here its calls are only
 //! recorded, as a name with arguments and state.
 
+use super::format::Format;
 use super::reader::{Error, Reader, Result, ensure};
-use super::stream::Format;
 use super::value::Value;
 use std::collections::HashMap;
 

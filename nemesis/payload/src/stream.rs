@@ -1,34 +1,18 @@
-//! The interface of a format, and the state of one direction of a TCP connection.
+//! The state of one direction of a TCP connection.
 //!
 //! Many formats describe a type only once on a connection, so a message can need all earlier messages.
 
+use super::format::{Format, TEXT_BYTES_MAX};
 use super::gob::Gob;
 use super::grpc::Event;
 use super::http2::Http2;
 use super::java::Java;
 use super::pickle::Pickle;
-use super::reader::{Error, Reader, Result};
+use super::reader::{Error, Reader};
 use super::websocket::WebSocket;
 
 /// The most bytes of an unfinished item that are kept.
 const PENDING_BYTES_MAX: usize = 256 << 10;
-/// Items beyond this much text are read, but not shown.
-pub(super) const TEXT_BYTES_MAX: usize = 8 << 10;
-
-/// A format whose content is a sequence of items, such as objects or frames.
-pub(super) trait Format: Send {
-    /// Reads at least one byte, and returns the text of the item, with a final separator. The text of a header or a
-    /// type definition is empty. After [`Error::Truncated`], the same item is read again with more bytes.
-    fn read(&mut self, input: &mut Reader<'_>) -> Result<String>;
-
-    /// The text of a message whose items have no text.
-    fn framing(&self) -> &'static str;
-
-    /// The parts of gRPC calls among the items since the last call.
-    fn take_events(&mut self) -> Vec<Event> {
-        Vec::new()
-    }
-}
 
 /// The format of values that begins with these bytes.
 fn serialization(start: &[u8]) -> Option<Box<dyn Format>> {

@@ -1,8 +1,8 @@
 //! WebSocket frames (RFC 6455): masked, fragmented, or compressed (RFC 7692).
 
+use super::format::Format;
 use super::http::Message;
 use super::reader::{Error, Reader, Result, ensure};
-use super::stream::Format;
 use flate2::{Decompress, FlushDecompress};
 
 const FINAL: u8 = 0x80;
