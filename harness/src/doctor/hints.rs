@@ -223,8 +223,9 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     } = mismatch;
     let error = completion.error.as_deref().unwrap_or_default();
     let failure = exchange.failure;
-    // A command can succeed without any output.
-    if exchange.received.is_empty() && completion.kind != EventType::Ok {
+    // A rule can accept a command without any output.
+    let is_accepted = completion.kind == EventType::Ok && exchange.rule.is_some();
+    if exchange.received.is_empty() && !is_accepted {
         return for_missing_response(mismatch, failure).into_iter().collect();
     }
     if mismatch.is_program {
