@@ -216,3 +216,23 @@ fn a_member_that_stops_applying_entries_is_a_stall_unless_it_has_printed_nothing
     place.expect(0, &format!("{} {saved}", test(fixed_program())));
     place.expect(0, &format!("{} {schedule}", test(stops_at(0))));
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_second_round_finds_a_follower_that_lags_after_its_restart() {
+    let place = Place::new();
+    let descriptor = descriptor(&[LEADER, APPLIED], true);
+    let search = "--steps only --nemesis partition,kill --jobs 1 --round-limit 2 --no-shrink --seed 1";
+    let test = |program: String| format!("{} {search}", printing(&place, program, PRINT, &descriptor));
+    let lagging = changed(
+        fixed_program(),
+        &[(
+            "while self.commit_index < index:",
+            "while self.commit_index < (min(index, 1) if RESTARTED else index):",
+        )],
+    );
+    let prelude = "import os\nRESTARTED = os.path.exists('started')\nopen('started', 'w').close()\n";
+
+    let text = place.expect_words(2, &test(format!("{prelude}{lagging}")));
+    assert!(text.contains("printed no position after 1"), "{text}");
+}

@@ -50,9 +50,13 @@ fn each_rule_counts_its_situation_and_not_a_similar_one() {
         });
         for (line, sign) in row[1..].iter().zip(["+ ", "- "]) {
             let sequence = &Sequence::parse_list(line.strip_prefix(sign).unwrap()).unwrap()[0];
-            assert!(search.run_sequence(&mut cluster, sequence).unwrap(), "{line}");
-            let counts = search.exercised_rules(cluster.trace()).contains(&rule);
-            wrong.extend((counts != (sign == "+ ")).then(|| format!("{rule}: {line}")));
+            // Verbs make random choices, so one play may miss its situation. No play may count by mistake.
+            let plays = (0..3).map(|_| {
+                assert!(search.run_sequence(&mut cluster, sequence).unwrap(), "{line}");
+                search.exercised_rules(cluster.trace()).contains(&rule)
+            });
+            let counted = plays.filter(|&counts| counts).count();
+            wrong.extend(((counted > 0) != (sign == "+ ")).then(|| format!("{rule}: {line}: {counted}")));
         }
         names.insert(rule.to_owned());
     }

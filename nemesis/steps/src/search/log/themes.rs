@@ -26,7 +26,8 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
         Theme::Service { writes } => {
             // The crudest bugs show in this round, and further reads would only lengthen their stories.
             round.player.rigour.needs_read = false;
-            return round.check_majorities(writes);
+            round.check_majorities(writes)?;
+            return round.check_restarts();
         }
         Theme::Watch => return watch::learn_background(round),
         Theme::SignTrial(sign) => return try_sign(round, sign),

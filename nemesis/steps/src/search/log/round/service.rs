@@ -14,8 +14,9 @@ use crate::trace::MemberStep;
 const TIMEOUTS_PER_SPAN: u64 = 8;
 /// The most keys that are read through a new leader.
 const READS_MAX: usize = 3;
-/// The chance that all members restart before a check of convergence.
-const RESTARTS: f64 = 0.5;
+/// How many members restart before a check of convergence; each entry is equally likely. A member that lags after its
+/// restart shows only beside members that keep up.
+const RESTARTS: [usize; 4] = [0, 1, usize::MAX, usize::MAX];
 
 impl Round<'_> {
     /// Each majority has to complete this many writes, one after another.
@@ -78,8 +79,23 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// All members have to serve together, and each has to catch up. A new member starts, and may catch up too.
+    /// Checks convergence after the restart of one member, and then of all members.
+    pub(crate) fn check_restarts(&mut self) -> Played {
+        if self.options.may_crash() {
+            self.check_convergence_after(1)?;
+        }
+        self.check_convergence_after(usize::MAX)
+    }
+
+    /// Checks convergence after a random number of restarts.
     pub(crate) fn check_convergence(&mut self) -> Played {
+        let restarts = self.draw(&RESTARTS);
+        self.check_convergence_after(restarts)
+    }
+
+    /// All members have to serve together, and each has to catch up. A new member starts, and may catch up too. First, at
+    /// most `restarts` members restart, the leader last.
+    fn check_convergence_after(&mut self, restarts: usize) -> Played {
         let Some(quorums) = self.options.quorums.as_ref().filter(|_| self.has_formed()) else {
             return Ok(());
         };
@@ -87,12 +103,14 @@ impl Round<'_> {
         let leader = self.leader();
         nodes.sort_by_key(|&node| Some(node) != leader);
         self.continue_replacement(nodes[0], MemberStep::Join)?;
-        if self.options.may_crash() && self.chance(RESTARTS) {
-            for &node in &self.options.crashable {
-                if self.player.stepper().stores_state(node) && !self.player.trace().may_be_no_member(node) {
-                    self.make(Move::Crash(node, self.crash_kind()))?;
-                }
-            }
+        let may_restart = |&node: &usize| {
+            self.options.may_crash()
+                && self.options.crashable.contains(&node)
+                && self.player.stepper().stores_state(node)
+                && !self.player.trace().may_be_no_member(node)
+        };
+        for node in Vec::from_iter(nodes.iter().rev().copied().filter(may_restart).take(restarts)) {
+            self.make(Move::Crash(node, self.crash_kind()))?;
         }
         self.confirm_changes()?;
         let trace = self.player.trace();
