@@ -231,7 +231,7 @@ impl Results {
     }
 }
 
-/// Whether a trace has the operations of a counterexample, and its sentence names no node but that of the last response.
+/// Whether a trace has the operations of a counterexample, and its sentence names no node except the last one to respond.
 fn describes(row: &ViolationRow, trace: &Trace) -> bool {
     let calls = || trace.calls.iter().filter(|call| call.key == trace.violated_key);
     let is_in_trace = |member: &CoreRow| {

@@ -27,7 +27,7 @@ use Expected::{Crash, Invalid, Passes, Stall};
 const LOST: Expected = Invalid("acknowledged writes are lost");
 const STALE: Expected = Invalid("stale read");
 
-/// For each system, the files in its directory `steps` with their options. The libraries are those of `.ci/install`.
+/// For each system, the files in its directory `steps` with their options. `.ci/install` provides the libraries.
 const FINDINGS: [(&str, &[(&str, Expected)]); 5] = [
     (
         "canonical-raft",

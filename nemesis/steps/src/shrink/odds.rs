@@ -28,7 +28,7 @@ pub(crate) struct Odds {
     proven: HashSet<(Kind, usize)>,
     /// The number of identities that have been given out.
     identities_used: usize,
-    /// Whether the identities are those of the cuts' steps, so that a failure also counts against larger cuts.
+    /// Whether cuts are identified by their steps, so that a failure also counts against larger cuts.
     compares_steps: bool,
 }
 

@@ -197,7 +197,7 @@ impl Trace {
         self.open_hold(node)?.held.as_ref()
     }
 
-    /// Whether a node has sent a message or completed a call in a later step than that of its held call.
+    /// Whether a node has sent a message or completed a call after the step in which its call was held.
     pub(crate) fn has_gone_on(&self, hold: &Hold) -> bool {
         let Some(held) = &hold.held else { return false };
         let steps = held.step + 1..hold.ended.unwrap_or(self.steps.len());

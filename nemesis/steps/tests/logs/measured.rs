@@ -16,7 +16,7 @@ pub struct Shrinking {
     pub least: usize,
 }
 
-/// The lengths are those of step files.
+/// Each length counts the steps of a step file.
 #[derive(Debug, Serialize)]
 pub struct Shrunk {
     pub found: usize,

@@ -43,7 +43,7 @@ impl Positions {
     }
 
     fn show_cast(&self, pattern: &[Event<Role>], cast: [usize; 3]) -> bool {
-        // The positions that follow the matches of the pattern so far, and those of a forbidden event.
+        // The positions after each match of the pattern so far, and the positions of a forbidden event.
         let mut starts = vec![0];
         let mut forbidden = Vec::new();
         for &event in pattern {

@@ -18,7 +18,7 @@ const TRAILING_WRITES: usize = 10;
 /// The time for a save that waits for a timer. It is shorter than usual election timeouts.
 const BACKGROUND_MS: u64 = 40;
 
-/// What a node takes part in. The order is that of the exploration.
+/// An activity of a node. The search explores the activities in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Activity {
     Write,
