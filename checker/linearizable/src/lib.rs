@@ -3,8 +3,7 @@
 //! # Overview
 //!
 //! [`Recorder`] and [`Client`] record the calls, [`objects`] has the built-in objects with their operations,
-//! and [`SequentialSpec`] describes a custom object. With `LINEARIZABLE_SVG=1`, a failure also writes a
-//! drawing of the calls around the violation to `target/linearizable`.
+//! and [`SequentialSpec`] describes a custom object.
 
 mod check;
 mod drawing_file;
