@@ -5,12 +5,14 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
 	"github.com/canonical/go-dqlite/client"
+	"github.com/canonical/go-dqlite/driver"
 )
 
 type request struct {
@@ -20,28 +22,28 @@ type request struct {
 }
 
 func serve(db *sql.DB) {
-	handle("/read", true, func(r request) (any, error) { return read(db, r) })
-	handle("/write", true, func(r request) (any, error) {
+	handle("/read", func(r request) (any, error) { return read(db, r) })
+	handle("/write", func(r request) (any, error) {
 		return nil, transact(db, r, func(tx *sql.Tx) error { return put(tx, r.Get("key"), r.Get("value")) })
 	})
-	handle("/remove", true, func(r request) (any, error) {
+	handle("/remove", func(r request) (any, error) {
 		member, err := strconv.ParseUint(r.Get("id"), 10, 64)
 		if err != nil {
 			return nil, err
 		}
 		return nil, r.node.Remove(r, member)
 	})
-	handle("/add", true, func(r request) (any, error) {
+	handle("/add", func(r request) (any, error) {
 		member, err := strconv.ParseUint(r.Get("id"), 10, 64)
 		if err != nil {
 			return nil, err
 		}
 		return nil, r.node.Add(r, client.NodeInfo{ID: member, Address: r.Get("address"), Role: client.Voter})
 	})
-	handle("/members", false, voters)
+	handle("/members", voters)
 }
 
-func handle(path string, needsLeader bool, perform func(request) (any, error)) {
+func handle(path string, perform func(request) (any, error)) {
 	http.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 		respond := func(status int, field string, value any) {
 			w.WriteHeader(status)
@@ -55,9 +57,10 @@ func handle(path string, needsLeader bool, perform func(request) (any, error)) {
 			return
 		}
 		defer node.Close()
-		if leader, err := node.Leader(ctx); needsLeader && (err != nil || leader.ID != *id) {
-			respond(503, "error", "not the leader")
-		} else if value, err := perform(request{ctx, r.URL.Query(), node}); err != nil {
+		value, err := perform(request{ctx, r.URL.Query(), node})
+		if errors.Is(err, driver.ErrNoAvailableLeader) {
+			respond(503, "error", err.Error())
+		} else if err != nil {
 			respond(504, "error", err.Error())
 		} else {
 			respond(200, "value", value)

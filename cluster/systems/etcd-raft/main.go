@@ -31,7 +31,7 @@ var (
 	messageBytes = flag.Uint64("message-bytes", 1<<20, "Config.MaxSizePerMsg")
 
 	reads           = flag.String("reads", "index", "method for reads: index, lease or log")
-	forward         = flag.Bool("forward", false, "let followers forward requests")
+	forward         = flag.Bool("forward", false, "let followers forward proposals")
 	joint           = flag.Bool("joint", false, "change the membership by joint consensus")
 	stepDown        = flag.Bool("step-down", true, "make a removed leader a follower")
 	ordered         = flag.Bool("ordered", true, "use one connection for all messages to a peer, except snapshots")
@@ -68,6 +68,8 @@ func newRawNode(id uint64, storage raft.Storage, applied uint64) *raft.RawNode {
 		MaxInflightMsgs: *maxInflight,
 		MaxSizePerMsg:   *messageBytes,
 		Logger:          &raft.DefaultLogger{Logger: log.Default()},
+
+		DisableProposalForwarding: !*forward,
 	}
 	if *reads == "lease" {
 		config.ReadOnlyOption = raft.ReadOnlyLeaseBased

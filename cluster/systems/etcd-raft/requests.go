@@ -12,11 +12,8 @@ import (
 
 const requestTimeout = 2 * time.Second
 
-var (
-	errNotLeader = errors.New("not the leader")
-	// After any other error, the request certainly has no effect.
-	errTimeout = errors.New("timed out")
-)
+// After any other error, the request certainly has no effect.
+var errTimeout = errors.New("timed out")
 
 type request struct {
 	id     string
@@ -30,14 +27,12 @@ type request struct {
 // await calls start under the lock, and waits for the result of the request.
 func (n *node) await(start func(*request) error) (string, error) {
 	r := &request{result: make(chan string, 1)}
-	err := errNotLeader
+	var err error
 	n.run(func() {
-		if n.isLeader() || *forward && n.raft.Status().Lead != raft.None {
-			n.requestCount++
-			r.id = fmt.Sprintf("%d.%d.%d", n.id, n.storage.starts, n.requestCount)
-			n.requests[r.id] = r
-			err = start(r)
-		}
+		n.requestCount++
+		r.id = fmt.Sprintf("%d.%d.%d", n.id, n.storage.starts, n.requestCount)
+		n.requests[r.id] = r
+		err = start(r)
 	})
 	defer n.run(func() { delete(n.requests, r.id) })
 	if err != nil {

@@ -148,6 +148,12 @@ impl Replica {
         accepting.then_some(leader)
     }
 
+    /// Without a leader, the library neither refuses nor forwards a proposal: it queues it without a limit.
+    fn would_queue_proposals(&self) -> bool {
+        let leader = self.paxos.get_current_leader();
+        leader.is_none_or(|(leader, accepting)| leader == self.paxos.get_pid() && !accepting)
+    }
+
     fn handle(&mut self, event: Event) {
         match event {
             Event::Message(message) => self.paxos.handle_incoming(message),
@@ -174,7 +180,7 @@ impl Replica {
                 compacted.expect("decided entries can be compacted");
                 Ok(Value::Null)
             }
-            Request::Propose(..) if self.leader().is_none() => Err(Refusal::NoLeader),
+            Request::Propose(..) if self.would_queue_proposals() => Err(Refusal::NoLeader),
             Request::Propose(key, operation) => {
                 // From here on, every error is indefinite, because a later leader may still decide the
                 // command.

@@ -111,15 +111,18 @@ async fn remove_member(State(node): State<Node>, Path(id): Path<u64>) -> Answer 
     change_members(node, ChangeMembers::RemoveVoters([id].into())).await
 }
 
-/// Forwards a change to the leader.
+/// Forwards the change if the library names another node as the leader.
 async fn change_members(mut node: Node, change: ChangeMembers<u64, BasicNode>) -> Answer {
-    let members = node.machine.members().await;
-    let leader = node
-        .raft
-        .current_leader()
-        .await
-        .and_then(|id| Some((id, members.get_node(&id)?)));
-    let (id, address) = leader.ok_or_else(|| Error::failed("no leader is known"))?;
+    let (raft, local) = (node.raft.clone(), change.clone());
+    // A separate task completes both log entries of the change, even if the client disconnects.
+    let task = tokio::spawn(async move { raft.change_membership(local, false).await });
+    let Err(error) = task.await.map_err(Error::unknown)? else {
+        return Ok(Json(json!({})));
+    };
+    let leader = error
+        .forward_to_leader()
+        .and_then(|hint| hint.leader_id.zip(hint.leader_node.as_ref()));
+    let (id, address) = leader.ok_or_else(|| Error::unknown(&error))?;
     let peer = node.network.new_client(id, address).await;
     peer.send(Message::ChangeMembers(change))
         .await
