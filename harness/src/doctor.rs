@@ -229,6 +229,7 @@ fn allows_stale_reads(consistency: Consistency) -> bool {
 /// # Errors
 /// If the environment of the nodes cannot be set up. Failed checks are reported instead.
 pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<()> {
+    let addressing = target.addressing.get();
     let failure = tokio::select! {
         error = target.views.failure() => Some(error),
         result = check_once(target, report, dir, site) => match target.views.take_failure() {
@@ -237,6 +238,8 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
         },
     };
     if let Some(error) = failure {
+        // The first attempt may have stopped in the middle of `choose_addressing`.
+        target.addressing.set(addressing);
         report.begin_again();
         report.warn(
             &format!("the checks begin again on your real files, because {error}"),

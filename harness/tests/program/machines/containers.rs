@@ -174,7 +174,11 @@ fn nodes_that_need_ptrace_or_another_service_keep_their_timed_faults() {
     let paxos = include_str!("../../../../cluster/systems/paxos.toml");
     let port = service.local_addr().unwrap().port();
     for (script, reason) in [
-        ("strace -o /dev/null true".to_owned(), "The run had no tracer"),
+        // `doctor` notices the use of ptrace while the nodes sleep in their start without the tracer.
+        (
+            "strace -o /dev/null true; sleep 0.3".to_owned(),
+            "The run had no tracer",
+        ),
         (
             format!("python3 -S {{dir}}/probe.py service {port}"),
             "which is no node",
