@@ -36,7 +36,7 @@ pub struct Entrance {
     pub route: Route,
     pub socket: Arc<Socket>,
     pub token: Token,
-    is_temporary: bool,
+    pub is_temporary: bool,
 }
 
 #[derive(Debug)]

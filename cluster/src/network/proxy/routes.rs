@@ -10,6 +10,7 @@ use super::entrances::{Entrance, Entrances, Route, bind, local_address};
 use super::loopback::Block;
 use crate::error::{Context, Error, failure};
 use crate::limit::Limit;
+use crate::listening;
 use crate::threads::lock;
 use socket2::Socket;
 use std::collections::BTreeSet;
@@ -217,6 +218,14 @@ impl Routes {
         if let Some(known) =
             entrances.find(|it| Route { entrance, ..it.route } == route && *it.route.entrance.ip() == source)
         {
+            return Ok(known.clone());
+        }
+        // A socket that has been closed may have had the same port on another address.
+        if let Some(known) = entrances.at(Protocol::Udp, entrance)
+            && known.is_temporary
+            && !listening::udp_addresses().contains(&known.route.target)
+        {
+            known.route = route;
             return Ok(known.clone());
         }
         entrances

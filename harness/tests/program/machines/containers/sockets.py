@@ -57,6 +57,21 @@ def datagram(family: int, local: str, remote: str, connects: bool) -> object:
     return server.getsockname(), client.getsockname()[0], source[0], source[1] == client.getsockname()[1], client.recvmsg(9)
 
 
+def reused_port() -> object:
+    """Two senders have the same port on different addresses, one after the other."""
+    server, port, shared = new(SOCK_DGRAM), next(PORTS), next(PORTS)
+    server.bind(("", port))
+    results = []
+    for host in OWN, "127.0.0.1":
+        with new(SOCK_DGRAM) as client:
+            client.bind((host, shared))
+            client.sendto(b"request", ("127.0.0.1", port))
+            source = server.recvfrom(100)[1]
+            server.sendto(b"reply", source)
+            results.append((source[1], client.recv(9)))
+    return results
+
+
 def batch() -> object:
     server, client, port = new(SOCK_DGRAM), new(SOCK_DGRAM), next(PORTS)
     server.bind(("", port))
@@ -188,7 +203,7 @@ def main() -> None:
             show(two_binds, kind, (OWN, OWN), option, next(PORTS))
     show(foreign_address, AF_INET, "10.0.0.2")
     show(foreign_address, AF_INET6, "::1")
-    for probe in batch, only_ipv6, disconnect, fast_open, names, interfaces, peer:
+    for probe in reused_port, batch, only_ipv6, disconnect, fast_open, names, interfaces, peer:
         show(probe)
 
 
