@@ -6,7 +6,7 @@ import random
 import re
 import sys
 import tempfile
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import replace
 from pathlib import Path
 
@@ -62,6 +62,11 @@ def print_shares(runs: Runs, limit: int) -> None:
         print(f"{name:28} {len(rows):4}", *(f"{count:6} {count / len(rows):6.1%}" for count in counts))
 
 
+def print_findings(runs: Runs) -> None:
+    for finding, count in Counter(result.finding for _, result in runs if result.finding).items():
+        print(f"{count} found by a {finding}")
+
+
 def print_misses(runs: Runs) -> None:
     for name, rows in group(runs, sys.maxsize).items():
         if count_finds(rows) < len(rows):
@@ -114,6 +119,7 @@ def main() -> None:
         else:
             runs = run(runner, jobs)
             print_shares(runs, arguments.rounds)
+            print_findings(runs)
             print_misses(runs)
             print_thresholds(runs)
             print_errors(runs)

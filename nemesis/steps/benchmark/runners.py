@@ -84,6 +84,8 @@ class Result:
     # By the name of the rule. A real run with a finding has none.
     rules: dict[str, RuleRounds]
     shrunk: Shrunk | None = None
+    # For a find on real processes: a wrong answer, a crash or a stall.
+    finding: str = ""
 
 
 def counts_failures(bug: Bug) -> bool:
@@ -196,7 +198,11 @@ class Real:
                     raise SystemExit(f"error: the run on {job.bug} has no results:\n{run.stderr}")
                 results = json.loads(path.read_text())
             trace = results.get("steps") or {}
-            has_failed = trace.get("exit") or (trace.get("progress_check") or {}).get("is_stall")
-            is_found = bool(results["violations"] or trace.get("is_violation") or fails_fast and has_failed)
+            shown = {
+                "wrong answer": results["violations"] or trace.get("is_violation"),
+                "crash": fails_fast and trace.get("exit"),
+                "stall": fails_fast and (trace.get("progress_check") or {}).get("is_stall"),
+            }
+            finding = next((name for name, is_shown in shown.items() if is_shown), "")
             rounds = (results.get("search") or {}).get("rounds", 0)
-            yield Result(is_found, rounds, rule_rounds(results.get("protocol_rules") or []))
+            yield Result(bool(finding), rounds, rule_rounds(results.get("protocol_rules") or []), finding=finding)
