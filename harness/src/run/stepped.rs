@@ -156,7 +156,7 @@ impl SteppedRounds<'_> {
                 &mut stepper,
                 &mut workers,
                 found,
-                played.search.as_ref(),
+                played.search.is_some(),
                 played.end,
             );
             played

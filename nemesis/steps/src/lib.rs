@@ -22,7 +22,6 @@ mod search;
 mod shrink;
 mod stepper;
 mod trace;
-mod trial;
 
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
@@ -32,11 +31,10 @@ pub use script::{Demand, Script, ScriptError};
 pub use search::{
     Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
 };
-pub use search::{
-    FewerMoves, Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude,
-};
+pub use search::{Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
 pub use shrink::{
-    FewerSteps, anomalies, repeat, repeat_quickly, shrink, shrink_and_report, test_anomalies, victories,
+    Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
+    test_anomalies, victories,
 };
 pub use stepper::{Options, Quorums, RequestKind, Saves, Sighting, Stepper, Stopped, Store};
 pub use trace::{
@@ -49,7 +47,6 @@ pub use trace::{
 };
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use trace::{OpenWait, Timing};
-pub use trial::{Clusters, Trial, TrialResult};
 
 /// The kind of the note in a history that describes a finding whose doubt has remained.
 pub const UNCONFIRMED_NOTE: &str = "unconfirmed-finding";

@@ -55,6 +55,8 @@ const FINISHED: &str = "one of its nodes has exited after its decision";
 pub(crate) enum Service {
     /// This node completed a call within the first span.
     Prompt(usize),
+    /// The same in a check of convergence, but a member's lines stayed behind. Too few others printed to prove a lag.
+    UnprovenLag(usize),
     /// A call succeeded during the confirmation. The round has many steps now, and should end.
     Late,
     /// The same after a jump of the clocks, which no step records.
@@ -63,6 +65,16 @@ pub(crate) enum Service {
     Finding,
     /// The check proves nothing, for this reason.
     Undecided(&'static str),
+}
+
+impl Service {
+    /// The node that completed a call within the first span.
+    pub(crate) fn prompt_server(self) -> Option<usize> {
+        match self {
+            Service::Prompt(server) | Service::UnprovenLag(server) => Some(server),
+            _ => None,
+        }
+    }
 }
 
 /// How much a check does before it calls the nodes stalled.
@@ -172,6 +184,9 @@ pub(crate) fn check(
         Ok(()) => {
             (run.check.is_stall, run.check.lag) = (true, lag.flatten());
             Ok(Service::Finding)
+        }
+        Err(Ok(Service::Prompt(server))) if run.catch_up.as_ref().is_some_and(CatchUp::has_member_behind) => {
+            Ok(Service::UnprovenLag(server))
         }
         Err(ended) => ended,
     };

@@ -17,7 +17,7 @@ mod saves;
 mod sufficiency;
 
 pub use coverage::{Addition, Coverage, Depth, Gap, RuleRounds};
-pub use log::{FewerMoves, PartyMove, Sequence};
+pub use log::{PartyMove, Sequence};
 pub use next::NextSearch;
 pub use report::{LogReport, ProgressReport, Protocol, RuleTotals, SearchReport};
 pub use sufficiency::{Shortfall, Sufficiency};
@@ -29,7 +29,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::stepper::{Options, Stepper, Stopped, complete_saves};
 use crate::trace::{Finding, Symptom, Trace};
-use crate::trial::Clusters;
 use coverage::{Copies, Standing};
 use decree::DecreeSearch;
 use log::LogSearch;
@@ -260,20 +259,6 @@ impl Search {
             self.places.release();
         }
         merge_fields!(self, before, after: majorities, copies, places, report; except options, rng, strategy);
-    }
-
-    /// Makes the last round with a finding smaller, by playing it with fewer moves. A move adapts to the nodes, so
-    /// this can remove parts of a round that [`crate::shrink()`] cannot, such as a whole reign.
-    pub fn simplify(
-        &self,
-        trace: Trace,
-        clusters: &mut impl Clusters<FewerMoves>,
-        report: impl Fn(&Trace),
-    ) -> Trace {
-        match &self.strategy {
-            Strategy::Decree(_) => trace,
-            Strategy::Log(search) => search.simplify(trace, clusters, report),
-        }
     }
 
     /// Fills [`Trace::phases`] and [`Trace::votes`] of a finished round.

@@ -15,17 +15,16 @@ mod variant;
 
 pub use anomalies::{anomalies, test_anomalies};
 pub use campaigns::victories;
-pub(crate) use cuts::{Cut, Kind};
-pub(crate) use odds::Odds;
 
 use serde::{Deserialize, Serialize};
 
 use crate::progress::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
 use crate::script::{Handling, Instruction, Script};
-use crate::stepper::Stepper;
+use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Crash, Trace, WholeTrace};
-use crate::trial::{Clusters, Trial, TrialResult};
+use cuts::{Cut, Kind};
+use odds::Odds;
 
 /// The number of replays that a result has to pass.
 const CONFIRMATIONS: usize = 3;
@@ -34,7 +33,7 @@ const SHORT_STEPS: usize = 26;
 /// The most earlier results that may replace an unreliable result.
 const FALLBACKS_MAX: usize = 3;
 
-/// A round without some of its steps.
+/// A round without some of its steps. It is plain data, so that any cluster can play it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FewerSteps {
     original: WholeTrace,
@@ -42,11 +41,31 @@ pub struct FewerSteps {
     cuts: Vec<Cut>,
 }
 
-impl Trial for FewerSteps {
-    /// The round, and for each of its steps the index in the original.
-    type Success = (WholeTrace, Vec<usize>);
+/// The round, and for each of its steps the index in the original. `None` if the round has not repeated the finding.
+pub type TrialResult = Result<Option<(WholeTrace, Vec<usize>)>, Stopped>;
 
-    fn play(&self, stepper: &mut impl Stepper) -> TrialResult<Self> {
+/// One or more clusters of the same system. A [`Stepper`] is one cluster.
+pub trait Clusters {
+    /// The number of trials that can run at once.
+    fn count(&self) -> usize;
+
+    /// Plays at most [`Clusters::count`] trials, and returns their results in the same order.
+    fn play(&mut self, trials: Vec<FewerSteps>) -> Vec<TrialResult>;
+}
+
+impl<S: Stepper> Clusters for S {
+    fn count(&self) -> usize {
+        1
+    }
+
+    fn play(&mut self, trials: Vec<FewerSteps>) -> Vec<TrialResult> {
+        trials.iter().map(|trial| trial.play(self)).collect()
+    }
+}
+
+impl FewerSteps {
+    /// Begins a round and plays it.
+    pub fn play(&self, stepper: &mut impl Stepper) -> TrialResult {
         let WholeTrace(original) = &self.original;
         let origins = if original.has_keys() && !self.cuts.is_empty() {
             variant::play(original, &self.cuts, stepper)?
@@ -67,16 +86,12 @@ impl Trial for FewerSteps {
 
 /// Returns the smallest round with the finding of `trace`, when nothing more can be removed or the clusters have stopped.
 /// A stall in a smaller round is only suspected until [`repeat`] has confirmed it.
-pub fn shrink(trace: &Trace, clusters: &mut impl Clusters<FewerSteps>) -> Trace {
+pub fn shrink(trace: &Trace, clusters: &mut impl Clusters) -> Trace {
     shrink_and_report(trace, clusters, |_| {})
 }
 
 /// Like [`shrink`], and calls `report` with each smaller round.
-pub fn shrink_and_report(
-    trace: &Trace,
-    clusters: &mut impl Clusters<FewerSteps>,
-    report: impl Fn(&Trace),
-) -> Trace {
+pub fn shrink_and_report(trace: &Trace, clusters: &mut impl Clusters, report: impl Fn(&Trace)) -> Trace {
     let mut best = trace.clone();
     let mut larger = Vec::new();
     let new_odds = if trace.has_keys() {
@@ -129,7 +144,7 @@ pub fn repeat_quickly(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace
 
 /// Returns the smallest trace that replays reliably. A cut can have succeeded by luck, such as a short back-off.
 /// `larger` has the earlier results, the smallest last. If no trace passes in time, returns `best`.
-fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters<FewerSteps>) -> Trace {
+fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters) -> Trace {
     'candidates: for candidate in std::iter::once(&best).chain(larger.iter().rev().take(FALLBACKS_MAX)) {
         for batch in [(); CONFIRMATIONS].chunks(clusters.count()) {
             let trials = batch.iter().map(|()| FewerSteps {

@@ -21,9 +21,7 @@ const PATIENCE_MIN: Duration = Duration::from_secs(15);
 const SHRINK_TIME: Duration = Duration::from_secs(25);
 const SHRINK_TIME_PER_MESSAGE: Duration = Duration::from_millis(250);
 const SHRINK_TIME_MAX: Duration = Duration::from_secs(90);
-/// The share of that time in which the search may remove moves, before single steps are removed.
-const SIMPLIFICATION_SHARE: f64 = 0.5;
-/// The share that is kept for testing the late messages of the result.
+/// The share of that time that is kept for testing the late messages of the result.
 const EXPERIMENT_SHARE: f64 = 0.25;
 /// The time in which `doctor` plays plans. It goes on for longer only to recognise the protocol.
 pub const TRIAL_TIME: Duration = Duration::from_secs(3);
@@ -248,11 +246,9 @@ impl ShrinkTimes {
         Deadline::at(self.conditions_end)
     }
 
-    /// For the removal of moves, and for the removal of steps after it.
-    pub fn removals(&self, now: Duration) -> [Deadline; 2] {
-        let time = self.shrink.min(self.removal_end.saturating_sub(now));
-        let steps = (now + self.shrink - self.experiment_time()).min(self.removal_end);
-        [(now + time.mul_f64(SIMPLIFICATION_SHARE)).min(steps), steps].map(Deadline::at)
+    /// For the removal of steps.
+    pub fn removals(&self, now: Duration) -> Deadline {
+        Deadline::at((now + self.shrink - self.experiment_time()).min(self.removal_end))
     }
 
     /// The time after which a measurement begins only the replays that it cannot do without, and their deadline.
@@ -349,14 +345,12 @@ mod tests {
             let (end, round) = (budget.longest(state), HOUR * u32::from(is_slow));
             for now in [Duration::ZERO, HOUR, end - Duration::from_secs(1), end] {
                 let times = budget.shrink_times(now, Some(end), 1000, round);
-                let [moves, steps] = times.removals(end);
                 for it in [
                     budget.deadline(Duration::ZERO, state),
                     Deadline::of_repetitions(now, round, budget.last_confirmation(state, true)),
                     times.final_reads(now),
                     times.conditions(),
-                    moves,
-                    steps,
+                    times.removals(end),
                     times.measurement(end).1,
                     times.confirmation(end),
                     times.experiments(end),
@@ -374,7 +368,7 @@ mod tests {
     fn shrinking_leaves_time_to_confirm_a_stall() {
         let round = Duration::from_secs(30);
         let times = BUDGET.shrink_times(HOUR, Some(HOUR + FINDING_TIME), 1000, round);
-        let (removal, measurement) = (times.removals(HOUR)[1].stall, times.measurement(HOUR).1.stall);
+        let (removal, measurement) = (times.removals(HOUR).stall, times.measurement(HOUR).1.stall);
         assert!(HOUR + SHRINK_TIME < removal && removal < measurement);
         assert!(measurement + round < times.confirmation(measurement).stall);
     }

@@ -11,7 +11,7 @@ use super::{final_reads, repetition, stored};
 use checker::ShrinkBudget;
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
-use steps::{Clusters, Reliability, Search, Stopped, Trace, Trial, TrialResult};
+use steps::{Clusters, FewerSteps, Reliability, Stopped, Trace, TrialResult};
 
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
 const REPLAY_EXPERIMENTS_MAX: usize = 4;
@@ -29,7 +29,7 @@ impl SteppedRounds<'_> {
         stepper: &mut ClusterStepper<'_>,
         workers: &mut Workers,
         found: &Found,
-        search: Option<&Search>,
+        is_search: bool,
         end: Option<Duration>,
     ) -> Trace {
         let (config, trace) = (&self.plan.config, found.trace().clone());
@@ -48,7 +48,7 @@ impl SteppedRounds<'_> {
         };
         if matches!(config.shrink, ShrinkBudget::Nothing) {
             return trace;
-        } else if search.is_none() && config.shrink_time().is_none() {
+        } else if !is_search && config.shrink_time().is_none() {
             let is_quick = (1..=REPLAY_EXPERIMENTS_MAX).contains(&steps::anomalies(&trace).len());
             return if is_quick {
                 test_anomalies(stepper, found, trace)
@@ -59,7 +59,7 @@ impl SteppedRounds<'_> {
         self.progress.phase("shrink", Some(times.shrink));
         self.progress.shrunk(trace.lead_up(), trace.lead_up());
         let found = &repetition::choose_conditions(stepper, found, times.conditions());
-        let mut results = self.shrink(stepper, workers, found, search, times);
+        let mut results = self.shrink(stepper, workers, found, times);
         let mut shrunk = results.pop().expect("the first result is the round itself");
         let mut reliability = repetition::measure(stepper, found, &shrunk, times);
         // A cut can have succeeded by luck.
@@ -93,10 +93,9 @@ impl SteppedRounds<'_> {
         stepper: &mut ClusterStepper<'_>,
         workers: &mut Workers,
         found: &Found,
-        search: Option<&Search>,
         times: ShrinkTimes,
     ) -> Vec<Trace> {
-        let ([for_moves, for_steps], mut trace) = (times.removals(stepper.now()), found.trace().clone());
+        let (deadline, trace) = (times.removals(stepper.now()), found.trace());
         let (results, replays) = (RefCell::new(vec![trace.clone()]), Cell::new(0));
         let report = |smaller: &Trace| {
             self.progress.shrunk(found.trace().lead_up(), smaller.lead_up());
@@ -113,14 +112,10 @@ impl SteppedRounds<'_> {
             let mut clusters = AllClusters {
                 stepper,
                 workers,
-                setup: found.setup_until(for_moves),
+                setup: found.setup_until(deadline),
                 replays: &replays,
             };
-            if let Some(search) = search {
-                trace = search.simplify(trace, &mut clusters, report);
-            }
-            clusters.setup = found.setup_until(for_steps);
-            report(&steps::shrink_and_report(&trace, &mut clusters, report));
+            report(&steps::shrink_and_report(trace, &mut clusters, report));
         }
         results.into_inner()
     }
@@ -183,15 +178,15 @@ struct AllClusters<'a, 'b> {
     replays: &'b Cell<usize>,
 }
 
-impl<T: Trial + Into<Job>> Clusters<T> for AllClusters<'_, '_> {
+impl Clusters for AllClusters<'_, '_> {
     fn count(&self) -> usize {
         self.workers.count().max(1)
     }
 
-    fn play(&mut self, trials: Vec<T>) -> Vec<TrialResult<T>> {
+    fn play(&mut self, trials: Vec<FewerSteps>) -> Vec<TrialResult> {
         self.replays.set(self.replays.get() + trials.len());
         if self.workers.count() == 0 {
-            let play = |trial: &T| {
+            let play = |trial: &FewerSteps| {
                 self.stepper
                     .play(self.setup.clone(), |it| trial.play(it).ok().flatten())
             };
@@ -204,7 +199,7 @@ impl<T: Trial + Into<Job>> Clusters<T> for AllClusters<'_, '_> {
         let mut results = Vec::from_iter(trials.iter().map(|_| Ok(None)));
         for (worker, trial) in trials.into_iter().enumerate() {
             self.workers
-                .send(worker, self.stepper, self.setup.clone(), trial.into());
+                .send(worker, self.stepper, self.setup.clone(), Job::FewerSteps(trial));
         }
         while let Some((worker, reply)) = self.workers.receive(self.stepper) {
             match reply {

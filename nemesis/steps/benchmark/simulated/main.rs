@@ -141,7 +141,7 @@ impl Job {
                     .unwrap();
                 let mut cluster = decrees::cluster::Cluster::new(style, Some(bug), self.seed);
                 let options = self.reduce(cluster.search_options(style.needs_power_failure(bug)));
-                self.search(&mut cluster, options, Finding::Violation).0
+                self.search(&mut cluster, options, Finding::Violation)
             }
         }
     }
@@ -160,7 +160,7 @@ impl Job {
         );
         cluster.options = options.clone();
         // Some deep bugs only stall or crash.
-        let (mut result, search) = self.search(
+        let mut result = self.search(
             &mut cluster,
             options,
             if setup.has_operator || self.counts_failures {
@@ -171,12 +171,12 @@ impl Job {
         );
         if let Some(shrinking) = self.shrinking.as_ref().filter(|_| result["is_found"] == true) {
             cluster.is_repeating = true;
-            result["shrinking"] = json!(shrinking.measure(&search, &mut cluster));
+            result["shrinking"] = json!(shrinking.measure(&mut cluster));
         }
         result
     }
 
-    fn search(&self, cluster: &mut impl Stepper, options: Options, least: Finding) -> (Value, Search) {
+    fn search(&self, cluster: &mut impl Stepper, options: Options, least: Finding) -> Value {
         let mut search = Search::new(options, self.seed);
         let (mut rounds, mut work, mut is_found) = (0, 0, false);
         while !is_found && rounds < self.rounds && work < self.work {
@@ -187,10 +187,7 @@ impl Job {
                 search.end_progress_checks();
             }
         }
-        (
-            json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() }),
-            search,
-        )
+        json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() })
     }
 }
 

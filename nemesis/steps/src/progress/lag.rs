@@ -49,7 +49,7 @@ impl CatchUp {
             first_call: trace.calls.len(),
             server,
         };
-        let is_needed = catch_up.members.len() > WITNESSES_MIN && catch_up.behind().next().is_some();
+        let is_needed = catch_up.members.len() > WITNESSES_MIN && catch_up.has_member_behind();
         is_needed.then_some(catch_up)
     }
 
@@ -93,6 +93,10 @@ impl CatchUp {
                     others_position: self.witnessed(lines)?,
                 })
             })
+    }
+
+    pub(super) fn has_member_behind(&self) -> bool {
+        self.behind().next().is_some()
     }
 
     fn behind(&self) -> impl Iterator<Item = (&Lines, usize)> {

@@ -13,7 +13,6 @@
 //! | `plans` | Chooses the moves of a round. |
 //! | `agenda`, `themes`, `watch` | Choose and play the next round. |
 //! | `saves` | Plays the rounds that disturb saves. |
-//! | `simplify` | Plays a round again with fewer moves. |
 
 mod agenda;
 mod execute;
@@ -21,13 +20,11 @@ mod plans;
 mod recognise;
 mod round;
 mod saves;
-mod simplify;
 mod themes;
 mod watch;
 
 pub use plans::{PartyMove, Sequence};
 pub(super) use recognise::SnapshotSigns;
-pub use simplify::FewerMoves;
 
 use rand_chacha::ChaCha8Rng;
 
@@ -41,10 +38,9 @@ use super::saves::Places;
 use super::{End, LogReport, Played, SearchReport};
 use crate::reigns::all_reigns;
 use crate::stepper::{Options, Stepper, Stopped};
-use crate::trace::{Finding, Trace};
-use crate::trial::Clusters;
+use crate::trace::Trace;
 use agenda::{Agenda, Theme};
-use execute::{Election, Move, PlayedMove, Player, Talk, Until};
+use execute::{Election, Move, Player, Talk, Until};
 use recognise::{Method, Pace, Profile, Sign};
 use round::{Ledger, Round};
 
@@ -58,8 +54,6 @@ pub(super) struct LogSearch {
     report: LogReport,
     agenda: Agenda,
     tally: Tally,
-    /// The moves of the last round with a finding, unless that is a further stall.
-    moves: Vec<PlayedMove>,
 }
 
 impl LogSearch {
@@ -116,15 +110,6 @@ impl LogSearch {
         round
             .ledger
             .count(trace, &reigns, is_leaderless, &mut self.report);
-        let is_first = round.majorities.known_symptoms.is_empty();
-        if round
-            .player
-            .trace()
-            .finding()
-            .is_some_and(|it| it > Finding::Stall || is_first)
-        {
-            self.moves = round.player.into_moves();
-        }
         stop_only(played)
     }
 
@@ -166,10 +151,7 @@ impl LogSearch {
         if self.is_recognising() {
             return None;
         }
-        let copy = LogSearch {
-            moves: Vec::new(),
-            ..self.clone()
-        };
+        let copy = self.clone();
         if let Theme::Plan(plan, _) = self.agenda.next(options, &self.profile) {
             self.agenda.reserve(plan);
         }
@@ -185,19 +167,7 @@ impl LogSearch {
 
     /// Learns from the round of a copy.
     pub(super) fn adopt(&mut self, before: &LogSearch, after: &LogSearch) {
-        merge_fields!(self, before, after: profile, pace, report, agenda, tally; except moves);
-        if !after.moves.is_empty() && after.moves != before.moves {
-            self.moves.clone_from(&after.moves);
-        }
-    }
-
-    pub(super) fn simplify(
-        &self,
-        trace: Trace,
-        clusters: &mut impl Clusters<FewerMoves>,
-        report: impl Fn(&Trace),
-    ) -> Trace {
-        simplify::simplify(self.moves.clone(), trace, &self.pace, clusters, report)
+        merge_fields!(self, before, after: profile, pace, report, agenda, tally);
     }
 
     pub(super) fn fill(&self, report: &mut SearchReport, options: &Options) {

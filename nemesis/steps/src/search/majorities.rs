@@ -47,8 +47,11 @@ impl Majorities {
     pub(super) fn record(&mut self, service: Service, steps: usize) {
         self.checking_steps += steps;
         self.report.late += usize::from(service == Service::AfterJump);
+        self.report.unproven_lags += usize::from(matches!(service, Service::UnprovenLag(_)));
         match service {
-            Service::Prompt(_) | Service::Late | Service::AfterJump => self.report.passed += 1,
+            Service::Prompt(_) | Service::UnprovenLag(_) | Service::Late | Service::AfterJump => {
+                self.report.passed += 1
+            }
             Service::Undecided(_) => self.report.undecided += 1,
             Service::Finding => {}
         }

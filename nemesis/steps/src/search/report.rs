@@ -96,6 +96,12 @@ pub struct ProgressReport {
     pub passed: usize,
     /// The passed checks that needed a jump of the clocks. The jump may have ended a stall, by deposing a stuck leader.
     pub late: usize,
+    /// The checks of convergence that passed within their first span.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub convergences: usize,
+    /// The checks of convergence in which a member's lines stayed behind, while too few others printed to prove a lag.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub unproven_lags: usize,
     /// The checks that ended without a result.
     pub undecided: usize,
     /// The rounds in which a node that stores nothing has restarted, so that no check could rely on that node.
@@ -175,6 +181,7 @@ impl ProgressReport {
     fn summary(self) -> String {
         let mut text = format!("{} passed", counted(self.passed, "liveness check"));
         for (count, fate) in [
+            (self.convergences, "of them for convergence"),
             (self.late, "of them only after a jump of the clocks"),
             (self.undecided, "undecided"),
         ] {
@@ -220,6 +227,10 @@ impl Protocol {
     }
 }
 
+fn is_zero(count: &usize) -> bool {
+    *count == 0
+}
+
 pub(super) fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
@@ -241,6 +252,6 @@ impl Merge for LogReport {
 
 impl Merge for ProgressReport {
     fn merge(&mut self, before: &ProgressReport, after: &ProgressReport) {
-        merge_fields!(self, before, after: passed, late, undecided, excused);
+        merge_fields!(self, before, after: passed, late, convergences, unproven_lags, undecided, excused);
     }
 }

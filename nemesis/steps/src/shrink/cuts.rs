@@ -52,8 +52,6 @@ pub(crate) enum Kind {
     Restart,
     /// Removes the subject and all later steps, so that the progress check begins earlier.
     Tail,
-    /// Replaces the subject and all later moves by a read at the leader, which perhaps `informs` all nodes first.
-    Shortcut { informs: bool },
     /// Removes the calls on the subject's key.
     Key,
     /// Removes this many parts of the round in a row. A part is a reign, or a piece of a long reign.

@@ -111,7 +111,7 @@ fn the_scripts_reach_the_rules_for_an_operator() {
 #[test]
 fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_rule_has_enough_rounds() {
     let setup = PRINTS.with("skipped-entries-count");
-    let others = "sequence walk storm crossing script competing-calls needless-snapshot";
+    let others = "sequence storm crossing script competing-calls needless-snapshot";
     for seed in 1..=3 {
         let mut cluster = Cluster::<Raft>::new(setup, seed, i64::MAX);
         let mut search = Search::new(
@@ -130,7 +130,7 @@ fn a_write_that_a_compacted_follower_only_pretends_to_have_is_found_before_the_r
 
 #[test]
 fn a_script_reaches_other_rules_than_its_own_but_orderly_elections_are_no_tie() {
-    let left_out = ["sequence", "walk", "storm", "crossing", "competing-calls"]
+    let left_out = ["sequence", "storm", "crossing", "competing-calls"]
         .map(str::to_owned)
         .to_vec();
     let options = Options {

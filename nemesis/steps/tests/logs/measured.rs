@@ -3,10 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use serde::{Deserialize, Serialize};
-use steps::{Action, Clusters, Script, Search, Stepper, Stopped, Trace, Trial, TrialResult};
-
-/// In a real run, the moves get half of the time.
-const REPLAYS_FOR_MOVES: usize = 30;
+use steps::{Action, Clusters, FewerSteps, Script, Stepper, Stopped, Trace, TrialResult};
 
 #[derive(Deserialize)]
 pub struct Shrinking {
@@ -33,13 +30,13 @@ struct Counted<'a, S> {
     limit: usize,
 }
 
-impl<T: Trial, S: Stepper> Clusters<T> for Counted<'_, S> {
+impl<S: Stepper> Clusters for Counted<'_, S> {
     fn count(&self) -> usize {
         1
     }
 
-    fn play(&mut self, trials: Vec<T>) -> Vec<TrialResult<T>> {
-        let play = |trial: &T| {
+    fn play(&mut self, trials: Vec<FewerSteps>) -> Vec<TrialResult> {
+        let play = |trial: &FewerSteps| {
             if self.replays.get() >= self.limit {
                 return Err(Stopped);
             }
@@ -52,18 +49,16 @@ impl<T: Trial, S: Stepper> Clusters<T> for Counted<'_, S> {
 
 impl Shrinking {
     /// Shrinks the cluster's last round, and replays the result. The cluster has to repeat the random choices of that round.
-    pub fn measure(&self, search: &Search, cluster: &mut impl Stepper) -> Option<Shrunk> {
+    pub fn measure(&self, cluster: &mut impl Stepper) -> Option<Shrunk> {
         let found = Some(cluster.trace().clone()).filter(|it| length(it) >= self.least)?;
         let (replays, lengths) = (Cell::new(0), RefCell::new(vec![(0, length(&found))]));
         let report = |smaller: &Trace| lengths.borrow_mut().push((replays.get(), length(smaller)));
         let mut counted = Counted {
             cluster,
             replays: &replays,
-            limit: REPLAYS_FOR_MOVES,
+            limit: self.marks.last().copied().unwrap_or_default(),
         };
-        let simplified = search.simplify(found.clone(), &mut counted, report);
-        counted.limit = self.marks.last().copied().unwrap_or_default();
-        let shrunk = steps::shrink_and_report(&simplified, &mut counted, report);
+        let shrunk = steps::shrink_and_report(&found, &mut counted, report);
         let script = Script::from_json(&Script::from_trace(&shrunk).to_json()).unwrap();
         let replayed = steps::replay(&script, cluster).unwrap();
         let after = |&mark: &usize| lengths.borrow().iter().rfind(|it| it.0 <= mark).unwrap().1;

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use steps::{Clusters, Search, Stepper, Trace, Trial, TrialResult};
+use steps::{Clusters, FewerSteps, Search, Stepper, Trace, TrialResult};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
@@ -55,12 +55,12 @@ struct Batches {
     played: usize,
 }
 
-impl<T: Trial> Clusters<T> for Batches {
+impl Clusters for Batches {
     fn count(&self) -> usize {
         self.size
     }
 
-    fn play(&mut self, trials: Vec<T>) -> Vec<TrialResult<T>> {
+    fn play(&mut self, trials: Vec<FewerSteps>) -> Vec<TrialResult> {
         assert!(trials.len() <= self.size);
         self.played += 1;
         trials
@@ -74,7 +74,7 @@ impl<T: Trial> Clusters<T> for Batches {
 fn several_clusters_shrink_as_far_as_one_in_a_third_of_the_time() {
     for bug in ["no-log-check", "figure-8"] {
         let [one, several] = [1, CLUSTERS].map(|size| {
-            let (search, mut cluster) = search(STYLES[0].with(bug), 40);
+            let mut cluster = search(STYLES[0].with(bug), 40).1;
             let found: Trace = cluster.trace().clone();
             cluster.is_repeating = true;
             let mut batches = Batches {
@@ -82,7 +82,7 @@ fn several_clusters_shrink_as_far_as_one_in_a_third_of_the_time() {
                 size,
                 played: 0,
             };
-            let shrunk = steps::shrink(&search.simplify(found, &mut batches, |_| {}), &mut batches);
+            let shrunk = steps::shrink(&found, &mut batches);
             assert!(shrunk.is_violation, "{bug}");
             (shrunk.steps.len(), batches.played)
         });

@@ -114,7 +114,7 @@ fn crossings_cause_no_finding_in_a_correct_raft_and_seldom_run_out_of_steps() {
     for nodes in 2..=5 {
         let setup = Setup { nodes, ..OPERATED };
         let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
-        cluster.options.left_out = ["sequence", "walk", "storm"].map(str::to_owned).to_vec();
+        cluster.options.left_out = ["sequence", "storm"].map(str::to_owned).to_vec();
         let mut search = Search::new(cluster.options.clone(), 1);
         let is_long = |_: &usize| {
             search.run_round(&mut cluster).unwrap();
@@ -130,9 +130,7 @@ fn crossings_cause_no_finding_in_a_correct_raft_and_seldom_run_out_of_steps() {
 fn a_cluster_that_needs_a_leaving_node_is_stalled_only_if_that_node_still_responds() {
     let result = |bug| {
         let mut cluster = Cluster::<Raft>::new(OPERATED.with(bug), 1, i64::MAX);
-        cluster.options.left_out = ["sequence", "walk", "storm", "crossing"]
-            .map(str::to_owned)
-            .to_vec();
+        cluster.options.left_out = ["sequence", "storm", "crossing"].map(str::to_owned).to_vec();
         let mut search = Search::new(cluster.options.clone(), 1);
         let finding = (0..50).find_map(|_| {
             search.run_round(&mut cluster).unwrap();

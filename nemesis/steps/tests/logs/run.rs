@@ -94,9 +94,7 @@ pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
         replays: false,
     };
     if shrinks && run.cost.is_some() {
-        (cluster.is_repeating, cluster.budget) = (true, SHRINK_BUDGET / 2);
-        run.trace = search.simplify(run.trace, &mut cluster, |_| {});
-        cluster.budget = cluster.budget.max(0) + SHRINK_BUDGET / 2;
+        (cluster.is_repeating, cluster.budget) = (true, SHRINK_BUDGET);
         run.trace = steps::shrink(&run.trace, &mut cluster);
         cluster.budget = SHRINK_BUDGET;
         let script = Script::from_json(&Script::from_trace(&run.trace).to_json()).unwrap();

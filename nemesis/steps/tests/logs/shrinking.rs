@@ -21,7 +21,7 @@ fn shrink_long_round(setup: Setup) -> (Shrunk, Cluster<Raft>) {
         marks: vec![60],
         least: 0,
     };
-    (shrinking.measure(&search, &mut cluster).unwrap(), cluster)
+    (shrinking.measure(&mut cluster).unwrap(), cluster)
 }
 
 #[test]

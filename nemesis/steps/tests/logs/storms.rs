@@ -7,7 +7,7 @@ use crate::multi_paxos::MultiPaxos;
 use crate::raft::Raft;
 use crate::styles::{CALLS_IN_TURN, HABITS, OPERATED, STYLES, Setup};
 
-const OTHER_PLANS: &str = "sequence script crossing walk competing-calls rival-removals removed-voters \
+const OTHER_PLANS: &str = "sequence script crossing competing-calls rival-removals removed-voters \
     needless-snapshot compacted-follower";
 
 fn cluster<R: Replica>(setup: Setup) -> Cluster<R> {
@@ -117,6 +117,28 @@ fn missing_lines_are_no_lag_and_end_the_check_soon() {
             "{habit}"
         );
     }
+}
+
+#[test]
+fn the_report_counts_checks_of_convergence_and_coverage_names_a_lag_without_proof() {
+    for (habit, has_gap) in [("none", false), ("only-leader-prints", true)] {
+        let mut cluster = cluster::<Raft>(STYLES[0].with(habit));
+        let mut search = Search::new(cluster.options.clone(), 1);
+        (0..10).for_each(|_| search.run_round(&mut cluster).unwrap());
+        let (summary, coverage) = (search.report().summary(), format!("{:?}", search.coverage()));
+        assert!(summary.contains("of them for convergence"), "{summary}");
+        assert_eq!(coverage.contains("to prove a lag"), has_gap, "{habit}");
+    }
+}
+
+#[test]
+fn some_storms_write_more_entries_than_a_long_fill() {
+    let mut cluster = cluster::<Raft>(STYLES[0]);
+    let mut search = Search::new(cluster.options.clone(), 1);
+    let is_large = |step: &steps::Step| matches!(step.action, Action::Fill { count: 120.., .. });
+    let has_large_fill =
+        |_| search.run_round(&mut cluster).is_ok() && cluster.trace().steps.iter().any(is_large);
+    assert!((0..20).any(has_large_fill));
 }
 
 #[test]

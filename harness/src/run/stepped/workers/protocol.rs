@@ -10,7 +10,7 @@ use std::io::{Read, Write};
 use std::net::Shutdown;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
-use steps::{FewerMoves, FewerSteps, Fork, Options};
+use steps::{FewerSteps, Fork, Options};
 
 #[derive(Serialize, Deserialize)]
 pub struct Start {
@@ -40,20 +40,7 @@ pub struct Order {
 #[derive(Serialize, Deserialize)]
 pub enum Job {
     Search(Fork),
-    FewerMoves(FewerMoves),
     FewerSteps(FewerSteps),
-}
-
-impl From<FewerMoves> for Job {
-    fn from(trial: FewerMoves) -> Job {
-        Job::FewerMoves(trial)
-    }
-}
-
-impl From<FewerSteps> for Job {
-    fn from(trial: FewerSteps) -> Job {
-        Job::FewerSteps(trial)
-    }
 }
 
 /// `T` is the result of the job.

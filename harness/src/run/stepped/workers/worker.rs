@@ -18,7 +18,6 @@ use serde::Serialize;
 use std::os::unix::net::UnixStream;
 use std::sync::{Arc, mpsc};
 use std::time::Instant;
-use steps::Trial;
 use tokio::sync::watch;
 
 pub fn serve(plan: &Plan, site: &Site, epoch: Instant, position: usize, socket: &UnixStream) {
@@ -91,11 +90,6 @@ fn run(
         stepper.renumber_processes(last_process, position as u64, workers as u64);
         match job {
             Job::Search(fork) => reply(stepper.play(setup, |it| fork.play(it)), &stepper, socket),
-            Job::FewerMoves(trial) => reply(
-                of_trial(stepper.play(setup, |it| trial.play(it))),
-                &stepper,
-                socket,
-            ),
             Job::FewerSteps(trial) => reply(
                 of_trial(stepper.play(setup, |it| trial.play(it))),
                 &stepper,

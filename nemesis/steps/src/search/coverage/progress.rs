@@ -64,5 +64,13 @@ pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> V
             "set `failover_ms` to the longest lease or back-off",
         ));
     }
+    if progress.unproven_lags > 0 {
+        let reason = format!(
+            "in {} of {} checks of convergence, a member's lines stayed behind, but too few others printed to prove a lag",
+            progress.unproven_lags, progress.convergences
+        );
+        let remedy = "let each node print every position that it applies, without buffering";
+        rules.push(Coverage::untested("every member catches up", &reason, remedy));
+    }
     rules
 }

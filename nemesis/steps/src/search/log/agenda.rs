@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::plans::{self, COMPETING_CALLS, CROSSING, PLANS, Plan, SCRIPT, SEQUENCE, STORM, Sequence, WALK};
+use super::plans::{self, COMPETING_CALLS, CROSSING, PLANS, Plan, SCRIPT, SEQUENCE, STORM, Sequence};
 use super::recognise::{Profile, Sign};
 use super::round::Round;
 use crate::search::coverage::Need;
@@ -15,9 +15,9 @@ const SERVICE_WRITES: [usize; 2] = [1, 6];
 /// The work of a round, in messages: for starting its nodes, and as a guess while it runs.
 const START_WORK: usize = 50;
 const RUNNING_WORK: usize = 200;
-/// Each plan begins with this much work, so that plans with small shares come later. Walks and storms are long, and come later too.
+/// Each plan begins with this much work, so that plans with small shares come later. Crossings and storms are long, and come later too.
 const FIRST_WORK: usize = 10;
-const FIRST_WALK_WORK: usize = 600;
+const FIRST_CROSSING_WORK: usize = 600;
 const FIRST_STORM_WORK: usize = 2000;
 /// Sequences get this multiple of their share until their list is played. So does a plan for one rule, in its first turns.
 const LIST_FACTOR: usize = 26;
@@ -81,7 +81,7 @@ impl Agenda {
     fn next_plan(&self, options: &Options, profile: &Profile) -> usize {
         let used_share = |&index: &usize| {
             let (first_work, share) = match (PLANS[index].name, PLANS[index].share) {
-                (WALK | CROSSING, share) => (FIRST_WALK_WORK, share),
+                (CROSSING, share) => (FIRST_CROSSING_WORK, share),
                 (STORM, share) => (FIRST_STORM_WORK, share),
                 (COMPETING_CALLS, _) if profile.is_leaderless => (0, LEADERLESS_SHARE),
                 (SEQUENCE, share) if !profile.is_leaderless => (0, share),
@@ -102,7 +102,7 @@ impl Agenda {
             SEQUENCE if round.turn < Sequence::list(options, profile.nodes).len() => LIST_FACTOR,
             // Each script then gets its first turn equally soon, however many the options allow.
             SCRIPT if round.turn < scripts => 2 * scripts,
-            SEQUENCE | SCRIPT | WALK | CROSSING | STORM => 1,
+            SEQUENCE | SCRIPT | CROSSING | STORM => 1,
             _ if round.turn + 1 < early_turns(&PLANS[plan], profile) => EARLY_FACTOR,
             _ => 1,
         };

@@ -10,5 +10,5 @@ mod moves;
 mod player;
 mod polling;
 
-pub(super) use moves::{Check, Election, Move, PlayedMove, Talk, Until};
+pub(super) use moves::{Check, Election, Move, Talk, Until};
 pub(super) use player::{Player, Standing};

@@ -6,8 +6,8 @@ mod membership;
 mod sequence;
 mod snapshots;
 mod storm;
+mod tour;
 mod verbs;
-mod walk;
 
 pub use sequence::{PartyMove, Sequence};
 
@@ -20,7 +20,6 @@ use crate::stepper::Options;
 pub(super) const SEQUENCE: &str = "sequence";
 pub(super) const SCRIPT: &str = "script";
 pub(super) const CROSSING: &str = "crossing";
-pub(super) const WALK: &str = "walk";
 pub(super) const STORM: &str = "storm";
 pub(super) const COMPETING_CALLS: &str = "competing-calls";
 
@@ -33,11 +32,10 @@ pub(super) struct Plan {
     pub(super) play: fn(&mut Round<'_>) -> Played,
 }
 
-pub(super) static PLANS: [Plan; 10] = [
+pub(super) static PLANS: [Plan; 9] = [
     plan(SEQUENCE, 15, sequence::play),
     plan(SCRIPT, 6, sequence::play_script),
-    plan(CROSSING, 70, walk::cross),
-    plan(WALK, 45, walk::play),
+    plan(CROSSING, 70, tour::play_crossing),
     plan(STORM, 100, storm::play),
     plan(COMPETING_CALLS, 2, competition::play),
     plan("rival-removals", 6, membership::rival_removals),

@@ -265,10 +265,9 @@ impl Player<'_> {
         Ok(())
     }
 
-    /// Delivers the latest responses or requests that were sent to a node, oldest first.
-    pub(crate) fn deliver_late(&mut self, node: usize, are_responses: bool) -> Played {
-        let late =
-            self.held(|index, message| message.to == node && self.trace().is_reply(index) == are_responses);
+    /// Delivers the latest responses that were sent to a node, oldest first.
+    pub(crate) fn deliver_late_responses(&mut self, node: usize) -> Played {
+        let late = self.held(|index, message| message.to == node && self.trace().is_reply(index));
         for &message in &late[late.len().saturating_sub(LATE_MAX)..] {
             self.deliver(message)?;
         }

@@ -1,13 +1,11 @@
-//! The moves of a round, as plain data. A move names nodes and a goal, and takes as many steps as the system needs.
+//! The moves of a round. A move names nodes and a goal, and takes as many steps as the system needs.
 //!
 //! A message is *fresh* if it belongs to the current reign or campaign of a node. All other held messages are *old*.
-
-use serde::{Deserialize, Serialize};
 
 use crate::search::log::recognise::{Method, Sign};
 use crate::trace::{Crash, Operation, Request, SavePlace};
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Move {
     /// All nodes run without faults until they have a leader, which completes this write.
     Form(Operation),
@@ -53,8 +51,6 @@ pub(crate) enum Move {
     Abandon(usize),
     /// A node gets its latest held responses, whether they are old or fresh.
     LateResponses(usize),
-    /// A node gets the latest of its other held messages.
-    LateRequests(usize),
     /// The TCP connections between these nodes are reset if they hold several messages.
     Disconnect(Vec<usize>),
     Crash(usize, Crash),
@@ -64,18 +60,12 @@ pub(crate) enum Move {
     Complete(usize),
     /// From now on, datagrams arrive twice, or only once.
     Duplicates(bool),
-    /// The latest leader gets a read. With `informs`, all nodes first hear from that leader.
-    Probe {
-        read: Operation,
-        informs: bool,
-    },
     /// All held messages arrive.
     Flush,
-    Serve(Check),
 }
 
 /// A progress check, with its first span and its first write.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Check {
     pub(crate) nodes: Vec<usize>,
     pub(crate) span_ms: u64,
@@ -83,11 +73,8 @@ pub(crate) struct Check {
     pub(crate) converges: bool,
 }
 
-/// A move, with the index of its first step.
-pub(crate) type PlayedMove = (usize, Move);
-
 /// A group of nodes tries to elect its first member.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Election {
     pub(crate) group: Vec<usize>,
     /// One method for each attempt.
@@ -100,7 +87,7 @@ pub(crate) struct Election {
 }
 
 /// A leader exchanges fresh messages with one peer after another.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Talk {
     pub(crate) leader: usize,
     pub(crate) peers: Vec<usize>,
@@ -113,7 +100,7 @@ pub(crate) struct Talk {
     pub(crate) is_open: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Until {
     /// No fresh message is left.
     Silence,

@@ -1,6 +1,6 @@
-//! Carries out moves, and records them.
+//! Carries out moves.
 
-use super::moves::{Check, Move, PlayedMove, Talk, Until};
+use super::moves::{Check, Move, Talk, Until};
 use crate::fill::fill;
 use crate::progress::{self, KnownSymptoms, Rigour, Service};
 use crate::search::log::recognise::{Pace, Victory};
@@ -28,9 +28,6 @@ pub(crate) struct Player<'a> {
     pub(crate) steps_max: usize,
     pub(crate) rigour: Rigour,
     pub(crate) known_symptoms: KnownSymptoms,
-    moves: Vec<PlayedMove>,
-    /// The latest leader, and the nodes with which it has won.
-    latest_leader: Option<(usize, Vec<usize>)>,
     /// For each leader that may still need [`Player::establish`], the nodes with which it has won.
     unconfirmed: Vec<Option<Vec<usize>>>,
     victories: usize,
@@ -58,8 +55,6 @@ impl<'a> Player<'a> {
             steps_max: trace.steps.len() + STEPS_MAX,
             rigour: Rigour::CONFIRMED,
             known_symptoms: KnownSymptoms::default(),
-            moves: Vec::new(),
-            latest_leader: None,
             unconfirmed: vec![None; trace.nodes.len()],
             victories: 0,
             stepper,
@@ -75,27 +70,20 @@ impl<'a> Player<'a> {
         self.trace().steps.len()
     }
 
-    pub(crate) fn into_moves(self) -> Vec<PlayedMove> {
-        self.moves
-    }
-
     /// Carries out a move. Returns the result of an election.
     pub(crate) fn play(&mut self, next: Move) -> Played<Option<Victory>> {
-        self.moves.push((self.now(), next.clone()));
         match next {
             Move::Elect(election) => {
                 let victory = self.elect(&election)?;
                 if let Some(victory) = victory {
-                    self.unconfirmed[victory.leader] = self.pace.serves_late.then(|| election.group.clone());
+                    self.unconfirmed[victory.leader] = self.pace.serves_late.then_some(election.group);
                     self.victories += 1;
-                    self.latest_leader = Some((victory.leader, election.group));
                 }
                 return Ok(victory);
             }
             Move::Form(write) => self.form(&write)?,
             Move::Watch(group) => self.watch(&group)?,
             Move::Isolate(leader) => self.isolate(leader)?,
-            Move::Probe { read, informs } => self.probe(&read, informs)?,
             Move::Campaign(node) => self.time_out(node)?,
             Move::Heartbeat(node) => {
                 self.unblock(&[node])?;
@@ -140,8 +128,7 @@ impl<'a> Player<'a> {
             Move::Exchange { from, to, age, hops } => self.exchange(from, to, age, hops)?,
             Move::AbandonAll => self.began = vec![self.now(); self.began.len()],
             Move::Abandon(leader) => self.began[leader] = self.now(),
-            Move::LateResponses(node) => self.deliver_late(node, true)?,
-            Move::LateRequests(node) => self.deliver_late(node, false)?,
+            Move::LateResponses(node) => self.deliver_late_responses(node)?,
             Move::Disconnect(nodes) => self.disconnect(&nodes)?,
             Move::Crash(node, kind) => {
                 self.standings[node] = Standing::WithoutLeader;
@@ -156,7 +143,6 @@ impl<'a> Player<'a> {
             Move::Complete(node) => self.step(Action::Complete { node })?,
             Move::Duplicates(duplicates) => self.duplicates = duplicates,
             Move::Flush => self.deliver_within(&Vec::from_iter(0..self.began.len()))?,
-            Move::Serve(check) => drop(self.check_progress(check)?),
         }
         Ok(None)
     }
@@ -183,37 +169,15 @@ impl<'a> Player<'a> {
         self.talk(&Talk::new(node, &peers, Until::Silence)).map(|()| true)
     }
 
-    fn probe(&mut self, read: &Operation, informs: bool) -> Played {
-        let Some((leader, mut voters)) = self.latest_leader.clone() else {
-            return Ok(());
-        };
-        voters.retain(|&node| node != leader);
-        if informs {
-            let peers = Vec::from_iter((0..self.began.len()).filter(|&node| node != leader));
-            self.talk(&Talk::new(leader, &peers, Until::Silence))?;
-            self.wait(leader, self.pace.heartbeat_limit_ms())?;
-            self.talk(&Talk::new(leader, &peers, Until::Silence))?;
-        }
-        if self.stepper.options().readers.contains(&leader) {
-            self.call(leader, read)?;
-        }
-        self.talk(&Talk::new(leader, &voters, Until::Responses))
-    }
-
-    /// Carries out a [`Move::Serve`].
+    /// Plays a progress check.
     pub(crate) fn serve(&mut self, check: Check) -> Played<Service> {
-        self.moves.push((self.now(), Move::Serve(check.clone())));
-        self.check_progress(check)
-    }
-
-    fn check_progress(&mut self, check: Check) -> Played<Service> {
         self.check()?;
         let (nodes, write, mut rigour) = (&check.nodes, Some(check.write), self.rigour);
         rigour.converges = check.converges;
         let known = &self.known_symptoms;
         let service = progress::check(self.stepper, nodes, check.span_ms, write, rigour, known)?;
         self.flag_background();
-        if let Service::Prompt(server) = service {
+        if let Some(server) = service.prompt_server() {
             self.began[server] = self.now();
             for &node in nodes {
                 self.standings[node] = if node == server {
@@ -222,7 +186,6 @@ impl<'a> Player<'a> {
                     Standing::Following
                 };
             }
-            self.latest_leader = Some((server, nodes.to_vec()));
         }
         Ok(service)
     }

@@ -16,6 +16,7 @@ use crate::trace::{Call, Fate};
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Request {
     Write,
+    Fill,
     Read,
     Retry,
     Snapshot,
@@ -34,8 +35,9 @@ enum Fault {
 }
 
 /// The usual weights. A storm multiplies all but the first of each list by one of the factors.
-const REQUESTS: [(Request, f64); 6] = [
+const REQUESTS: [(Request, f64); 7] = [
     (Request::Write, 8.0),
+    (Request::Fill, 0.5),
     (Request::Read, 2.0),
     (Request::Retry, 1.5),
     (Request::Snapshot, 1.5),
@@ -74,13 +76,17 @@ const EARLY_FAULT_STEPS_MAX: usize = 6;
 /// A longer backlog is mostly lost, because its delivery is expensive.
 const BACKLOG_MAX: usize = 6;
 const BACKLOG_LOSS: f64 = 0.9;
+/// One of so many storms has a large fill, which passes most thresholds for snapshots. Until then, each request
+/// is a fill with this chance.
+const LARGE_FILL_PERIOD: usize = 4;
+const LARGE_FILL: f64 = 0.1;
 /// The checker's work grows quickly with the open calls.
 const OPEN_CALLS_MAX: usize = 10;
 
 struct Storm<'a, 'b> {
     round: &'b mut Round<'a>,
     nodes: Vec<usize>,
-    requests: [(Request, f64); 6],
+    requests: [(Request, f64); 7],
     faults: [(Fault, f64); 6],
     disorder: f64,
     loss: f64,
@@ -99,6 +105,7 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
     let steps = round.draw(&STEPS);
     let end = round.player.now() + steps;
     round.player.steps_max += steps;
+    round.faults.large_fill = round.turn % LARGE_FILL_PERIOD == 1;
     round.make(Move::Duplicates(round.faults.duplicates))?;
     let mut storm = Storm::new(round);
     while storm.round.player.now() < end {
@@ -115,7 +122,7 @@ impl<'a, 'b> Storm<'a, 'b> {
         let (options, mut requests, mut faults) = (round.options, REQUESTS, FAULTS);
         for (request, weight) in &mut requests[1..] {
             let is_possible = match request {
-                Request::Write | Request::Read => true,
+                Request::Write | Request::Fill | Request::Read => true,
                 Request::Retry => options.may_retry,
                 Request::Snapshot => options.requests.iter().any(|it| !it.names_member),
                 Request::Transfer => options.requests.iter().any(|it| it.names_member),
@@ -161,7 +168,11 @@ impl<'a, 'b> Storm<'a, 'b> {
                 self.round.make(Move::Run(self.awake.clone(), limit_ms))?;
                 continue;
             };
-            let request = self.round.draw_weighted(&self.requests);
+            let request = if self.round.faults.large_fill && self.round.chance(LARGE_FILL) {
+                Request::Fill
+            } else {
+                self.round.draw_weighted(&self.requests)
+            };
             self.send(request, server)?;
             if matches!(request, Request::Transfer | Request::ChangeMembers) && self.round.chance(EARLY_FAULT)
             {
@@ -237,6 +248,7 @@ impl<'a, 'b> Storm<'a, 'b> {
                 let key = round.rng.random_range(1..FILL_KEYS);
                 round.make(Move::Call(server, round.ledger.write(round.player.trace(), key)))?;
             }
+            Request::Fill => self.fill(server)?,
             Request::Read => {
                 let depth = round.draw(&[1, 4, 30]);
                 let keys = round.ledger.promised_since(round.player.trace(), 0);
@@ -262,8 +274,25 @@ impl<'a, 'b> Storm<'a, 'b> {
         Ok(())
     }
 
+    /// Many writes in one step, if the server has just served and reaches a majority.
+    fn fill(&mut self, server: usize) -> Played {
+        let mut group = [vec![server], others(&self.awake, server)].concat();
+        group.retain(|&node| !self.cut.contains(&(server, node)) && !self.cut.contains(&(node, server)));
+        if self.has_served(server) && group.len() >= self.round.majority() {
+            self.round.fill_some(&group)?;
+        }
+        Ok(())
+    }
+
+    /// Whether the last call at a node has succeeded.
+    fn has_served(&self, node: usize) -> bool {
+        let calls = &self.round.player.trace().calls;
+        calls.iter().rfind(|it| it.node == node).is_some_and(Call::is_ok)
+    }
+
     /// Takes the replacement of a member further, or begins one.
     fn change_members(&mut self, server: usize, any: usize) -> Played {
+        let has_served = self.has_served(server);
         let (round, nodes) = (&mut *self.round, &self.nodes);
         if !round.chance(self.haste) {
             for &node in nodes {
@@ -277,11 +306,6 @@ impl<'a, 'b> Storm<'a, 'b> {
             }
             // Even a refused removal puts its member in doubt, so the operator asks a node that has just served.
             let trace = round.player.trace();
-            let has_served = trace
-                .calls
-                .iter()
-                .rfind(|it| it.node == server)
-                .is_some_and(Call::is_ok);
             if !has_served || nodes.iter().any(|&node| trace.may_be_no_member(node)) {
                 return Ok(());
             }

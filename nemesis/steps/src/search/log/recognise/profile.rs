@@ -29,8 +29,6 @@ pub(crate) struct Profile {
     pub(crate) nodes: usize,
     /// Whether every node completes writes without a timer, as in a quorum register or with one Paxos for each key.
     pub(crate) is_leaderless: bool,
-    /// The number of walks so far.
-    pub(crate) walks: usize,
     /// The elections of surveys in which the voters had a leader.
     victories: Vec<Victory>,
     /// The number of such elections that were ignored.
@@ -295,7 +293,7 @@ impl Profile {
 impl Merge for Profile {
     fn merge(&mut self, before: &Profile, after: &Profile) {
         merge_fields!(self, before, after: has_had_long_fill, has_early_snapshots, has_unreliable_elections,
-            changes_after_resets, needs_forming, walks, has_sent_snapshot, aimed_rounds, has_claims, has_local_reads;
+            changes_after_resets, needs_forming, has_sent_snapshot, aimed_rounds, has_claims, has_local_reads;
             except suspects_background, nodes, is_leaderless, victories, accidents, tried_sign, sign_trials, revisions, former_broadcasts);
     }
 }

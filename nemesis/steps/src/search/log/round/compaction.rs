@@ -22,7 +22,7 @@ const BACKLOG_MAX: usize = 24;
 /// A fill has between one and two times its size, which doubles with this chance.
 const FILL_SIZES: RangeInclusive<usize> = 4..=64;
 const DOUBLING: f64 = 0.55;
-/// The writes of a large fill. Each earlier walk adds some.
+/// The writes of a large fill. Each earlier storm adds some.
 const LARGE_FILLS: RangeInclusive<usize> = 130..=520;
 const LARGE_FILL_GROWTH: usize = 8;
 /// The last keys of a round stay for single writes.
@@ -48,7 +48,7 @@ impl Round<'_> {
             size *= 2;
         }
         let count = if std::mem::take(&mut self.faults.large_fill) {
-            let most = (LARGE_FILLS.start() + LARGE_FILL_GROWTH * self.profile.walks).min(*LARGE_FILLS.end());
+            let most = (LARGE_FILLS.start() + LARGE_FILL_GROWTH * self.turn).min(*LARGE_FILLS.end());
             self.rng.random_range(most * 3 / 4..=most)
         } else {
             self.rng.random_range(size..2 * size)

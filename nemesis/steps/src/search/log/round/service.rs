@@ -193,10 +193,9 @@ impl Round<'_> {
         let is_counted = !self.has_checked || !self.majorities.known_symptoms.is_empty();
         let steps = usize::from(is_counted) * (self.player.now() - start);
         self.majorities.record(service, steps);
-        match service {
-            Service::Prompt(node) => Ok(node),
-            _ => Err(End::Over),
-        }
+        let server = service.prompt_server().ok_or(End::Over)?;
+        self.majorities.report.convergences += usize::from(converges);
+        Ok(server)
     }
 
     fn read_through(&mut self, server: usize, members: &[usize]) -> Played {

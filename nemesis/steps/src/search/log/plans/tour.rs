@@ -1,113 +1,36 @@
-//! A long random walk over `moves`. Every move is legal in every state, so what one move leaves behind meets the others: a
-//! node falls behind twice, a repaired node repairs another, a new member is asked to lead.
-//!
-//! The leader keeps its bare majority until a move changes that, so the lag of the other nodes grows.
-
-mod choice;
-mod moves;
+//! Plays a crossed sequence, and then a *tour*: each node catches up, leads and is read. A wrong state shows only if its
+//! node leads before the next repair or snapshot cures it.
 
 use std::cmp::Reverse;
 
-use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
 use crate::search::log::plans::Sequence;
-use crate::search::log::recognise::Method;
+use crate::search::log::plans::verbs::{self, Verb};
 use crate::search::log::round::{Round, others};
-use choice::{Choice, Kind};
 
-/// The first walk has the fewest moves. Each walk may have two more.
-const MOVES_MIN: usize = 8;
-const MOVES_MAX: usize = 28;
-/// No move begins after this many steps or messages, so that the round has room for its end.
-const STEPS_MAX: usize = 450;
-const MESSAGES_MAX: usize = 2500;
-/// One of so many walks has a large fill, which passes most thresholds for snapshots.
-const LARGE_FILL_PERIOD: usize = 5;
-/// The most moves before and after the race of a crossing.
-const PRELUDE_MAX: usize = 4;
-const SEQUEL_MAX: usize = 3;
-/// The keys that each node is asked for at the end.
+/// The keys that each node is asked for.
 const FINAL_READS: usize = 4;
-/// How often all nodes time out, until a walk without a leader ends.
-const OPEN_ATTEMPTS: usize = 3;
 
-struct Walk<'a, 'b> {
+struct Tour<'a, 'b> {
     round: &'b mut Round<'a>,
     /// All nodes: the leader, the other members of its majority, and the rest.
     order: Vec<usize>,
-    /// The node that was last disturbed or repaired.
-    touched: usize,
-    /// Whether the current move goes on with that node.
-    is_follow_up: bool,
+    /// The node with which the tour begins.
+    first: usize,
 }
 
-pub(super) fn play(round: &mut Round<'_>) -> Played {
-    let count = round
-        .rng
-        .random_range(MOVES_MIN..=(MOVES_MIN + 2 * round.profile.walks).min(MOVES_MAX));
-    round.profile.walks += 1;
-    round.faults.large_fill = round.profile.walks % LARGE_FILL_PERIOD == 2;
-    let mut walk = Walk::new(round);
-    walk.begin()?;
-    walk.wander(count)?;
-    walk.conclude()
+pub(super) fn play_crossing(round: &mut Round<'_>) -> Played {
+    let order = round.shuffled_nodes();
+    let first = order[order.len() - 1];
+    let mut tour = Tour { round, order, first };
+    tour.race()?;
+    tour.visit_all()
 }
 
-/// A short walk around one crossed sequence, so that an exact race meets a rich state.
-pub(super) fn cross(round: &mut Round<'_>) -> Played {
-    let [before, after] = [PRELUDE_MAX, SEQUEL_MAX].map(|most| {
-        if round.chance(0.5) {
-            round.rng.random_range(1..=most)
-        } else {
-            0
-        }
-    });
-    let mut walk = Walk::new(round);
-    if before > 0 {
-        walk.begin()?;
-        walk.wander(before)?;
-    }
-    walk.race()?;
-    walk.wander(after)?;
-    walk.conclude()
-}
-
-impl<'a, 'b> Walk<'a, 'b> {
-    fn new(round: &'b mut Round<'a>) -> Self {
-        let order = round.shuffled_nodes();
-        Walk {
-            touched: order[order.len() - 1],
-            is_follow_up: false,
-            order,
-            round,
-        }
-    }
-
-    fn begin(&mut self) -> Played {
-        self.elect(self.order.clone())?;
-        self.connect_all()
-    }
-
-    fn wander(&mut self, moves: usize) -> Played {
-        let mut choice = Choice::new(self.round);
-        for _ in 0..moves {
-            let start = self.round.player.now();
-            if start > STEPS_MAX || self.round.player.trace().messages.len() > MESSAGES_MAX {
-                break;
-            }
-            let (kind, is_follow_up) = choice.next(self.round);
-            self.is_follow_up = is_follow_up;
-            self.make(kind)?;
-            if self.has_lost_leader(start) && !self.find_leader()? {
-                break;
-            }
-        }
-        Ok(())
-    }
-
+impl Tour<'_, '_> {
     /// Plays a crossed sequence, and goes on with the last winner and with the members that have last heard something. The
     /// elections of a sequence expect logs that are equally long, but a lag makes other races.
     fn race(&mut self) -> Played {
@@ -123,7 +46,8 @@ impl<'a, 'b> Walk<'a, 'b> {
         self.order
             .sort_by_key(|&node| (node != leader, round.is_out(node), Reverse(round.last_news(node))));
         if !round.is_leading(leader) || round.player.trace().is_removed(leader) {
-            self.make(Kind::ChangeLeader)?;
+            let candidate = self.follower();
+            self.elect_node(candidate)?;
         }
         Ok(())
     }
@@ -136,19 +60,11 @@ impl<'a, 'b> Walk<'a, 'b> {
         self.order[..self.round.majority()].to_vec()
     }
 
-    /// The touched node in a follow-up. Otherwise equally often that node, a former leader, and any node.
-    fn node(&mut self) -> usize {
-        if self.is_follow_up {
-            return self.touched;
-        }
+    /// Equally often the first node, a former leader, and any node. The node that has heard nothing for longest replaces the leader.
+    fn follower(&mut self) -> usize {
         let former = self.round.reigns().choose(self.round.rng).map(|it| it.leader);
         let any = self.round.draw(&self.order);
-        self.round.draw(&[self.touched, former.unwrap_or(any), any])
-    }
-
-    /// Like [`Walk::node`], with the node that has heard nothing for longest in place of the leader.
-    fn follower(&mut self) -> usize {
-        let node = self.node();
+        let node = self.round.draw(&[self.first, former.unwrap_or(any), any]);
         if node == self.leader() {
             let peers = others(&self.order, node).into_iter().rev();
             peers
@@ -173,14 +89,10 @@ impl<'a, 'b> Walk<'a, 'b> {
         nodes
     }
 
+    /// Elects a candidate, or else another member of its majority. After a failure, that majority gets a progress check, or
+    /// a write shows whether the old leader goes on.
     fn elect_node(&mut self, candidate: usize) -> Played {
         let nodes = self.order_for(candidate);
-        self.elect(nodes)
-    }
-
-    /// Elects the first of `nodes`, or else another member of its majority. After a failure, that majority gets a
-    /// progress check, or a write shows whether the old leader goes on.
-    fn elect(&mut self, nodes: Vec<usize>) -> Played {
         // In a cluster of two, the leader would have to vote against itself.
         let leader = self.leader();
         if self.round.is_leading(leader)
@@ -197,26 +109,22 @@ impl<'a, 'b> Walk<'a, 'b> {
         Ok(())
     }
 
-    /// Whether the supposed leader has refused its last call, in or after a step.
-    fn has_lost_leader(&self, since: usize) -> bool {
+    /// Checks the majority that prefers the first of all `nodes`, and goes on with the node that has served.
+    fn check(&mut self, nodes: &[usize]) -> Played {
+        let start = self.round.player.now();
+        verbs::make(self.round, Verb::Check, nodes)?;
         let calls = &self.round.player.trace().calls;
-        let last = calls
-            .iter()
-            .rfind(|call| call.node == self.leader() && call.started >= since);
-        last.is_some_and(|call| call.ended.is_some() && !call.is_ok())
+        if let Some(call) = calls.iter().rfind(|call| call.started >= start && call.is_ok()) {
+            self.order = [vec![call.node], others(nodes, call.node)].concat();
+        }
+        Ok(())
     }
 
-    /// Lets all nodes elect any leader, which works with every membership. Returns whether that leader serves.
-    fn find_leader(&mut self) -> Played<bool> {
-        self.round.lose_backlog(self.leader(), &self.order[1..])?;
-        let election = self
-            .round
-            .election(&self.order, vec![Method::Open; OPEN_ATTEMPTS], None);
-        let leader = self.round.hold(election)?;
-        let trace = self.round.player.trace();
-        self.order
-            .sort_by_key(|&node| (Some(node) != leader, trace.may_be_no_member(node)));
-        Ok(leader.is_some())
+    /// Without the backlog of its connection, a node may need a snapshot.
+    fn repair(&mut self, node: usize) -> Played {
+        let peers = others(&[node], self.leader());
+        self.round.lose_backlog(self.leader(), &peers)?;
+        self.round.repair(self.leader(), &peers)
     }
 
     /// Lets all nodes get a write.
@@ -252,8 +160,7 @@ impl<'a, 'b> Walk<'a, 'b> {
         }
     }
 
-    /// Each node catches up, leads and is read, the touched node first.
-    fn conclude(&mut self) -> Played {
+    fn visit_all(&mut self) -> Played {
         self.round.make(Move::LateResponses(self.leader()))?;
         // An election would cure a leader that is stuck.
         if self.round.chance(0.4) {
@@ -264,11 +171,11 @@ impl<'a, 'b> Walk<'a, 'b> {
         } else {
             self.audit(2)?;
         }
-        for node in self.order_for(self.touched) {
+        for node in self.order_for(self.first) {
             if self.round.player.trace().is_removed(node) && self.round.chance(0.6) {
                 continue;
             } else if node != self.leader() {
-                if node != self.touched || self.round.chance(0.7) {
+                if node != self.first || self.round.chance(0.7) {
                     if self.round.chance(0.3) {
                         self.round.maintain(self.leader())?;
                     }
