@@ -23,7 +23,7 @@ fn soak_the_benchmark_counts_a_find_and_a_miss() {
         "{short}"
     );
     let long = run(&format!("{mutant} --seed 1 --rounds 100"));
-    assert!(long.ends_with("1 100.0%"), "{long}");
+    assert!(long.ends_with("1 100.0% 1 found by a wrong answer"), "{long}");
 }
 
 #[test]
@@ -36,5 +36,5 @@ fn soak_each_mutant_is_harmful_and_the_unchanged_programs_are_not() {
 #[ignore = "needs namespaces, Python"]
 fn soak_a_late_heartbeat_that_truncates_the_log_is_found() {
     let text = run("measure.py surplus 'known < m->count => true .HEARTBEAT' --runs 2");
-    assert!(text.ends_with("2 100.0%"), "{text}");
+    assert!(text.ends_with("2 100.0% 2 found by a wrong answer"), "{text}");
 }
