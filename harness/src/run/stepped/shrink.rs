@@ -198,8 +198,12 @@ impl Clusters for AllClusters<'_, '_> {
         }
         let mut results = Vec::from_iter(trials.iter().map(|_| Ok(None)));
         for (worker, trial) in trials.into_iter().enumerate() {
-            self.workers
-                .send(worker, self.stepper, self.setup.clone(), Job::FewerSteps(trial));
+            self.workers.send(
+                worker,
+                self.stepper,
+                self.setup.clone(),
+                Job::FewerSteps(trial.into()),
+            );
         }
         while let Some((worker, reply)) = self.workers.receive(self.stepper) {
             match reply {

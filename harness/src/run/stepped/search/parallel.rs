@@ -36,8 +36,12 @@ impl Hunt<'_, '_> {
                 let (mut setup, start) = (self.next_setup(), self.stepper.now());
                 setup.rules.conditions.one_processor = true;
                 self.rounds += 1;
-                self.workers
-                    .send(worker, self.stepper, setup.clone(), Job::Search(fork.clone()));
+                self.workers.send(
+                    worker,
+                    self.stepper,
+                    setup.clone(),
+                    Job::Search(fork.clone().into()),
+                );
                 running.insert(worker, Running { fork, setup, start });
             }
             self.clusters = self.clusters.max(running.len());

@@ -39,8 +39,8 @@ pub struct Order {
 
 #[derive(Serialize, Deserialize)]
 pub enum Job {
-    Search(Fork),
-    FewerSteps(FewerSteps),
+    Search(Box<Fork>),
+    FewerSteps(Box<FewerSteps>),
 }
 
 /// `T` is the result of the job.
