@@ -27,8 +27,9 @@ fn soak_a_shrunk_story_has_no_needless_crash_and_one_mark() {
         "{text}"
     );
     assert!(!text.contains("--node-count"), "{text}");
+    let (_, ending) = text.rsplit_once(" INVALID  ").unwrap();
     assert!(
-        text.lines().rev().nth(1).unwrap().starts_with(" INVALID  Decree"),
+        ending.starts_with("The decree of stepped round 1 was decided twice") && ending.lines().count() < 10,
         "{text}"
     );
 }
