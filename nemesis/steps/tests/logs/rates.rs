@@ -33,6 +33,10 @@ const RARE: [&str; 18] = [
     "vote-at-follower",
 ];
 const RARE_SEEDS: u64 = 20;
+/// The sequence for this bug comes in about round 55, when the budget of this style has run out. An earlier round finds the
+/// bug with one seed of four.
+const LATE: (&str, &str) = ("ticks", "vote-at-follower");
+const LATE_SEEDS: u64 = 40;
 
 /// The least rate of a deep bug.
 const DEEP_FINDS: usize = 2;
@@ -51,7 +55,9 @@ const MISSES: [(&str, &str); 3] = [
 #[ignore = "needs a long run"]
 fn soak_each_bug_is_found_with_most_seeds() {
     let is_too_rare = |setup: &Setup| {
-        let seeds = 1..=if RARE.contains(&setup.bug) {
+        let seeds = 1..=if (setup.name, setup.bug) == LATE {
+            LATE_SEEDS
+        } else if RARE.contains(&setup.bug) {
             RARE_SEEDS
         } else {
             SEEDS
