@@ -55,7 +55,7 @@ const FINISHED: &str = "one of its nodes has exited after its decision";
 pub(crate) enum Service {
     /// This node completed a call within the first span.
     Prompt(usize),
-    /// The same in a check of convergence, but a member's lines stayed behind. Too few others printed to prove a lag.
+    /// The same in a check of convergence, but the lines show neither that every member has caught up nor a lag.
     UnprovenLag(usize),
     /// A call succeeded during the confirmation. The round has many steps now, and should end.
     Late,
@@ -185,7 +185,11 @@ pub(crate) fn check(
             (run.check.is_stall, run.check.lag) = (true, lag.flatten());
             Ok(Service::Finding)
         }
-        Err(Ok(Service::Prompt(server))) if run.catch_up.as_ref().is_some_and(CatchUp::has_member_behind) => {
+        Err(Ok(Service::Prompt(server)))
+            if rigour.converges
+                && (run.catch_up.as_ref().is_some_and(CatchUp::has_member_behind)
+                    || lag::has_silent_member(run.stepper, nodes)) =>
+        {
             Ok(Service::UnprovenLag(server))
         }
         Err(ended) => ended,

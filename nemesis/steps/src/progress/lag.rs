@@ -14,6 +14,15 @@ const RISES_MIN: usize = 4;
 /// Without witnesses after this many successful writes, the lines say nothing about a lag.
 const WRITES_MAX: usize = 3 * RISES_MIN;
 
+/// Whether the run compares positions, and one of these nodes has printed none since its last start.
+pub(super) fn has_silent_member(stepper: &dyn Stepper, nodes: &[usize]) -> bool {
+    let patterns = stepper.printed_positions();
+    let is_silent = |&node: &usize| {
+        !stepper.trace().may_be_no_member(node) && patterns.iter().all(|positions| positions[node].is_none())
+    };
+    !patterns.is_empty() && nodes.iter().any(is_silent)
+}
+
 pub(super) struct CatchUp {
     members: Vec<usize>,
     patterns: Vec<Lines>,

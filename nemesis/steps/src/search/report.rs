@@ -99,7 +99,7 @@ pub struct ProgressReport {
     /// The checks of convergence that passed within their first span.
     #[serde(skip_serializing_if = "is_zero")]
     pub convergences: usize,
-    /// The checks of convergence in which a member's lines stayed behind, while too few others printed to prove a lag.
+    /// The checks of convergence whose lines showed neither that every member had caught up nor a lag.
     #[serde(skip_serializing_if = "is_zero")]
     pub unproven_lags: usize,
     /// The checks that ended without a result.

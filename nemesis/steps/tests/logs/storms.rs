@@ -121,13 +121,17 @@ fn missing_lines_are_no_lag_and_end_the_check_soon() {
 
 #[test]
 fn the_report_counts_checks_of_convergence_and_coverage_names_a_lag_without_proof() {
-    for (habit, has_gap) in [("none", false), ("only-leader-prints", true)] {
+    for (habit, has_gap) in [
+        ("none", false),
+        ("only-leader-prints", true),
+        ("third-is-silent", true),
+    ] {
         let mut cluster = cluster::<Raft>(STYLES[0].with(habit));
         let mut search = Search::new(cluster.options.clone(), 1);
         (0..10).for_each(|_| search.run_round(&mut cluster).unwrap());
         let (summary, coverage) = (search.report().summary(), format!("{:?}", search.coverage()));
         assert!(summary.contains("of them for convergence"), "{summary}");
-        assert_eq!(coverage.contains("to prove a lag"), has_gap, "{habit}");
+        assert_eq!(coverage.contains("every member catches up"), has_gap, "{habit}");
     }
 }
 

@@ -64,13 +64,17 @@ pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> V
             "set `failover_ms` to the longest lease or back-off",
         ));
     }
-    if progress.unproven_lags > 0 {
+    if 2 * progress.unproven_lags > progress.convergences {
         let reason = format!(
-            "in {} of {} checks of convergence, a member's lines stayed behind, but too few others printed to prove a lag",
+            "too few nodes printed their positions in {} of {} checks of convergence",
             progress.unproven_lags, progress.convergences
         );
         let remedy = "let each node print every position that it applies, without buffering";
-        rules.push(Coverage::untested("every member catches up", &reason, remedy));
+        rules.push(Coverage::untested(
+            "whether every member catches up",
+            &reason,
+            remedy,
+        ));
     }
     rules
 }
