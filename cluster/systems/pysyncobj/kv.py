@@ -92,6 +92,8 @@ def serve(store: Store, client: socket.socket) -> None:
     elif name == "snapshot":
         store.forceLogCompaction()
         respond(None, FAIL_REASON.SUCCESS)
+    elif OPTIONS["forward"] != "true" and not store._isLeader():
+        respond(None, FAIL_REASON.NOT_LEADER)
     elif name == "write":
         store.write(args[0], int(args[1]), callback=respond)
     elif name == "read":
