@@ -76,9 +76,9 @@ const EARLY_FAULT_STEPS_MAX: usize = 6;
 /// A longer backlog is mostly lost, because its delivery is expensive.
 const BACKLOG_MAX: usize = 6;
 const BACKLOG_LOSS: f64 = 0.9;
-/// One of so many storms has a large fill, which passes most thresholds for snapshots. Until then, each request
-/// is a fill with this chance.
+/// One storm in this many has a large fill, which passes most thresholds for snapshots.
 const LARGE_FILL_PERIOD: usize = 4;
+/// The chance that a request is a fill, while such a storm still lacks its large fill.
 const LARGE_FILL: f64 = 0.1;
 /// The checker's work grows quickly with the open calls.
 const OPEN_CALLS_MAX: usize = 10;
