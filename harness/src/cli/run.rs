@@ -234,6 +234,11 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Search")]
     pub round_limit: Option<u64>,
 
+    /// Continue the search of stepped rounds after a violation, and keep steps for each group of similar findings. To
+    /// continue a series of runs instead, use --keep-going
+    #[arg(long, conflicts_with = "fail_fast", help_heading = "Search")]
+    pub all_findings: bool,
+
     /// Faults to inject: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
     /// client-kill, upgrade, all or none. Select forms as in partition:halves+bridge,kill:one, or simple,
     /// long faults as in partition:steady (see `harness list nemeses`). Lock workloads also get client faults
@@ -453,6 +458,7 @@ impl RunArgs {
             time_limit: self.time_limit,
             op_limit: self.op_limit,
             round_limit: self.round_limit,
+            all_findings: self.all_findings,
             ops_per_key: self.ops_per_key,
             hold: self.hold,
             key_count: self.key_count,

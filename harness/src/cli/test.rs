@@ -55,7 +55,8 @@ pub struct TestOptions {
     #[arg(long, conflicts_with = "test_count", help_heading = "Repeat")]
     pub until_invalid: bool,
 
-    /// Complete all --test-count runs, regardless of their verdicts
+    /// Complete all --test-count runs, regardless of their verdicts. To continue the search within a run instead, use
+    /// --all-findings
     #[arg(long, conflicts_with = "until_invalid", help_heading = "Repeat")]
     pub keep_going: bool,
 

@@ -5,7 +5,7 @@
 //!
 //! - The policy: `search`, `replay`, `final_reads`, `shrink` and `repetition` order rounds, `setbacks` reacts to an `interruption`, and
 //!   `budget` has all times. `workers` are the further clusters, `doubts` decides whether a finding counts, `findings`
-//!   chooses the headline, and `stored` writes the results.
+//!   groups them and chooses the headline, and `stored` writes the results.
 //! - The mechanism: the `stepper` plays one `round`. It uses `nodes` for the processes, messages and clocks, `calls` for
 //!   the clients, `operator` for other requests, and the `oracle` for violations and crashes.
 //! - Details of a step: `content` for the text of a message, `receipts` and `handshakes` for messages that are no steps,
@@ -52,7 +52,7 @@ use anyhow::{Result, ensure};
 use budget::Budget;
 use cluster::Cluster;
 use evidence::Fallback;
-use findings::Kept;
+use findings::Group;
 use history::{Note, StopReason};
 use interruption::Interruption;
 use nemesis::Journal;
@@ -63,8 +63,8 @@ use round::Found;
 use search::Hunt;
 use stepper::ClusterStepper;
 use steps::{
-    Coverage, Finding, LogReport, NextSearch, OtherFinding, Search, SearchReport, Shortfall, StallNote,
-    Sufficiency, Trace, UNSTEPPED_NOTE,
+    Coverage, Finding, LogReport, NextSearch, Search, SearchReport, Shortfall, StallNote, Sufficiency, Trace,
+    UNSTEPPED_NOTE,
 };
 use tokio::sync::watch;
 
@@ -97,8 +97,8 @@ pub struct SteppedResult {
 #[derive(Default)]
 struct Played {
     found: Option<Found>,
-    /// The lesser and the later findings.
-    others: Vec<Kept>,
+    /// All findings of a search. The first group begins with `found`.
+    groups: Vec<Group>,
     search: Option<Search>,
     report: Option<SearchReport>,
     /// Whether no round has worked, so that stepping itself may be the cause of a stall.
@@ -146,10 +146,7 @@ impl SteppedRounds<'_> {
         };
         // 3. Shrink the finding. It is saved first, in case the run is killed meanwhile.
         let mut story = None;
-        for (kept, number) in played.others.iter().zip(1..) {
-            let other = stored::save_other(kept, number, self.plan, self.directory)?;
-            self.spec.recorder.note_extension(OtherFinding::NOTE, &other);
-        }
+        stored::save_groups(&played.groups, self.plan, self.directory, &self.spec.recorder)?;
         if let Some(found) = &played.found {
             stored::save_trace(found.trace(), self.plan, self.directory)?;
             let mut trace = self.explain(
@@ -195,7 +192,7 @@ impl SteppedRounds<'_> {
         )
     }
 
-    /// Plays rounds until one is a violation, the time is up, or the rounds turn out to test less than timed faults.
+    /// Plays rounds until a violation ends the search, the time is up, or the rounds turn out to test less than timed faults.
     fn search(&self, stepper: &mut ClusterStepper<'_>, workers: &mut Workers) -> Played {
         let (budget, is_whole_run) = (
             Budget::new(self.stepping, &self.plan.config),
@@ -216,7 +213,8 @@ impl SteppedRounds<'_> {
         });
         let report = SearchReport {
             clusters: (hunt.clusters > 1).then_some(hunt.clusters),
-            has_too_many_stalls: hunt.findings.has_too_many_stalls(),
+            has_too_many_stalls: hunt.findings.is_full(Finding::Stall),
+            ungrouped_findings: hunt.findings.ungrouped,
             ..hunt.search.report()
         };
         let shortfall = match report.sufficiency() {
@@ -236,13 +234,13 @@ impl SteppedRounds<'_> {
             ));
         }
         let end = Some(hunt.end());
-        let (found, others) = hunt.findings.split();
+        let groups = hunt.findings.into_ranked();
         Played {
             end,
             elapsed: start.elapsed(),
             is_doubtful: !hunt.has_served || report.rounds_with_messages == 0,
-            found,
-            others,
+            found: groups.first().map(|group| group.first().clone()),
+            groups,
             search: Some(hunt.search),
             report: Some(report),
             obstacle: hunt.obstacle,

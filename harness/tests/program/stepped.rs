@@ -25,6 +25,7 @@ pub mod replays;
 pub mod resets;
 mod saves;
 mod search;
+mod several_findings;
 mod spins;
 mod stalls;
 mod step_files;

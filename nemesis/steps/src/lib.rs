@@ -11,6 +11,7 @@
 mod content;
 mod fill;
 mod finished;
+mod group;
 mod handshake;
 mod named_votes;
 mod progress;
@@ -23,6 +24,7 @@ mod shrink;
 mod stepper;
 mod trace;
 
+pub use group::{Circumstance, Example, FindingGroup, Signature, StepKind, Variety};
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};

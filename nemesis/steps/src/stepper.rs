@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, Operation, Request, SavePlace, Trace};
+use crate::trace::{
+    Action, Attempt, Call, KEYS_PER_ROUND, Operation, ProgressCheck, Request, SavePlace, Trace,
+};
 
 /// A system that runs one step at a time.
 pub trait Stepper {
@@ -74,6 +76,14 @@ pub trait Stepper {
     fn needs_progress_check(&self, _node: usize) -> bool {
         false
     }
+
+    /// Whether the round has gone on after the exit of a node. That exit could explain any later stall.
+    fn has_passed_exit(&self) -> bool {
+        false
+    }
+
+    /// Learns that the running progress check ends early, because it suspects a stall like one that is already known.
+    fn note_known_stall(&mut self, _check: &ProgressCheck) {}
 
     /// For each pattern of lines with a position and a value, and for each node: the highest number that the node has
     /// printed as a position since its last start.

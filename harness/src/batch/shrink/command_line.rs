@@ -45,6 +45,8 @@ impl CommandLine {
         let mut own_args = without(own_args, &CASE_FLAGS);
         // A capture only costs time, and a flag must not occur twice.
         own_args.retain(|word| word != "--capture" && (word != "--fail-fast" || !stops_early));
+        // The search for further findings conflicts with --fail-fast.
+        own_args.retain(|word| word != "--all-findings");
         if stops_early {
             own_args.push("--fail-fast".to_owned());
         }

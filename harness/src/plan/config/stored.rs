@@ -34,7 +34,14 @@ fn setting(
 }
 
 /// Options that are flags without a value.
-const BOOLEAN_FLAGS: [&str; 5] = ["fail-fast", "no-rounds", "no-shrink", "capture", "and-back"];
+const BOOLEAN_FLAGS: [&str; 6] = [
+    "fail-fast",
+    "all-findings",
+    "no-rounds",
+    "no-shrink",
+    "capture",
+    "and-back",
+];
 
 impl RunConfig {
     /// Every option except the system, its arguments and settings, the nodes and the seed.
@@ -96,6 +103,7 @@ impl RunConfig {
             setting("redact", redact.clone(), "redact", redact.clone()),
             setting("report-max-ops", max_ops.map(|max| max.to_string()), "report_max_ops", max_ops),
             setting("fail-fast", boolean_flag(self.fail_fast), "fail_fast", self.fail_fast),
+            setting("all-findings", boolean_flag(self.all_findings), "all_findings", self.all_findings),
             setting("no-rounds", boolean_flag(self.no_rounds), "no_rounds", self.no_rounds),
             setting("no-shrink", boolean_flag(no_shrink), "no_shrink", no_shrink),
             setting("capture", boolean_flag(self.capture), "capture", self.capture),

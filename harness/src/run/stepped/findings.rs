@@ -1,45 +1,235 @@
-//! Collects the findings of a search, and chooses the headline among them.
+//! Collects the findings of a search in groups, bounds their number, and chooses the headline.
+//! [`Signature`] has the rule for the groups.
 
 use super::round::Found;
-use steps::{Finding, Symptom};
+use evidence::crashes;
+use history::exit::NodeExit;
+use std::cmp::Reverse;
+use steps::{Finding, Signature, Symptom, Variety};
 
-/// Progress checks end after this many different stalls.
-const STALLS_MAX: usize = 8;
+/// Progress checks end after this many groups of stalls, because each needs a long confirmation.
+const STALL_GROUPS_MAX: usize = 8;
+/// The most groups of violations, and of crashes.
+const GROUPS_MAX: usize = 16;
+/// A group can hold two bugs, so it keeps several rounds.
+const EXAMPLES_MAX: usize = 3;
 
-/// A round that has ended in a finding.
+/// A round that has had a finding.
 pub struct Kept {
     pub found: Found,
-    /// What sets a stall apart from the earlier stalls.
-    pub symptom: Option<Symptom>,
-    /// Whether the first cluster has played the round alone. Only a stall that follows a confirmed finding may be unconfirmed.
+    /// Whether the first cluster has played the round alone, and to the end of its check. The first finding of a search is
+    /// always confirmed, as is each finding of a greater kind.
     pub is_confirmed: bool,
 }
 
-/// The first violation, the first crash, and each stall with a new symptom, in their order.
-#[derive(Default)]
-pub struct Findings(Vec<Kept>);
+pub struct Group {
+    pub signature: Signature,
+    /// What sets a stall apart from the earlier stalls.
+    pub symptom: Option<Symptom>,
+    /// The number of rounds.
+    pub count: usize,
+    /// The first round, and a few later ones.
+    pub examples: Vec<Kept>,
+}
 
-impl Findings {
-    pub fn push(&mut self, kept: Kept) {
-        self.0.push(kept);
+impl Group {
+    pub fn first(&self) -> &Found {
+        &self.examples[0].found
     }
 
-    fn kinds(&self) -> impl Iterator<Item = Option<Finding>> {
-        self.0.iter().map(|it| it.found.trace().finding())
+    /// The first group with the greatest rank is the headline. A crash that only a bug explains makes the run invalid.
+    fn rank(&self) -> (bool, Finding, bool) {
+        let (finding, exit) = (self.signature.finding(), &self.first().trace().exit);
+        let is_bug = exit
+            .as_ref()
+            .is_some_and(|exit| crashes::is_bug(&NodeExit::parse(&exit.status).ending));
+        (
+            self.examples[0].is_confirmed,
+            finding,
+            is_bug && finding == Finding::Crash,
+        )
+    }
+
+    /// A frequent bug would take all places, so a round of a new variety replaces a round that repeats a variety.
+    fn add(&mut self, kept: Kept) {
+        self.count += 1;
+        let varieties = Vec::from_iter(self.examples.iter().map(|it| Variety::of(it.found.trace())));
+        if varieties.len() == EXAMPLES_MAX {
+            let repeated = (1..EXAMPLES_MAX).rfind(|&it| varieties[..it].contains(&varieties[it]));
+            match repeated {
+                Some(position) if !varieties.contains(&Variety::of(kept.found.trace())) => {
+                    self.examples.remove(position);
+                }
+                _ => return,
+            }
+        }
+        self.examples.push(kept);
+    }
+}
+
+#[derive(Default)]
+pub struct Findings {
+    groups: Vec<Group>,
+    /// The number of findings that fit no group, and came after the last group of their kind.
+    pub ungrouped: usize,
+}
+
+impl Findings {
+    fn signatures(&self) -> impl Iterator<Item = &Signature> {
+        self.groups.iter().map(|group| &group.signature)
+    }
+
+    fn of_kind(&self, finding: Finding) -> impl Iterator<Item = &Signature> {
+        self.signatures().filter(move |it| it.finding() == finding)
+    }
+
+    /// Whether no further group of this kind may begin.
+    pub fn is_full(&self, finding: Finding) -> bool {
+        let max = match finding {
+            Finding::Stall => STALL_GROUPS_MAX,
+            Finding::Crash | Finding::Violation => GROUPS_MAX,
+        };
+        self.of_kind(finding).count() >= max
+    }
+
+    /// Whether a finding would begin a group.
+    pub fn is_new(&self, found: &Found) -> bool {
+        let signature = found.signature();
+        signature.group_among(self.signatures()).is_none() && !self.is_full(signature.finding())
+    }
+
+    /// Begins a group with a [new](Findings::is_new) finding.
+    pub fn begin_group(&mut self, kept: Kept, symptom: Option<Symptom>) {
+        self.groups.push(Group {
+            signature: kept.found.signature(),
+            symptom,
+            count: 1,
+            examples: vec![kept],
+        });
+    }
+
+    /// Counts a finding that begins no group.
+    pub fn add_similar(&mut self, kept: Kept) {
+        let signature = kept.found.signature();
+        match signature.group_among(self.signatures()) {
+            Some(position) => self.groups[position].add(kept),
+            // The search has a report of its own for too many stalls.
+            None => self.ungrouped += usize::from(signature.finding() != Finding::Stall),
+        }
+    }
+
+    pub fn known_crashes(&self) -> Vec<Signature> {
+        self.of_kind(Finding::Crash).cloned().collect()
     }
 
     pub fn greatest(&self) -> Option<Finding> {
-        self.kinds().max().flatten()
+        self.signatures().map(Signature::finding).max()
     }
 
-    pub fn has_too_many_stalls(&self) -> bool {
-        self.kinds().filter(|&it| it == Some(Finding::Stall)).count() >= STALLS_MAX
+    /// Whether the newest group has taken the headline.
+    pub fn is_newest_the_headline(&self) -> bool {
+        self.groups
+            .split_last()
+            .is_some_and(|(newest, earlier)| earlier.iter().all(|it| it.rank() < newest.rank()))
     }
 
-    /// The first round with the greatest kind of finding, and the other rounds.
-    pub fn split(mut self) -> (Option<Found>, Vec<Kept>) {
-        let greatest = self.greatest();
-        let headline = self.kinds().position(|it| it == greatest);
-        (headline.map(|position| self.0.remove(position).found), self.0)
+    /// The groups from the worst to the least, and otherwise in their order. The first is the headline.
+    pub fn into_ranked(mut self) -> Vec<Group> {
+        self.groups.sort_by_key(|group| Reverse(group.rank()));
+        self.groups
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::stepped::round::Rules;
+    use std::time::Duration;
+    use steps::{Action, Crash, Exit, Step, Trace, WholeTrace};
+
+    const SEGMENTATION_FAULT: &str = "signal 11 (SIGSEGV)";
+
+    /// A round that ends with an exit in a wait. Its key is its number.
+    fn crash(round: u64, status: &str, has_restart: bool) -> Kept {
+        let restart = Action::Crash {
+            node: 0,
+            kind: Crash::Kill,
+        };
+        let wait = Action::Wait { node: 0, limit_ms: 1 };
+        let step = |action| Step {
+            action,
+            elapsed_ms: 0,
+            log: Vec::new(),
+            waiting: Vec::new(),
+        };
+        let trace = Trace {
+            key: round,
+            steps: vec![step(if has_restart { restart } else { wait }), step(wait)],
+            exit: Some(Exit {
+                node: 0,
+                status: status.to_owned(),
+                signature: String::new(),
+            }),
+            ..Trace::default()
+        };
+        Kept {
+            found: Found {
+                round: WholeTrace(trace),
+                rules: Rules::default(),
+                violation: None,
+                earlier_crashes: Vec::new(),
+                wall_time_s: 0,
+                duration: Duration::ZERO,
+            },
+            is_confirmed: true,
+        }
+    }
+
+    fn collect(rounds: impl IntoIterator<Item = Kept>) -> Findings {
+        let mut findings = Findings::default();
+        for kept in rounds {
+            if findings.is_new(&kept.found) {
+                findings.begin_group(kept, None);
+            } else {
+                findings.add_similar(kept);
+            }
+        }
+        findings
+    }
+
+    fn rounds(group: &Group) -> Vec<u64> {
+        group.examples.iter().map(|it| it.found.trace().key).collect()
+    }
+
+    #[test]
+    fn a_group_counts_all_rounds_and_keeps_three_of_as_many_varieties_as_possible() {
+        let groups = collect((1..=9).map(|round| crash(round, "exit status 1", round >= 7))).into_ranked();
+        assert_eq!((groups.len(), groups[0].count), (1, 9));
+        assert_eq!(rounds(&groups[0]), [1, 2, 7]);
+    }
+
+    #[test]
+    fn findings_beyond_the_last_group_are_only_counted() {
+        let statuses = (1..=20).chain([1]);
+        let findings = collect(statuses.map(|it| crash(it, &format!("exit status {it}"), false)));
+        assert_eq!(findings.ungrouped, 20 - GROUPS_MAX);
+        let groups = findings.into_ranked();
+        assert_eq!((groups.len(), groups[0].count), (GROUPS_MAX, 2));
+    }
+
+    #[test]
+    fn the_first_confirmed_crash_that_makes_the_run_invalid_is_the_headline() {
+        let unconfirmed = Kept {
+            is_confirmed: false,
+            ..crash(2, "signal 7 (SIGBUS)", false)
+        };
+        let mut findings = collect([crash(1, "exit status 1", false), unconfirmed]);
+        assert!(!findings.is_newest_the_headline());
+        findings.begin_group(crash(3, SEGMENTATION_FAULT, false), None);
+        assert!(findings.is_newest_the_headline());
+        findings.begin_group(crash(4, "signal 4 (SIGILL)", false), None);
+        assert!(!findings.is_newest_the_headline());
+        let order = Vec::from_iter(findings.into_ranked().iter().flat_map(rounds));
+        assert_eq!(order, [3, 4, 1, 2]);
     }
 }

@@ -12,12 +12,14 @@ use results::text::counted;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 use steps::{
-    Conditions, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Timing, Trace, UNRELIABLE_NOTE,
+    Conditions, Finding, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Timing, Trace, UNRELIABLE_NOTE,
     WholeTrace, conclude,
 };
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
 const USUAL_TRIES: usize = 10;
+/// The most different crashes that a replay passes on its way to the end of its file.
+const PASSED_CRASHES_MAX: usize = 3;
 
 /// One execution of a step file.
 struct Execution {
@@ -133,7 +135,7 @@ impl SteppedRounds<'_> {
                 key: self.stepping.key(*rounds + 1),
                 // The steps of a file without a seed may need luck, which each replay should try anew.
                 seed: script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
-                deadline: None,
+                ..RoundSetup::default()
             };
             // Recorded steps need no conclusion to fail, and its finding would have a longer trace.
             let concludes = script
@@ -170,10 +172,8 @@ impl SteppedRounds<'_> {
                         round: WholeTrace(execution.trace),
                         ..found
                     };
-                    let is_early =
-                        found.trace().disagreement.is_some() && !execution.replayed.has_reached_end(script);
-                    let later =
-                        is_early.then(|| self.find_wrong_response(stepper, script, way, &found, *rounds + 1));
+                    let is_early = !execution.replayed.has_reached_end(script);
+                    let later = is_early.then(|| self.find_later(stepper, script, way, &found, *rounds + 1));
                     return Ok(Tried::Failed(Box::new(later.flatten().unwrap_or(found))));
                 }
                 (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
@@ -188,8 +188,9 @@ impl SteppedRounds<'_> {
         Ok(Tried::Passed(passes))
     }
 
-    /// Plays a file beyond its disagreement, because its further steps may show the damage to a client.
-    fn find_wrong_response(
+    /// Plays a file beyond an early disagreement or crash, as the search that recorded it may have done. Returns a wrong
+    /// response, a disagreement after a crash, or another crash in the last step.
+    fn find_later(
         &self,
         stepper: &mut ClusterStepper<'_>,
         script: &Script,
@@ -197,27 +198,42 @@ impl SteppedRounds<'_> {
         first: &Found,
         round: u64,
     ) -> Option<Found> {
-        let setup = RoundSetup {
-            purpose: Purpose::Replay,
-            rules: Rules {
-                ignores_lines: true,
-                ..first.rules
-            },
+        let mut setup = RoundSetup {
+            rules: first.rules,
             key: self.stepping.key(round),
             seed: first.trace().seed?,
-            deadline: None,
+            ..RoundSetup::default()
         };
-        let (execution, round) = stepper.play(setup, |stepper| execute(stepper, script, way, true));
-        let trace = execution?.trace;
-        if !trace.is_violation || round.interruption.is_some() {
-            return None;
+        match first.trace().finding()? {
+            Finding::Crash => setup.known_crashes.push(first.signature()),
+            _ if first.trace().disagreement.is_some() => setup.rules.ignores_lines = true,
+            _ => return None,
         }
-        self.spec.recorder.append(round.lines);
-        stored::save_files(self.cluster, self.directory, stored::FOUND);
-        Some(Found {
-            round: WholeTrace(trace),
-            ..round.found?
-        })
+        let seeks_response = setup.rules.ignores_lines;
+        while setup.known_crashes.len() <= PASSED_CRASHES_MAX {
+            let (execution, round) =
+                stepper.play(setup.clone(), |it| execute(it, script, way, seeks_response));
+            let (Execution { trace, replayed, .. }, None) = (execution?, round.interruption) else {
+                return None;
+            };
+            let found = Found {
+                round: WholeTrace(trace),
+                ..round.found?
+            };
+            match found.trace().finding()? {
+                Finding::Stall => return None,
+                Finding::Crash if seeks_response => return None,
+                Finding::Crash if !replayed.has_reached_end(script) => {
+                    setup.known_crashes.push(found.signature());
+                    continue;
+                }
+                Finding::Crash | Finding::Violation => {}
+            }
+            self.spec.recorder.append(round.lines);
+            stored::save_files(self.cluster, self.directory, stored::FOUND);
+            return Some(found);
+        }
+        None
     }
 
     fn needs_try(

@@ -3,9 +3,11 @@
 use super::budget::Deadline;
 use super::interruption::Interruption;
 use crate::recorder::Line;
+use evidence::{agreement, crashes};
+use history::exit::NodeExit;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use steps::{Conditions, Finding, Trace, WholeTrace};
+use steps::{Conditions, Finding, Signature, Trace, WholeTrace};
 
 /// Everything that the policy decides about a round.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -16,6 +18,8 @@ pub struct RoundSetup {
     /// The seed of the nodes' random bytes. It is small enough for any reader of JSON.
     pub seed: u64,
     pub deadline: Option<Deadline>,
+    /// The round goes on after these crashes, without progress checks, to look for a wrong answer or another crash.
+    pub known_crashes: Vec<Signature>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -37,7 +41,7 @@ pub struct Rules {
     pub conditions: Conditions,
     /// Whether progress checks leave the connections alone.
     pub avoids_resets: bool,
-    /// Whether a round goes on after an exit, to look for a wrong answer.
+    /// Whether a round goes on after any exit, to look for a wrong answer.
     pub tolerates_exits: bool,
     /// Whether a round goes on after a disagreement, for the same reason.
     pub ignores_lines: bool,
@@ -69,6 +73,8 @@ pub struct PlayedRound {
     pub has_suspected_stall: bool,
     pub interruption: Option<Interruption>,
     pub found: Option<Found>,
+    /// The round up to each known crash that it has passed, and up to a suspected stall that is already known.
+    pub similar: Vec<Found>,
     /// The name and the content of a step file for each exception.
     pub exception_steps: Vec<(String, String)>,
     /// The round's part of the history, which is not in the file yet.
@@ -81,6 +87,8 @@ pub struct Found {
     pub round: WholeTrace,
     pub rules: Rules,
     pub violation: Option<Violation>,
+    /// The known crashes that the round has passed.
+    pub earlier_crashes: Vec<Signature>,
     /// The Unix time at which the round began.
     pub wall_time_s: u32,
     /// The real time that the round took.
@@ -106,6 +114,18 @@ impl Found {
         &self.round.0
     }
 
+    pub fn signature(&self) -> Signature {
+        let trace = self.trace();
+        match (&self.violation, &trace.exit) {
+            (Some(Violation::Calls { code, .. }), _) if trace.is_violation => {
+                Signature::of_violation(trace, code)
+            }
+            _ if trace.is_violation => Signature::of_violation(trace, agreement::CODE),
+            (_, Some(exit)) => Signature::of_crash(trace, &describe(NodeExit::parse(&exit.status))),
+            (_, None) => Signature::of_stall(trace),
+        }
+    }
+
     /// The setup of the variants of this round.
     pub fn setup_until(&self, deadline: Deadline) -> RoundSetup {
         RoundSetup {
@@ -118,6 +138,13 @@ impl Found {
             key: self.trace().key,
             seed: self.trace().seed.unwrap_or_default(),
             deadline: Some(deadline),
+            known_crashes: self.earlier_crashes.clone(),
         }
     }
+}
+
+/// The beginning of the signature that the results give to the same crash.
+fn describe(NodeExit { program, ending }: NodeExit) -> String {
+    let program = program.map_or(String::new(), |name| format!("{name}, "));
+    program + &crashes::describe(&ending)
 }

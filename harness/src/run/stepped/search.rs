@@ -4,6 +4,7 @@ mod parallel;
 
 use super::budget::{Budget, SearchState};
 use super::doubts::{self, Origin, Settled, Suspicion};
+use super::final_reads;
 use super::findings::{Findings, Kept};
 use super::interruption::Interruption;
 use super::round::{Found, PlayedRound, Purpose, RoundSetup, Rules};
@@ -106,12 +107,21 @@ impl<'a, 'b> Hunt<'a, 'b> {
         self.start + self.budget.longest(self.state)
     }
 
-    /// Whether a round adds to the findings.
-    fn is_new(&self, trace: &Trace) -> bool {
-        trace.finding() > self.finding() || self.search.new_symptom(trace).is_some()
+    /// Whether a finding begins a group.
+    fn is_new(&self, found: &Found) -> bool {
+        let trace = found.trace();
+        // The search also knows the symptoms of stalls that were confirmed by a different round.
+        let is_known_stall = trace.finding() == Some(Finding::Stall)
+            && self.finding().is_some()
+            && self.search.new_symptom(trace).is_none();
+        !is_known_stall && self.findings.is_new(found)
     }
 
-    /// Plays rounds until one is a violation, the time is up, or the nodes cannot be stepped.
+    fn has_stopped_at_violation(&self) -> bool {
+        self.finding() == Some(Finding::Violation) && !self.stepper.plan.config.all_findings
+    }
+
+    /// Plays rounds until a violation ends the search, the time is up, or the nodes cannot be stepped.
     pub fn run(&mut self, is_done: IsDone<'_>) {
         while !self.is_over(is_done) {
             let may_share = self.rounds >= FIRST_ROUNDS && self.workers.prepare(self.stepper) > 0;
@@ -154,7 +164,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             || self.unconfirmed >= UNCONFIRMED_MAX
             || self.obstacle.is_some()
             || self.stepper.is_stopped()
-            || self.finding() == Some(Finding::Violation)
+            || self.has_stopped_at_violation()
     }
 
     fn next_setup(&self) -> RoundSetup {
@@ -166,12 +176,13 @@ impl<'a, 'b> Hunt<'a, 'b> {
             key: self.stepper.stepping.key(self.rounds + 1),
             seed: random.next_u64() >> 16,
             deadline: Some(self.budget.deadline(self.start, self.state)),
+            known_crashes: self.findings.known_crashes(),
         }
     }
 
     fn play_alone(&mut self) {
         let (setup, start) = (self.next_setup(), self.stepper.now());
-        let (_, round) = self
+        let (_, mut round) = self
             .stepper
             .play(setup.clone(), |stepper| self.search.run_round(stepper));
         self.rounds += u64::from(round.has_begun);
@@ -179,6 +190,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             return self.confirm(round, setup, start, Origin::FirstCluster, None);
         }
         self.obstacle = self.learn_from(&round).err();
+        self.count_similar(std::mem::take(&mut round.similar), true);
         self.record(round);
     }
 
@@ -195,6 +207,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
         let found = round.found.clone().expect("the round has a finding");
         let (script, suspected) = (Script::from_trace(found.trace()), round.finding());
         let is_decisive = suspected > self.finding();
+        let is_doubtful = round.doubt().is_some();
         let suspicion = Suspicion {
             round,
             setup,
@@ -203,7 +216,8 @@ impl<'a, 'b> Hunt<'a, 'b> {
             end: self.start + self.budget.last_confirmation(self.state, is_decisive),
             is_decisive,
         };
-        let settled = self.is_new(found.trace()).then(|| {
+        let is_new = self.is_new(&found) && !self.has_stopped_at_violation();
+        let settled = is_new.then(|| {
             doubts::settle(
                 suspicion,
                 self.stepper,
@@ -219,11 +233,13 @@ impl<'a, 'b> Hunt<'a, 'b> {
             (Some((before, after)), Some(Settled::Confirmed(again, _))) => {
                 self.search.join(before, again.as_ref().unwrap_or(after))
             }
+            (Some((before, after)), None) => self.search.join(before, after),
             (Some((before, _)), _) => self.search.join(before, before),
             (None, _) => {}
         }
         match settled {
-            None => {}
+            None if is_doubtful || self.findings.is_new(&found) => {}
+            None => self.count_similar([found], false),
             Some(Settled::Confirmed(_, again)) => {
                 self.has_served |= again.has_served;
                 self.record(*again);
@@ -233,7 +249,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
                 }
             }
             Some(Settled::Explained(reason)) => self.start_again_alone(&reason),
-            Some(Settled::Unconfirmed) if !is_decisive => self.keep(found, false),
+            Some(Settled::Unconfirmed) if !is_decisive => self.begin_group(found, false),
             Some(Settled::Unconfirmed) => {
                 self.unconfirmed += 1;
                 if origin != Origin::FirstCluster {
@@ -265,17 +281,31 @@ impl<'a, 'b> Hunt<'a, 'b> {
     /// Adds the round that the first cluster has just played to the run.
     fn record(&mut self, round: PlayedRound) {
         self.stepper.recorder().append(round.lines);
-        let Some(found) = round.found.filter(|found| self.is_new(found.trace())) else {
+        let Some(found) = round.found else {
             return;
         };
-        let finding = found.trace().finding();
-        if let (true, Some(directory)) = (finding > self.finding(), self.directory) {
-            stored::save_files(self.stepper.cluster, directory, stored::FOUND);
+        if !self.is_new(&found) {
+            let is_confirmed = true;
+            return self.findings.add_similar(Kept { found, is_confirmed });
         }
         self.state.found_at.get_or_insert(self.stepper.now() - self.start);
-        self.setbacks.rules.tolerates_exits |= finding == Some(Finding::Crash);
         self.announce(found.trace());
-        self.keep(found, true);
+        self.begin_group(found.clone(), true);
+        if let (true, Some(directory)) = (self.findings.is_newest_the_headline(), self.directory) {
+            stored::save_files(self.stepper.cluster, directory, stored::FOUND);
+            // These reads continue the round, so they cannot wait for the end of the search.
+            let (now, end) = (self.stepper.now(), Some(self.end()));
+            let times = self.budget.shrink_times(now, end, 0, found.duration);
+            final_reads::perform(self.stepper, &found, times);
+        }
+    }
+
+    /// Counts findings that begin no group. No round repeats them, and a stall among them is only suspected.
+    fn count_similar(&mut self, similar: impl IntoIterator<Item = Found>, is_of_first_cluster: bool) {
+        for found in similar {
+            let is_confirmed = is_of_first_cluster && found.trace().finding() != Some(Finding::Stall);
+            self.findings.add_similar(Kept { found, is_confirmed });
+        }
     }
 
     /// Prints a line at once, because the result may be minutes away.
@@ -292,21 +322,18 @@ impl<'a, 'b> Hunt<'a, 'b> {
     }
 
     /// Adds a new finding, and decides whether the search looks for further stalls.
-    fn keep(&mut self, found: Found, is_confirmed: bool) {
+    fn begin_group(&mut self, found: Found, is_confirmed: bool) {
         let symptom = self.search.new_symptom(found.trace());
-        // Once exits are tolerated, a stall could be their effect. Nodes that never serve have nothing but stalls.
-        let may_find_more = found.trace().finding() == Some(Finding::Stall)
-            && self.has_served
-            && !self.stepper.plan.config.fail_fast;
-        if may_find_more {
+        let is_stall = found.trace().finding() == Some(Finding::Stall);
+        if is_stall {
             self.search.add_known_stall(found.trace());
         }
-        self.findings.push(Kept {
-            found,
-            symptom,
-            is_confirmed,
-        });
-        if !may_find_more || self.findings.has_too_many_stalls() {
+        self.findings.begin_group(Kept { found, is_confirmed }, symptom);
+        // Nodes that never serve have nothing but stalls.
+        if is_stall && !self.has_served
+            || self.stepper.plan.config.fail_fast
+            || self.findings.is_full(Finding::Stall)
+        {
             self.search.end_progress_checks();
         }
     }

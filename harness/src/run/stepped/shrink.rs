@@ -38,7 +38,9 @@ impl SteppedRounds<'_> {
             .partition_point(|message| message.sent < trace.lead_up());
         let times =
             Budget::new(self.stepping, config).shrink_times(stepper.now(), end, messages, found.duration);
-        final_reads::perform(stepper, found, times);
+        if !is_search {
+            final_reads::perform(stepper, found, times);
+        }
         let test_anomalies = |stepper: &mut ClusterStepper<'_>, found: &Found, trace| {
             stepper
                 .play(found.setup_until(times.experiments(stepper.now())), |it| {

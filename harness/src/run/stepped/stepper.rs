@@ -1,6 +1,8 @@
 //! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, `saves` holds calls on
-//! files, and `record` adds a step to the trace. The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
+//! files, `record` adds a step to the trace, and `known` passes findings that the search already has.
+//! The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
 
+mod known;
 mod operate;
 mod overdue;
 mod record;
@@ -24,8 +26,8 @@ use cluster::Cluster;
 use cluster::network::{HoldEvents, MessageId};
 use std::time::{Duration, Instant};
 use steps::{
-    Action, Crash, Fate, MemberStep, Message, Operation, Options, Request, SavePlace, Saves, Stepper,
-    Stopped, Trace, WholeTrace,
+    Action, Crash, Fate, MemberStep, Message, Operation, Options, ProgressCheck, Request, SavePlace, Saves,
+    Stepper, Stopped, Trace, WholeTrace,
 };
 use tokio::sync::watch;
 
@@ -58,6 +60,7 @@ pub struct ClusterStepper<'a> {
     last_jump: Option<Instant>,
     setup: RoundSetup,
     round: PlayedRound,
+    round_start: Instant,
     trace: Trace,
     /// The network's name for each message of the trace.
     ids: Vec<MessageId>,
@@ -91,6 +94,7 @@ impl<'a> ClusterStepper<'a> {
             last_jump: None,
             setup: RoundSetup::default(),
             round: PlayedRound::default(),
+            round_start: Instant::now(),
             trace: Trace::default(),
             ids: Vec::new(),
             receipts: Receipts::default(),
@@ -115,16 +119,10 @@ impl<'a> ClusterStepper<'a> {
         };
         self.nodes.start_deadline = start_deadline.map(|deadline| self.recorder().epoch() + deadline.steps);
         self.setup = setup;
-        let start = Instant::now();
+        self.round_start = Instant::now();
         let (result, lines) = self.recorder().hold_during(|| {
             let result = steps(self);
-            self.round.found = (self.round.has_begun && self.trace.has_finding()).then(|| Found {
-                round: WholeTrace(self.trace.clone()),
-                rules: self.setup.rules,
-                wall_time_s: self.nodes.wall_time_s,
-                duration: start.elapsed(),
-                violation: self.oracle.violation.clone(),
-            });
+            self.round.found = (self.round.has_begun && self.trace.has_finding()).then(|| self.found());
             self.end_round();
             if self.round.has_begun {
                 self.oracle.record_lines(&self.trace);
@@ -147,6 +145,18 @@ impl<'a> ClusterStepper<'a> {
             self.start_time = Duration::ZERO;
         }
         (result, round)
+    }
+
+    /// The round so far.
+    fn found(&self) -> Found {
+        Found {
+            round: WholeTrace(self.trace.clone()),
+            rules: self.setup.rules,
+            wall_time_s: self.nodes.wall_time_s,
+            duration: self.round_start.elapsed(),
+            violation: self.oracle.violation.clone(),
+            earlier_crashes: self.passed_crashes().map(Found::signature).collect(),
+        }
     }
 
     pub fn recorder(&self) -> &'a Recorder {
@@ -241,6 +251,7 @@ impl<'a> ClusterStepper<'a> {
             self.trace.progress_check,
         ) = (false, None, None);
         self.trace.disagreement = None;
+        self.round.similar.clear();
         self.attempt(|stepper| stepper.begin(watches_saves))
     }
 
@@ -500,6 +511,14 @@ impl Stepper for ClusterStepper<'_> {
 
     fn needs_progress_check(&self, node: usize) -> bool {
         self.exceptions.unchecked.contains(&node)
+    }
+
+    fn has_passed_exit(&self) -> bool {
+        self.passed_crashes().next().is_some()
+    }
+
+    fn note_known_stall(&mut self, check: &ProgressCheck) {
+        self.keep_known_stall(check);
     }
 
     fn is_paused(&self, node: usize) -> bool {

@@ -1,9 +1,10 @@
 //! What stepped rounds leave in the run's directory.
 
-use super::findings::Kept;
+use super::findings::Group;
 use super::stepper::ClusterStepper;
 use crate::plan::Plan;
 use crate::plan::stepping::Task;
+use crate::process::redaction;
 use crate::recorder::{Line, Recorder};
 use crate::ui::log;
 use anyhow::Result;
@@ -13,7 +14,7 @@ use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Instant;
-use steps::{OtherFinding, Script, Trace};
+use steps::{Example, FindingGroup, OtherFinding, Script, Signature, Trace};
 
 /// The directories for the files of the round in the history, and of the round in the story.
 pub const FOUND: &str = "found";
@@ -63,16 +64,51 @@ fn step_log(trace: &Trace) -> String {
     lines.concat()
 }
 
-/// Saves the steps of a finding that the report does not show. They are not shrunk.
-pub fn save_other(kept: &Kept, number: usize, plan: &Plan, directory: &RunDir) -> Result<OtherFinding> {
-    let trace = kept.found.trace();
-    let (file, mut script) = (format!("other-steps-{number}.json"), Script::from_trace(trace));
-    script.workload.clone_from(&plan.config.workload);
-    directory.write(&file, script.to_json().as_bytes())?;
-    Ok(OtherFinding {
-        is_unconfirmed: !kept.is_confirmed,
-        ..OtherFinding::of(trace, kept.symptom.clone(), file)
-    })
+/// Saves the steps of each example and the trace of each group, which are not shrunk, and adds the groups to the history. The first
+/// example of the first group is the headline, whose files [`save_trace`] writes.
+pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: &Recorder) -> Result<()> {
+    let stepping = plan.stepping.as_ref().expect("the run has stepped rounds");
+    // The first examples get the first numbers, so that a step file has the number of its trace.
+    let mut later_numbers = groups.len()..;
+    for (position, group) in groups.iter().enumerate() {
+        let mut examples = Vec::new();
+        let numbers = std::iter::once(position).chain(&mut later_numbers);
+        for (kept, number) in group.examples.iter().zip(numbers) {
+            let trace = kept.found.trace();
+            let mut file = STEPS_FILE.to_owned();
+            if number > 0 {
+                file = format!("other-steps-{number}.json");
+                let mut script = Script::from_trace(trace);
+                script.workload.clone_from(&plan.config.workload);
+                directory.write(&file, script.to_json().as_bytes())?;
+            }
+            examples.push(Example {
+                round: stepping.round(trace.key),
+                file,
+                is_unconfirmed: !kept.is_confirmed,
+            });
+        }
+        let mut note = FindingGroup {
+            signature: group.signature.clone(),
+            count: group.count,
+            examples,
+            trace: TRACE_FILE.to_owned(),
+            nodes: group.first().trace().failed_nodes(),
+            symptom: group.symptom.clone(),
+        };
+        if let Signature::Crash { text, .. } = &mut note.signature {
+            *text = redaction::apply(text).into();
+        }
+        if position > 0 {
+            note.trace = format!("other-trace-{position}.json");
+            directory.write_json(&note.trace, &group.first().trace().sampled())?;
+            if let Some(other) = note.to_other_finding() {
+                recorder.note_extension(OtherFinding::NOTE, &other);
+            }
+        }
+        recorder.note_extension(FindingGroup::NOTE, &note);
+    }
+    Ok(())
 }
 
 /// Saves the steps to each exception that no earlier round has printed. They are not shrunk.

@@ -20,13 +20,19 @@ impl KnownSymptoms {
 
     /// Adds the symptoms of a trace whose progress check has passed its first span.
     pub(crate) fn add(&mut self, trace: &Trace) {
-        self.0.extend(symptoms(trace).into_iter().map(|(hash, _)| hash));
+        self.0.extend(trace.symptom_hashes());
     }
 
     /// The first symptom of such a trace that no known stall has.
     pub(crate) fn first_new(&self, trace: &Trace) -> Option<Symptom> {
         let mut all = symptoms(trace).into_iter();
         all.find(|(hash, _)| !self.0.contains(hash)).map(|(_, it)| it)
+    }
+}
+
+impl Trace {
+    pub(crate) fn symptom_hashes(&self) -> impl Iterator<Item = u64> {
+        symptoms(self).into_iter().map(|(hash, _)| hash)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Chooses the bare majorities whose progress a round checks, and counts the results.
 //!
 //! A check leaves out what a correct system need not survive: a majority with a restarted node that stores nothing,
-//! with a node that has finished or may have been removed, a reset connection if no requested fault breaks connections, and a cluster that
-//! may not have formed yet.
+//! with a node that has finished or may have been removed, a reset connection if no requested fault breaks connections, a cluster that
+//! may not have formed yet, and the rest of a round in which a node has exited.
 
 use serde::{Deserialize, Serialize};
 
@@ -107,7 +107,8 @@ impl Quorums {
     /// Whether the round so far has done nothing to these nodes that excuses a stall.
     pub(super) fn must_serve(&self, nodes: &[usize], stepper: &dyn Stepper) -> bool {
         let is_within = |message: &Message| nodes.contains(&message.from) && nodes.contains(&message.to);
-        (self.must_reconnect || !stepper.trace().resets().any(is_within))
+        !stepper.has_passed_exit()
+            && (self.must_reconnect || !stepper.trace().resets().any(is_within))
             && !nodes
                 .iter()
                 .any(|&node| has_lost_state(node, stepper) || stepper.trace().has_finished(node))

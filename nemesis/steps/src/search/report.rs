@@ -26,12 +26,15 @@ pub struct SearchReport {
     /// The changes of leader, if the system is a store with many keys. The fields about Paxos are then empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log: Option<LogReport>,
-    /// The progress checks. Absent if the run has none, or has found a stall or a crash.
+    /// The progress checks. Absent if the run has none, or has found a stall.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress: Option<ProgressReport>,
     /// Whether the progress checks have ended early, because they had found many different stalls.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_too_many_stalls: bool,
+    /// The crashes and violations without a step file, because the run already had the most groups of their kind.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub ungrouped_findings: usize,
     /// Null if the search has not recognised two phases.
     pub protocol: Option<Protocol>,
     /// The protocol rules that the run and the system allow. Absent in the runs of earlier versions.
@@ -238,8 +241,8 @@ pub(super) fn counted(number: usize, noun: &str) -> String {
 impl Merge for SearchReport {
     fn merge(&mut self, before: &SearchReport, after: &SearchReport) {
         merge_fields!(self, before, after: rounds, rounds_with_messages, rounds_compared, spinning_rounds;
-            except clusters, log, progress, has_too_many_stalls, protocol, rules, plans_reached, plans_missed,
-            plans_not_played, plans_skipped, contests, unstructured_rounds, restarts_without_data);
+            except clusters, log, progress, has_too_many_stalls, ungrouped_findings, protocol, rules, plans_reached,
+            plans_missed, plans_not_played, plans_skipped, contests, unstructured_rounds, restarts_without_data);
     }
 }
 

@@ -196,25 +196,6 @@ pub struct OtherFinding {
 impl OtherFinding {
     /// The kind of the note.
     pub const NOTE: &str = "other-finding";
-
-    /// `trace` has a crash, or a stall with this symptom.
-    pub fn of(trace: &Trace, symptom: Option<Symptom>, file: String) -> OtherFinding {
-        let nodes = match (&trace.exit, &trace.progress_check) {
-            (Some(exit), _) => vec![exit.node],
-            (None, check) => check.iter().flat_map(|it| it.nodes.clone()).collect(),
-        };
-        let names = trace
-            .nodes
-            .iter()
-            .enumerate()
-            .filter(|(node, _)| nodes.contains(node));
-        OtherFinding {
-            file,
-            nodes: names.map(|(_, name)| name.clone()).collect(),
-            symptom,
-            is_unconfirmed: false,
-        }
-    }
 }
 
 impl Trace {
@@ -232,6 +213,17 @@ impl Trace {
     /// Whether the round has ended in a violation, a crash or a stall.
     pub fn has_finding(&self) -> bool {
         self.finding().is_some()
+    }
+
+    /// The names of the node that has crashed, or of the stalled nodes. Empty for a violation.
+    pub fn failed_nodes(&self) -> Vec<String> {
+        let has_failed = |node: &usize| match (&self.exit, &self.progress_check) {
+            _ if self.is_violation => false,
+            (Some(exit), _) => exit.node == *node,
+            (None, check) => check.as_ref().is_some_and(|it| it.nodes.contains(node)),
+        };
+        let nodes = (0..self.nodes.len()).filter(has_failed);
+        nodes.map(|node| self.nodes[node].clone()).collect()
     }
 
     /// Whether this round has the finding of another round, so that the same headline fits both.

@@ -1,7 +1,7 @@
 //! Plays the rounds of a search on the workers, and confirms their findings on the first cluster.
 //!
 //! A worker's round with a finding never enters the history. The history gets the round that confirms it; see
-//! [`doubts`](crate::run::stepped::doubts).
+//! [`doubts`](crate::run::stepped::doubts). A finding that is similar to an earlier one is only counted.
 
 use super::{Hunt, IsDone};
 use crate::recorder::Line;
@@ -51,12 +51,17 @@ impl Hunt<'_, '_> {
             let round = running.remove(&worker).expect("the worker had a round");
             match reply {
                 None => self.search.join(&round.fork, &round.fork),
-                Some((played, ended)) if ended.found.is_some() => {
+                Some((played, mut ended)) if self.needs_first_cluster(&ended) => {
                     self.workers.cancel();
+                    self.count_similar(std::mem::take(&mut ended.similar), false);
                     suspicions.push((round, played, ended));
                 }
-                Some((played, ended)) => {
+                Some((played, mut ended)) => {
                     self.search.join(&round.fork, &played);
+                    if ended.found.is_some() {
+                        ended.lines.clear();
+                    }
+                    self.count_similar(ended.similar.drain(..).chain(ended.found.take()), false);
                     // Rounds that run at once often end for the same reason, which counts only once.
                     if ended.interruption.is_none() || round.start >= last_setback {
                         self.learn_from_worker(&ended);
@@ -100,6 +105,11 @@ impl Hunt<'_, '_> {
             self.confirm(ended, setup, start, origin, Some((fork, played)));
         }
         self.rounds > rounds_before
+    }
+
+    /// Whether the round of a worker has a finding that begins a group, or that is in doubt.
+    fn needs_first_cluster(&self, round: &PlayedRound) -> bool {
+        round.doubt().is_some() || round.found.as_ref().is_some_and(|found| self.is_new(found))
     }
 
     /// Only the first cluster can show that the nodes cannot be stepped.

@@ -127,6 +127,8 @@ impl ClusterStepper<'_> {
                 .iter()
                 .any(|call| call.is_ok() && self.options.is_update(call));
         self.oracle
-            .judge(self.setup.rules, &mut self.trace, &self.nodes.errors)
+            .judge(self.setup.rules, &mut self.trace, &self.nodes.errors)?;
+        self.pass_known_crash();
+        Ok(())
     }
 }
