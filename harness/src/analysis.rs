@@ -1,7 +1,7 @@
 //! From a history file to a verdict, its proof and its report.
 //!
 //! A run and `harness check` use the same functions. The verdict depends only on the history file
-//! and the options. The crates `checker` and `evidence` decide it; `results` writes the documents.
+//! and the options. `evidence::conclusion` decides it; `results` writes the documents.
 //!
 //! Read next: `verdict` for the steps of a check, `settings` for its options, `foreign` for files of other tools,
 //! `saving` for the files of a run, `exports` for other formats.
@@ -62,7 +62,7 @@ pub fn check_run(
 ) -> Result<RunAnalysis> {
     let imported = read_history(&directory.file("history.jsonl"), &Import::default())?;
     let check = |imported, settings: &CheckSettings| {
-        verdict::check(imported, directory.info(), settings, writer, watch)
+        verdict::check(imported, Some(directory), settings, writer, watch)
     };
     let mut run = match recorded_model::name(&imported, settings) {
         Some(name) => {
@@ -73,9 +73,7 @@ pub fn check_run(
     run.results.replays = Replays::sum(&directory.replays(), &run.results.reason.code);
     run.results
         .add_log_excerpts(&run.history, &run.analysis, &run.coverage, directory.path());
-    run.results.add_crash_logs(directory.path());
     run.results.add_data_files(directory.path());
-    run.results.add_steps(directory.path());
     run.directory = Some(directory.path().display().to_string());
     Ok(run)
 }

@@ -69,6 +69,7 @@ pub struct Client {
     workload: WorkloadState,
     last_result: Option<Value>,
     last_was_update: bool,
+    last_was_mismatch: bool,
     fault_control: Arc<FaultControl>,
     /// How often the client had lost its state, by a kill or a program exit, when it began its last
     /// operation.
@@ -102,6 +103,7 @@ impl Client {
             workload: WorkloadState::default(),
             last_result: None,
             last_was_update: false,
+            last_was_mismatch: false,
             fault_control,
             ends: 0,
             give_up: None,
@@ -132,6 +134,11 @@ impl Client {
     /// Whether the last operation was an update. A planned compare-and-set may have become a read.
     pub fn last_was_update(&self) -> bool {
         self.last_was_update
+    }
+
+    /// Whether the last operation failed because its condition did not hold.
+    pub fn last_was_mismatch(&self) -> bool {
+        self.last_was_mismatch
     }
 
     /// The data that the last operation sent and received, if [`ClientSpec::keeps_exchanges`] is set.
@@ -186,6 +193,7 @@ impl Client {
         pending.is_redelivery = outcome.is_redelivery;
         pending.revision = outcome.revision;
         pending.cause = Some(outcome.failure.cause());
+        self.last_was_mismatch = outcome.failure == Failure::Mismatch;
         let (kind, value) = (outcome.kind, outcome.value.unwrap_or_default());
         self.last_result = (kind == EventType::Ok).then(|| value.clone());
         self.spec.recorder.complete(pending, kind, value, outcome.error);

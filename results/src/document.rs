@@ -4,8 +4,8 @@
 //! values may gain more values. Times are relative to the start of the run's clock, in the unit given by the
 //! field's suffix. The doc comments double as the descriptions in the JSON Schema.
 //!
-//! Read next: `build` for how a document is built, `verdict` for the verdict, `violation` for
-//! counterexamples.
+//! Read next: `build` for how a document is built, `ground` for what outputs match on, `reason` for the
+//! headline, `violation` for counterexamples.
 
 use crate::redaction::Redaction;
 use history::StopReason;
@@ -26,37 +26,36 @@ mod crashes;
 mod disagreement;
 mod elements;
 mod errors;
-mod failure;
 mod faults;
+mod ground;
 mod isolation;
 mod losses;
-mod machine_limit;
 mod mistakes;
 mod nemesis;
 mod next_step;
 pub mod observations;
+mod older;
 mod origin;
 mod other_findings;
-mod outcome;
 pub(crate) mod phases;
 mod primary;
 mod protocol_rules;
+mod reason;
 mod remarks;
 pub mod replays;
 pub mod restarts;
 pub(crate) mod run_info;
 mod search;
-mod set_aside;
 mod short_partitions;
 mod spans;
 mod stepped;
 mod undecided;
 mod unknown_updates;
-mod verdict;
 pub mod versions;
 mod violation;
 
 pub use advice::{AdviceRow, EditRow};
+pub use build::Checked;
 pub use checks::{Check, KeysRow, LimitsRow, StatsRow};
 pub(crate) use context::last_update_ms;
 pub use context::{AnswerRow, ChangeRow, changes};
@@ -66,24 +65,24 @@ use crash_points::CrashPoints;
 pub use crashes::{CrashRow, crash_signature};
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::ErrorRow;
-pub use failure::Failure;
+pub use evidence::Failure;
+pub use evidence::conclusion::{Certainty, Conclusion, Finding, FindingKind, Outcome, WORST_FIRST, verdicts};
 pub use faults::FaultRow;
+pub use ground::Ground;
 pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
 pub use nemesis::NemesisRow;
 pub use origin::PositionRow;
-pub use outcome::{Outcome, WORST_FIRST, verdicts};
 pub use phases::PhaseSpan;
 pub use primary::{ClaimRow, PrimaryRow};
+pub use reason::{ReasonGiven, Subject};
 pub use replays::{Replay, Replays};
 use restarts::RestartRow;
 pub use run_info::{Environment, ProgramFile, RunInfo, Scenario, SystemRow};
 pub use spans::SpanRow;
-pub use stepped::{STEPS_FILE, TRACE_FILE};
+pub use stepped::{STEPS_FILE, TRACE_FILE, put_stepped_violation_first};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
 pub use unknown_updates::UnknownUpdatesRow;
-pub use verdict::ReasonGiven;
-pub(crate) use verdict::as_sentence;
 pub use versions::VersionsRow;
 pub use violation::diagnosis::{DiagnosisRow, FailedUpdatesRow, FateRow};
 pub use violation::operation::CoreRow;
@@ -118,9 +117,9 @@ pub struct Results {
     /// How the system has failed, if the verdict is unknown. Absent if the test was only too weak.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-    /// Observations that count neither for nor against the system, doubts first. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub set_aside: Vec<evidence::SetAside>,
+    /// The data from which the verdict follows.
+    #[serde(flatten)]
+    pub conclusion: Conclusion,
     /// Changes that would let the next run reach a verdict. Absent unless evidence is missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub advice: Vec<AdviceRow>,
@@ -192,7 +191,7 @@ pub struct Results {
     pub consistency: Option<String>,
     /// Checks and their results. The first is the check against the model.
     pub checks: Vec<Check>,
-    /// Violations with an explanation.
+    /// Violations in `history.jsonl`, with an explanation.
     pub violations: Vec<ViolationRow>,
     /// The first two lines of `[[node.agreement]]` with different values for one position. Absent if the nodes agreed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -208,9 +207,13 @@ pub struct Results {
     /// messages and nodes are referred to by their index, which starts at 0. Absent for other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<steps::Trace>,
-    /// Whether the history has a stall of a stepped round that counts.
+    /// The first violation as it happens in `steps`, with their virtual times and short keys. Its event numbers are not
+    /// those of `history.jsonl`. Absent unless the calls of the steps are a violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steps_violation: Option<ViolationRow>,
+    /// The history and the check behind `steps_violation`, without redaction.
     #[serde(skip)]
-    pub(crate) has_stepped_stall: bool,
+    pub round: Option<evidence::round::Round>,
     /// Whether the descriptor has `reads_may_lag`.
     #[serde(skip)]
     pub(crate) reads_may_lag: bool,
@@ -247,12 +250,14 @@ pub struct Results {
 }
 
 impl Results {
-    /// Parses the document. Use no other function for that: each kind of input would compile the large parser again.
+    /// Parses a document of any version. Use no other function for that: each kind of input would compile the large parser again.
     ///
     /// # Errors
     /// If the bytes are no such document.
     pub fn from_json(json: &[u8]) -> serde_json::Result<Results> {
-        serde_json::from_slice(json)
+        let mut results: Results = serde_json::from_slice(json)?;
+        results.restore_conclusion();
+        Ok(results)
     }
 
     /// The redaction that reports apply to logs and the history.
@@ -274,6 +279,10 @@ impl Results {
         if let Some(redacted) = redaction.document(self) {
             *self = Results {
                 redaction: std::mem::take(&mut self.redaction),
+                round: self.round.take(),
+                reads_may_lag: self.reads_may_lag,
+                report_max_ops: self.report_max_ops,
+                file_name: self.file_name.take(),
                 ..redacted
             };
         }

@@ -31,8 +31,8 @@ mod style;
 pub mod text;
 
 pub use document::{
-    Environment, Failure, Outcome, ProgramFile, Replay, Replays, Results, RunInfo, Scenario, observations,
-    replays, schema,
+    Checked, Environment, Failure, FindingKind, Ground, Outcome, ProgramFile, Replay, Replays, Results,
+    RunInfo, Scenario, observations, replays, schema,
 };
 pub use redaction::Redaction;
 pub use render::annotation::annotation;

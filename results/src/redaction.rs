@@ -144,9 +144,10 @@ fn mask_ranges(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> Strin
 
 /// Document sections that are skipped: those without free text, and `run`, `system` and `steps`, which
 /// `Results::redact` redacts separately.
-const KEPT_SECTIONS: [&str; 14] = [
+const KEPT_SECTIONS: [&str; 15] = [
     "schema",
     "verdict",
+    "failure",
     "run",
     "system",
     "steps",
@@ -163,15 +164,17 @@ const KEPT_SECTIONS: [&str; 14] = [
 
 /// Fields in the other sections that are never redacted: names of nodes, functions and files, and the
 /// harness's identifiers.
-const KEPT_FIELDS: [&str; 26] = [
+const KEPT_FIELDS: [&str; 29] = [
     "algorithm",
     "beginning",
+    "certainty",
     "code",
     "ended_early",
     "ending",
     "event",
     "f",
     "fails_at",
+    "failure",
     "file",
     "from",
     "hit",
@@ -187,6 +190,7 @@ const KEPT_FIELDS: [&str; 26] = [
     "shape",
     "sides",
     "signal",
+    "subject",
     "to",
     "type",
     "verdict",

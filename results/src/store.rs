@@ -40,7 +40,6 @@ pub use version::OPTIONS_SCHEMA;
 use crate::document::{Results, RunInfo};
 use crate::files;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -265,19 +264,19 @@ impl RunDir {
 
     /// Reads `options.json`. `None` if it is missing, or this version cannot read it.
     pub fn info(&self) -> Option<RunInfo> {
-        self.document("options.json", OPTIONS_SCHEMA)
+        serde_json::from_slice(&self.document("options.json", OPTIONS_SCHEMA)?).ok()
     }
 
     /// Reads `results.json`. `None` if it is missing, or this version cannot read it.
     pub fn results(&self) -> Option<Results> {
-        self.document("results.json", crate::document::SCHEMA)
+        Results::from_json(&self.document("results.json", crate::document::SCHEMA)?).ok()
     }
 
-    fn document<T: DeserializeOwned>(&self, name: &str, known_schema: &str) -> Option<T> {
+    fn document(&self, name: &str, known_schema: &str) -> Option<Vec<u8>> {
         let bytes = files::read(&self.file(name), DOCUMENT_MIB_MAX).ok()?;
         match version::unknown_schema(&bytes, known_schema) {
             Some(_) => None,
-            None => serde_json::from_slice(&bytes).ok(),
+            None => Some(bytes),
         }
     }
 

@@ -28,7 +28,6 @@ mod votes;
 pub use check::check;
 pub use labels::whole_labels;
 pub(crate) use log::without_timestamp;
-pub(crate) use times::with_times_of;
 pub use values::{Span, Style, columns, wrap};
 
 use history::text::{counted, visible};

@@ -5,13 +5,14 @@
 //! needs no evidence. Each failed rule says whether the test was too weak, or the system had a [`Failure`].
 //!
 //! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
-//! minimums. The crate `results` derives the verdict.
+//! minimums. [`conclusion`] decides the verdict, and the crate `results` words it.
 //!
 //! Read next: [`table`] for the list of rules, [`notes`] for the stored findings, [`set_aside`] for excused evidence,
 //! [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
 //! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
 pub mod agreement;
+pub mod conclusion;
 pub mod coverage;
 pub mod crashes;
 mod elements;
@@ -28,6 +29,7 @@ mod operations;
 mod operator;
 mod progress;
 mod recorded;
+pub mod round;
 mod rounds;
 mod rule;
 pub mod set_aside;

@@ -113,30 +113,33 @@ impl RunAnalysis {
     }
 
     /// Writes the first violation as a standalone history: its core operations, and the updates that could
-    /// explain their results.
+    /// explain their results. Like the headline, it is from the steps if the run has them.
     fn write_counterexample(&self, out: &mut impl Write) -> std::io::Result<()> {
-        let violation = &self.analysis.violations[0];
+        let (history, violation) = match &self.results.round {
+            Some(round) => (&round.history, round.violation()),
+            None => (&self.history, &self.analysis.violations[0]),
+        };
         let events = self
             .analysis
             .model
-            .counterexample_events(&self.history, &self.checker_settings, violation)
+            .counterexample_events(history, &self.checker_settings, violation)
             .map_err(std::io::Error::other)?;
         for event in events {
-            let error_cause = self.is_mismatch(&event).then_some(Cause::Mismatch);
+            let error_cause = is_mismatch(history, &event).then_some(Cause::Mismatch);
             serde_json::to_writer(&mut *out, &CounterexampleLine { event, error_cause })?;
             out.write_all(b"\n")?;
         }
         Ok(())
     }
+}
 
-    fn is_mismatch(&self, event: &Event) -> bool {
-        let mut operations = (0..).zip(&self.history.operations);
-        event.kind == EventType::Fail
-            && operations.any(|(number, it)| {
-                (u64::from(it.process), it.end_ns) == (event.process, event.time)
-                    && self.history.cause(number) == Some(Cause::Mismatch)
-            })
-    }
+fn is_mismatch(history: &History, event: &Event) -> bool {
+    let mut operations = (0..).zip(&history.operations);
+    event.kind == EventType::Fail
+        && operations.any(|(number, it)| {
+            (u64::from(it.process), it.end_ns) == (event.process, event.time)
+                && history.cause(number) == Some(Cause::Mismatch)
+        })
 }
 
 /// An event, with its cause if the verdict depends on that.

@@ -7,22 +7,23 @@ use checker::{Analysis, AnyAnalysis, AnyCheckError, AnyModel, CheckError, Shrink
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
 use history::{History, Imported, SourceLines};
-use results::{Results, RunInfo};
+use results::{Checked, Results, RunDir, RunInfo};
 use std::time::Duration;
 
 const EQUAL_TIMES_REMARK: &str = "Several clients call an operation at the time of their previous return, and the \
                                   check could not keep all these orders. Some of these operations count as \
                                   concurrent; record more precise times.";
 
-/// Checks a history. `info` has the options of its run, if that is in a store.
+/// Checks a history. `directory` has the other files of its run, if that is in a store.
 pub fn check(
     imported: Imported,
-    info: Option<RunInfo>,
+    directory: Option<&RunDir>,
     requested: &CheckSettings,
     writer: Writer,
     watch: &Watch,
 ) -> Result<RunAnalysis> {
     let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
+    let info = directory.and_then(RunDir::info);
     evidence::notes::check(&history).map_err(anyhow::Error::msg)?;
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
@@ -43,24 +44,29 @@ pub fn check(
         remarks.push(remark);
         analysis = model.diagnose(&history, &settings, watch);
     }
-    let (analysis, diagnoses) = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
+    let (mut analysis, diagnoses) = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(review(&history, model, &analysis, &settings)?);
 
     if requested.model.is_none() && requested.consistency.is_none() {
         model_choice::refuse_guess(&history, &analysis, &settings)?;
     }
 
+    if let Some(directory) = directory {
+        results::document::put_stepped_violation_first(directory.path(), &history, &mut analysis);
+    }
     let coverage = Coverage::new(&history);
     let strictness = strictness(requested, info.as_ref(), &history);
-    let mut results = Results::with_evidence(
-        info.as_ref(),
-        &history,
-        &analysis,
-        &diagnoses,
-        &coverage,
+    let mut results = Results::of(Checked {
+        info: info.as_ref(),
+        directory: directory.map(RunDir::path),
+        history: &history,
+        settings: &settings,
+        analysis: &analysis,
+        diagnoses: &diagnoses,
+        coverage: &coverage,
         strictness,
         writer,
-    );
+    });
     let redaction = results.redaction().clone();
     let remarks = remarks.iter().map(|remark| redaction.apply(remark).into_owned());
     let reading_remarks: Vec<String> = remarks.collect();

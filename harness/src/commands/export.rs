@@ -184,7 +184,9 @@ impl Document<'_> {
 
 fn ensure_decided(run: &RunAnalysis) -> Result<()> {
     ensure!(
-        run.results.reason.kind != "checker-limit",
+        !run.results
+            .conclusion
+            .has_failed(evidence::table::CHECKER_FINISHED),
         "the verdict is unknown, because the checker did not finish; raise --checker-timeout or --checker-memory"
     );
     Ok(())

@@ -5,9 +5,7 @@
 //! changes a verdict or an exit code: errors become warnings on stderr.
 
 use anyhow::{Context, Result};
-use results::{
-    Outcome, Results, RunDir, StoreError, annotation, junit_xml, junit_xml_of, markdown, markdown_of,
-};
+use results::{Results, RunDir, StoreError, annotation, junit_xml, junit_xml_of, markdown, markdown_of};
 use std::fs;
 use std::io::Write;
 use std::path::Path;
@@ -69,7 +67,7 @@ pub fn publish(runs: &[(&Results, Option<&str>)], junit: Option<&Path>, summary:
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") {
         let invalid = runs
             .iter()
-            .find(|(results, _)| results.verdict == Outcome::Invalid || results.is_finding());
+            .find(|(results, _)| results.conclusion.headline().is_some());
         let mut candidates = invalid.into_iter().chain(runs);
         if let Some(line) = candidates.find_map(|(results, _)| annotation(results)) {
             crate::process::ci_commands::print_annotation(&line);

@@ -16,7 +16,7 @@ use crate::ui::heartbeat::with_heartbeat;
 use checker::Watch;
 use follow::Follower;
 use history::{FaultStep, StopReason};
-use results::{Outcome, Results, RunInfo};
+use results::{FindingKind, Outcome, Results, RunInfo};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -202,13 +202,12 @@ impl Events {
 
     /// Sends the violations of the whole history, and the end of the check.
     pub fn emit_check_results(&self, results: &Results) {
-        let violations = results.violations.iter().map(|it| (&it.code, &it.sentence));
+        let findings = results.conclusion.findings.iter();
+        let violations =
+            findings.filter(|it| matches!(it.kind, FindingKind::Violation | FindingKind::Disagreement));
         let bugs = results.crashes.iter().filter(|crash| crash.is_bug());
-        let lines = results
-            .is_disagreement()
-            .then_some((&results.reason.code, &results.reason.sentence));
         for (code, sentence) in violations
-            .chain(lines)
+            .map(|it| (&it.code, &it.sentence))
             .chain(bugs.map(|it| (&it.code, &it.sentence)))
         {
             self.emit(Event::Violation {

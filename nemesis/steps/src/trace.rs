@@ -84,7 +84,7 @@ pub struct Trace {
     /// The offset of the key whose calls are the violation.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub violated_key: u64,
-    /// The checker's sentence about these calls alone. The history has the round before shrinking, and further reads.
+    /// The checker's sentence about these calls alone. Only the results of a run have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headline: Option<String>,
     /// The lines that are the violation, if the calls are legal.

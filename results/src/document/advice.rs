@@ -20,10 +20,11 @@ mod tests;
 pub(super) use causes::cause_of;
 pub use options::Flag;
 
-use super::{Outcome, Results};
+use super::{Checked, Results};
 use crate::text::line;
+use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
-use evidence::{Rule, table};
+use evidence::{Rule, SetAside, table};
 use history::History;
 use options::Options;
 pub(super) use options::{doctor_arguments, run_command};
@@ -74,13 +75,12 @@ impl AdviceRow {
     /// The advice for the failed rules that count, which are ordered from causes to effects.
     pub(super) fn all(
         results: &Results,
-        history: &History,
-        coverage: &Coverage,
+        checked: Checked<'_>,
+        set_aside: &[SetAside],
         failed: &[&Rule],
     ) -> Vec<AdviceRow> {
-        let is_missing_evidence =
-            results.verdict == Outcome::Unknown && results.unknown.is_none() && !results.is_finding();
-        let Some(info) = results.run.as_ref().filter(|_| is_missing_evidence) else {
+        let (history, coverage) = (checked.history, checked.coverage);
+        let Some(info) = &results.run else {
             return Vec::new();
         };
         let info = &info.redacted();
@@ -88,12 +88,17 @@ impl AdviceRow {
             results,
             history,
             coverage,
+            set_aside,
             options: Options { info, history },
         };
         let mut all: Vec<AdviceRow> = Vec::new();
         for rule in failed {
             let Some(advice) = run.advise(&rule.rule) else {
-                break;
+                // The rule's own message then explains all later failures, as with a crash.
+                if is_root_cause(rule) {
+                    break;
+                }
+                continue;
             };
             // A step file cannot be played without steps.
             if advice.cause == "stepping" && results.is_step_replay() {
@@ -161,11 +166,12 @@ struct Run<'a> {
     results: &'a Results,
     history: &'a History,
     coverage: &'a Coverage,
+    set_aside: &'a [SetAside],
     options: Options<'a>,
 }
 
 impl Run<'_> {
-    /// `None` if the rule's own message is the cause of all later failures, as with a crash.
+    /// `None` if the rule's own message says everything.
     fn advise(&self, rule: &str) -> Option<AdviceRow> {
         let own_limit = causes::open_files(self).or_else(|| causes::unsent_requests(self));
         if let Some(advice) = own_limit.or_else(|| faults::failed_restart(self)) {
@@ -184,7 +190,7 @@ impl Run<'_> {
                 evidence::agreement::REMEDY,
             )),
             table::NO_RECURRING_DOUBT => {
-                let (.., doubt) = evidence::set_aside::recurring(&self.results.set_aside)?;
+                let (.., doubt) = evidence::set_aside::recurring(self.set_aside)?;
                 Some(AdviceRow::new(
                     &doubt.excuse,
                     "",

@@ -8,7 +8,7 @@ use evidence::{Rule, table};
 use history::{History, Outcome, Phase};
 
 /// The rule's name, which is also the violation code.
-pub const NAME: &str = table::AVAILABILITY;
+const NAME: &str = table::AVAILABILITY;
 
 /// Checks the rule. Returns `None` if the run has no `--availability`, or only stepped rounds. These rounds keep
 /// most calls from succeeding, so their operations do not count.

@@ -1,19 +1,43 @@
 //! Builds the document from a history, its analysis and its coverage.
 //!
-//! Read next: `verdict` for the verdict and its reason.
+//! Read next: [`evidence::conclusion`] for the decision, `reason` for its words.
 
 use super::checks::checks;
 use super::counts::operations;
 use super::coverage::coverage_row;
 use super::phases::{self, phase_rows, stepped_rounds};
-use super::verdict::{decide, failed_rules, reason};
 use super::violation::violation_row;
 use super::*;
 use crate::text::{self, count};
-use checker::{AnyAnalysis, Capability, Consistency, Diagnoses, Verdict};
+use checker::{AnyAnalysis, Capability, Consistency, Diagnoses, Settings, Verdict};
+use evidence::conclusion::{Facts, failed_rules};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
+use std::path::Path;
+
+/// A checked history, from which results are built.
+#[derive(Clone, Copy)]
+pub struct Checked<'a> {
+    /// The options of the run. `None` for a history file.
+    pub info: Option<&'a RunInfo>,
+    /// The run's directory, which has the steps and the logs of crashed nodes.
+    pub directory: Option<&'a Path>,
+    /// The history.
+    pub history: &'a History,
+    /// The settings of the check.
+    pub settings: &'a Settings,
+    /// The result of the check.
+    pub analysis: &'a AnyAnalysis,
+    /// The causes of its violations.
+    pub diagnoses: &'a Diagnoses,
+    /// What the history has exercised.
+    pub coverage: &'a Coverage,
+    /// Selects the evidence rules that the run must pass. A remark lists other failed rules.
+    pub strictness: Strictness,
+    /// Whether the run is still in progress.
+    pub writer: Writer,
+}
 
 impl Results {
     /// Builds the results of a finished run that must pass all evidence rules. Violations have no diagnosis beyond
@@ -24,49 +48,102 @@ impl Results {
         analysis: &AnyAnalysis,
         coverage: &Coverage,
     ) -> Results {
-        Results::with_evidence(
+        Results::of(Checked {
+            info,
+            directory: None,
+            history,
+            settings: &Settings::default(),
+            analysis,
+            diagnoses: &Diagnoses::default(),
+            coverage,
+            strictness: Strictness::Strict,
+            writer: Writer::Gone,
+        })
+    }
+
+    /// Builds the results of a check. Their conclusion does not change afterwards.
+    pub fn of(checked: Checked<'_>) -> Results {
+        let Checked {
             info,
             history,
             analysis,
-            &Diagnoses::default(),
+            diagnoses,
             coverage,
-            Strictness::Strict,
-            Writer::Gone,
-        )
-    }
-
-    /// Builds the results of a run that must pass the evidence rules selected by `strictness`.
-    ///
-    /// A remark lists failed rules that were ignored. `writer` says whether the run is still in progress.
-    pub fn with_evidence(
-        info: Option<&RunInfo>,
-        history: &History,
-        analysis: &AnyAnalysis,
-        diagnoses: &Diagnoses,
-        coverage: &Coverage,
-        strictness: Strictness,
-        writer: Writer,
-    ) -> Results {
+            strictness,
+            ..
+        } = checked;
         let run = info.map(RunInfo::facts);
-        let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), writer);
+        let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), checked.writer);
         rules.extend(availability::rule(info, history));
         let set_aside = evidence::set_aside::all(history, analysis.model, diagnoses, coverage);
         rules.extend(evidence::set_aside::rule(&set_aside));
-        let crashes = evidence::crashes(history, &coverage.faults);
-        let (verdict, reason) = decide(
-            history, analysis, diagnoses, coverage, &rules, &crashes, strictness,
+        let (crashes, failed) = (
+            evidence::crashes(history, &coverage.faults),
+            failed_rules(&rules, strictness),
         );
-        // The verdict is derived from the original values; everything below uses redacted values.
         let redaction = RunInfo::redaction_of(info);
-        let (history, analysis) = (&*redaction.history(history), &*redaction.analysis(analysis));
+        // The conclusion is derived from the original values, and the rows from redacted values.
+        let shown = Checked {
+            history: &redaction.history(history),
+            analysis: &redaction.analysis(analysis),
+            ..checked
+        };
+        let mut results = Results::undecided(shown, &rules, &crashes);
+        results.disagreement = evidence::agreement::disagreement(history);
+        // Cutting a line first could leave a part of a secret that no longer matches.
+        results
+            .disagreement
+            .iter_mut()
+            .for_each(|it| redaction.disagreement(it));
+        let steps_remark = checked.directory.and_then(|directory| {
+            results.add_redacted_crash_logs(directory, &redaction);
+            results.add_steps(checked, directory, &redaction)
+        });
+        if results.violations.is_empty() && results.unknown.is_none() {
+            results.advice = AdviceRow::all(&results, shown, &set_aside, &failed);
+        }
+        results.conclusion = Conclusion::decide(Facts {
+            history,
+            analysis,
+            rules: &rules,
+            strictness,
+            crashes: &crashes,
+            set_aside,
+            disagreement: results.shown_disagreement().as_ref(),
+            is_stall_excused: results.never_worked()
+                || results.advice.first().is_some_and(AdviceRow::may_excuse_stall),
+            trace: results.steps.as_ref(),
+            sentence_of_trace: results.sentence_of_trace(checked),
+        });
+        results.verdict = results.conclusion.verdict();
+        results.exit_code = results.verdict.exit_code();
+        results.failure = results.conclusion.failure();
+        results.reason = reason::of(&results, checked, &failed, &crashes);
+        if results.ground() != Ground::MissingEvidence || results.has_machine_limit() {
+            results.advice.clear();
+        }
+        results.remarks = remarks::all(&results, shown, &crashes);
+        results.remarks.extend(steps_remark);
+        // The trace is redacted already.
+        let steps = results.steps.take();
+        results.redact(redaction);
+        Results { steps, ..results }
+    }
+
+    /// The parts of the results that do not depend on the conclusion.
+    fn undecided(checked: Checked<'_>, rules: &[evidence::Rule], crashes: &[Crash]) -> Results {
+        let Checked {
+            info,
+            history,
+            analysis,
+            diagnoses,
+            coverage,
+            ..
+        } = checked;
         let main_s = text::seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));
-        let base = Results::unchecked(info, history, coverage, main_s, &crashes, (verdict, reason));
+        let base = Results::unchecked(info, history, coverage, main_s, crashes);
         let violations = analysis.violations.iter();
-        let elements = analysis
-            .census
-            .as_ref()
-            .map(|it| ElementsRow::new(history, it, diagnoses));
-        let elements_remark = elements.as_ref().and_then(|it| it.remark(analysis, diagnoses));
+        let census = analysis.census.as_ref();
         let is_weaker = analysis.consistency != Consistency::Linearizable;
         // Only valid histories have legal orders.
         let has_witness = info.is_some()
@@ -91,65 +168,25 @@ impl Results {
             unknown_updates: UnknownUpdatesRow::new(history, analysis),
             model: analysis.model.name().to_owned(),
             consistency: is_weaker.then(|| analysis.consistency.to_string()),
-            checks: checks(analysis, &rules, &crashes),
+            checks: checks(analysis, rules, crashes),
             violations: violations
                 .map(|violation| violation_row(history, analysis.model, violation, diagnoses, &base.faults))
                 .collect(),
             losses: LossesRow::new(history, analysis, diagnoses, &base.faults),
-            elements,
+            elements: census.map(|it| ElementsRow::new(history, it, diagnoses)),
             unknown: UnknownRow::new(info, history, analysis),
             isolation: IsolationRow::new(analysis),
-            remarks: remarks::all(
-                info,
-                history,
-                (analysis, elements_remark),
-                coverage,
-                &crashes,
-                (&rules, strictness),
-                verdict,
-            ),
             ..base
         };
-        results.coverage.evidence.clone_from(&rules);
+        results.coverage.evidence = rules.to_vec();
         if let Some(steps_s) = results
             .phase_s(phases::STEPS)
             .filter(|_| results.is_only_stepped())
         {
             results.duration_s = steps_s;
         }
-        if verdict == Outcome::Valid && results.is_step_replay() {
-            let sentence = "The replayed steps cause no violation.".to_owned();
-            results.reason.detail = vec![std::mem::replace(&mut results.reason.sentence, sentence)];
-        }
-        if let Some(mut disagreement) = evidence::agreement::disagreement(history) {
-            // Cutting a line first could leave a part of a secret that no longer matches.
-            redaction.disagreement(&mut disagreement);
-            results.add_disagreement(disagreement);
-        }
-        results.add_set_aside(set_aside);
-        let failed = failed_rules(&rules, strictness);
-        results.advice = AdviceRow::all(&results, history, coverage, &failed);
-        results.failure = results.failure_of(&failed);
-        results.apply_machine_limit(history);
-        results.add_fallback(history);
         results.files.extend(proof.iter().map(named_file));
-        results.redact(redaction);
         results
-    }
-
-    /// Says in the headline what a run has done without. A finding stands without it.
-    fn add_fallback(&mut self, history: &History) {
-        let Some(fallback) = evidence::Fallback::of(history) else {
-            return;
-        };
-        if self.verdict != Outcome::Invalid && !self.is_finding() {
-            self.reason.sentence += &format!(" The run had {}.", text::visible(&fallback.lacks, 80));
-        }
-        self.remarks.extend(
-            fallback
-                .cause
-                .map(|cause| format!("Warning: {}", text::visible(&cause, 800))),
-        );
     }
 
     /// Builds the results of a run without a verdict. The history may be incomplete or empty.
@@ -161,8 +198,12 @@ impl Results {
     ) -> Results {
         let coverage = Coverage::new(history);
         let crashes = evidence::crashes(history, &coverage.faults);
-        let verdict = (Outcome::Error, reason("error", "", sentence, detail));
-        let mut results = Results::unchecked(info, history, &coverage, 0.0, &crashes, verdict);
+        let mut results = Results {
+            verdict: Outcome::Error,
+            exit_code: Outcome::Error.exit_code(),
+            reason: ReasonGiven::new("error", "", &sentence, detail),
+            ..Results::unchecked(info, history, &coverage, 0.0, &crashes)
+        };
         results.redact(RunInfo::redaction_of(info));
         results
     }
@@ -174,14 +215,10 @@ impl Results {
         coverage: &Coverage,
         main_s: f64,
         crashes: &[Crash],
-        (verdict, reason): (Outcome, ReasonGiven),
     ) -> Results {
         let fault_row = |span| FaultRow::new(history, span, &coverage.names);
         Results {
             schema: SCHEMA.to_owned(),
-            verdict,
-            exit_code: verdict.exit_code(),
-            reason,
             run: info.map(run_row),
             system: info.map(SystemRow::new),
             duration_s: main_s,
@@ -189,7 +226,6 @@ impl Results {
             no_stepped_rounds: evidence::no_stepped_rounds(history)
                 .map(|reason| text::line(&format!("The run had no stepped rounds, because {reason}."))),
             reads_may_lag: history.setup.reads_may_lag,
-            has_stepped_stall: evidence::stepped_stall(history).is_some(),
             protocol_rules: evidence::protocol_rules(history),
             next_search: evidence::next_search(history),
             other_findings: evidence::other_findings(history),

@@ -1,9 +1,9 @@
 //! The checks of a run and their results: the check against the model, and the evidence rules.
 
 use super::undecided::{least_progress, limit_name};
-use super::verdict::is_violated;
 use crate::text::{count, counted};
 use checker::{AnyAnalysis, Limit, Verdict};
+use evidence::conclusion::is_violated;
 use evidence::{Crash, Rule};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -5,6 +5,7 @@
 
 use super::{ReasonGiven, Results, RunInfo};
 use crate::log_file::{End, last_output};
+use crate::redaction::Redaction;
 use crate::text::{line, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, RULE};
@@ -163,12 +164,6 @@ impl CrashRow {
         self.status.is_some() && !self.log.iter().any(is_accident)
     }
 
-    /// Whether the verdict's reason describes this crash, which is the first of its run: crashes set the verdict,
-    /// or the reason repeats this row because the crash may have caused a violation.
-    pub fn is_described_by(&self, reason: &ReasonGiven) -> bool {
-        [CODE, RULE].contains(&reason.code.as_str()) || reason.sentence == line(&self.sentence)
-    }
-
     /// Whether the details of the verdict's reason quote the last line of this crash's log.
     pub fn is_quoted_by(&self, reason: &ReasonGiven) -> bool {
         let last = self.log.last().filter(|last| !last.is_empty());
@@ -226,6 +221,10 @@ fn excerpt(output: &[String], reason: Option<usize>) -> Vec<String> {
 impl Results {
     /// Adds the last log lines of crashed nodes. `directory` is the run's directory.
     pub fn add_crash_logs(&mut self, directory: &Path) {
+        self.add_redacted_crash_logs(directory, &self.redaction.clone());
+    }
+
+    pub(super) fn add_redacted_crash_logs(&mut self, directory: &Path, redaction: &Redaction) {
         for row in &mut self.crashes {
             let end = End {
                 node: &row.node,
@@ -234,7 +233,7 @@ impl Results {
                 at_ns: (row.at_s * 1e9).round() as u64,
                 logs_to_stdout: self.run.as_ref().is_none_or(RunInfo::logs_to_stdout),
             };
-            let output = last_output(directory, &end, &self.redaction);
+            let output = last_output(directory, &end, redaction);
             row.add_output(&output);
         }
     }

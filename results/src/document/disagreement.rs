@@ -1,8 +1,8 @@
-//! The reason for a verdict that rests on two lines of the nodes' output.
+//! The two lines of the nodes' output that disagree, as all outputs quote them.
 
-use super::verdict::{ReasonGiven, reason};
+use super::Results;
+use crate::story::keys;
 use crate::text::{line, visible};
-use evidence::agreement::{CODE, describe};
 use steps::{Disagreement, PrintedLine};
 
 /// The most characters that are shown of a line.
@@ -10,22 +10,43 @@ const LINE_CHARS_MAX: usize = 240;
 /// The characters of a longer line that precede the first difference.
 const CONTEXT_CHARS: usize = 40;
 
-/// The clocks of a stepped round are stopped, so its lines get no times.
-pub(super) fn reason_of(disagreement: &Disagreement, has_times: bool) -> ReasonGiven {
-    let [first, second] = &disagreement.lines;
-    let quote = |(own, other): (&PrintedLine, &PrintedLine)| {
-        let mut source = visible(&own.node, 40);
-        if has_times {
-            source += &format!(" at {:.3} s", own.time_us as f64 / 1e6);
+impl Results {
+    /// The disagreement of the steps, with their names of keys, or else the disagreement of the history.
+    pub(super) fn shown_disagreement(&self) -> Option<Disagreement> {
+        let Some(trace) = self.steps.as_ref().filter(|trace| trace.disagreement.is_some()) else {
+            return self.disagreement.clone();
+        };
+        let mut shown = trace.disagreement.clone()?;
+        let lines = shown.lines.iter_mut();
+        let texts = lines.flat_map(|line| line.value.iter_mut().chain([&mut line.text]));
+        for text in texts.chain([&mut shown.position]) {
+            *text = keys::shorten(trace, text);
         }
-        line(&format!("{source}: {}", excerpt(own, other)))
-    };
-    let mut detail = Vec::from([(first, second), (second, first)].map(quote));
-    detail.push(line(&format!(
-        "Both lines match '{}' of [[node.agreement]]. This finding is in the nodes' output, not in a response to a client.",
-        visible(&disagreement.pattern, 100)
-    )));
-    reason("violation", CODE, format!("{}.", describe(disagreement)), detail)
+        Some(shown)
+    }
+
+    /// Both lines, and a sentence about their pattern. Empty if the nodes agreed.
+    pub(super) fn disagreeing_lines(&self) -> Vec<String> {
+        let Some(disagreement) = self.shown_disagreement() else {
+            return Vec::new();
+        };
+        // The clocks of a stepped round are stopped, so its lines get no times.
+        let is_stepped = self.is_only_stepped() || self.steps.iter().any(|it| it.disagreement.is_some());
+        let [first, second] = &disagreement.lines;
+        let quote = |(own, other): (&PrintedLine, &PrintedLine)| {
+            let mut source = visible(&own.node, 40);
+            if !is_stepped {
+                source += &format!(" at {:.3} s", own.time_us as f64 / 1e6);
+            }
+            line(&format!("{source}: {}", excerpt(own, other)))
+        };
+        let mut detail = Vec::from([(first, second), (second, first)].map(quote));
+        detail.push(line(&format!(
+            "Both lines match '{}' of [[node.agreement]]. This finding is in the nodes' output, not in a response to a client.",
+            visible(&disagreement.pattern, 100)
+        )));
+        detail
+    }
 }
 
 /// The whole line, or the part of a long line in which its value begins to differ.
@@ -41,24 +62,5 @@ fn excerpt(own: &PrintedLine, other: &PrintedLine) -> String {
             format!("…{}", visible(&rest, LINE_CHARS_MAX))
         }
         _ => visible(&own.text, LINE_CHARS_MAX),
-    }
-}
-
-impl super::Results {
-    /// Whether the reason for the verdict is in the nodes' output, and not in the operations.
-    pub fn is_disagreement(&self) -> bool {
-        self.reason.code == CODE
-    }
-
-    /// Makes a disagreement the reason, unless a client has seen a violation.
-    pub(super) fn add_disagreement(&mut self, disagreement: Disagreement) {
-        let reason = reason_of(&disagreement, !self.is_only_stepped());
-        if self.violations.is_empty() {
-            self.reason = reason;
-        } else {
-            self.remarks.push(line(&format!("Also, {}", reason.sentence)));
-            self.remarks.extend(reason.detail.into_iter().take(2));
-        }
-        self.disagreement = Some(disagreement);
     }
 }

@@ -1,6 +1,6 @@
 //! The remarks of the document: sentences that qualify a verdict without changing it.
 
-use super::{Outcome, RunInfo, isolation, short_partitions};
+use super::{Checked, FindingKind, Outcome, Results, RunInfo, isolation, short_partitions};
 use crate::text::{self, count, names, seconds};
 use checker::{AnyAnalysis, Capability, ShrinkEnd, Verdict};
 use evidence::coverage::Coverage;
@@ -10,19 +10,17 @@ use history::{History, Note, Phase};
 use steps::Gap;
 
 /// All remarks, in order.
-pub fn all(
-    info: Option<&RunInfo>,
-    history: &History,
-    (analysis, elements_remark): (&AnyAnalysis, Option<String>),
-    coverage: &Coverage,
-    crashes: &[Crash],
-    (rules, strictness): (&[Rule], Strictness),
-    verdict: Outcome,
-) -> Vec<String> {
+pub fn all(results: &Results, checked: Checked<'_>, crashes: &[Crash]) -> Vec<String> {
+    let (info, history, analysis, coverage) =
+        (checked.info, checked.history, checked.analysis, checked.coverage);
+    let (verdict, rules) = (results.verdict, &results.coverage.evidence);
     let remarks = [
         time_limit_remark(analysis),
-        ignored_rules_remark(history, strictness, rules).filter(|_| verdict == Outcome::Valid),
-        elements_remark,
+        ignored_rules_remark(history, checked.strictness, rules).filter(|_| verdict == Outcome::Valid),
+        results
+            .elements
+            .as_ref()
+            .and_then(|it| it.remark(analysis, checked.diagnoses)),
         roles_remark(history, verdict),
         short_partitions::remark(info, history, coverage).filter(|_| verdict != Outcome::Invalid),
         efficiency_remark(info, history, analysis, coverage),
@@ -34,7 +32,16 @@ pub fn all(
         .into_iter()
         .flatten()
         .chain(invalid_output_remarks(history));
-    remarks.chain(isolation::remarks(analysis)).collect()
+    let mut remarks = Vec::from_iter(remarks.chain(isolation::remarks(analysis)));
+    if let Some(disagreement) = results.conclusion.finding(FindingKind::Disagreement)
+        && !results.violations.is_empty()
+    {
+        remarks.push(format!("Also, {}", disagreement.sentence));
+        remarks.extend(results.disagreeing_lines().into_iter().take(2));
+    }
+    let cause = evidence::Fallback::of(history).and_then(|fallback| fallback.cause);
+    remarks.extend(cause.map(|cause| format!("Warning: {}", text::visible(&cause, 800))));
+    remarks
 }
 
 /// Says that no failure of a node could be judged, unless the summary of the search's coverage says so.

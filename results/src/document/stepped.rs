@@ -1,126 +1,98 @@
 //! Adds the record of a stepped round to the results.
 
-use super::verdict::FINDING;
-use super::violation::operation::CoreRow;
-use super::{Outcome, Results, ViolationRow};
+use super::violation::violation_row;
+use super::{Checked, CrashRow, FindingKind, Results, Subject, ViolationRow};
+use crate::redaction::Redaction;
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
-use checker::{AnyModel, Capability};
+use checker::{AnyAnalysis, AnyModel, Capability, Family, Fate};
 use evidence::crashes;
+use evidence::round::{Round, violation_of};
+use history::History;
 use history::exit::NodeExit;
 use std::io::ErrorKind;
 use std::path::Path;
-use steps::{Finding, KEYS_PER_ROUND, Trace};
+use steps::{Finding, Trace};
 
 /// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
 pub const STEPS_FILE: &str = "steps.json";
 /// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
 pub const TRACE_FILE: &str = "trace.json";
 
-const SUPERVISOR_ADVICE: &str = "If the program exits on purpose, so that a supervisor restarts it, start it in a loop: \
-                                 command = [\"sh\", \"-c\", \"until PROGRAM; do sleep 1; done\"].";
-
-const HEADLINE_CHARS_MAX: usize = 400;
 const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
 const TEXT_BYTES_MAX: usize = 4096;
 
 impl Results {
-    /// Adds the steps from the run's `trace.json`, if it has one. A damaged file adds a remark instead.
-    pub fn add_steps(&mut self, directory: &Path) {
-        match read(directory) {
-            Ok(None) => {}
+    /// Adds the steps from the run's `trace.json`, if it has one. Returns a remark about a replay or a damaged file.
+    pub(super) fn add_steps(
+        &mut self,
+        checked: Checked<'_>,
+        directory: &Path,
+        redaction: &Redaction,
+    ) -> Option<String> {
+        let remark = match read(directory) {
+            Ok(None) => None,
             // The timed part has shown that the nodes stalled only because they were stepped.
-            Ok(Some(trace)) if trace.finding() == Some(Finding::Stall) && !self.has_stepped_stall => return,
+            Ok(Some(trace))
+                if trace.finding() == Some(Finding::Stall)
+                    && evidence::stepped_stall(checked.history).is_none() =>
+            {
+                return None;
+            }
             Ok(Some(mut trace)) => {
+                self.check_round(checked, &trace, redaction);
+                trace.headline = self.steps_violation.as_ref().map(|row| row.sentence.clone());
                 // Cutting a text first could leave a part of a secret that no longer matches.
-                self.redaction.trace(&mut trace);
+                redaction.trace(&mut trace);
                 cut_texts(&mut trace);
                 trace.comparison = trace.comparison.map(|text| line(&text));
-                self.remarks.extend(trace.comparison.clone());
-                self.steps = Some(trace);
-                self.describe_exit();
-                self.choose_headline();
-                self.adapt_headline();
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
+                self.steps.insert(trace).comparison.clone()
             }
-            Err(problem) => {
-                let remark = format!(
-                    "The steps cannot be shown, because {TRACE_FILE} is unusable: {problem}. A replay of \
-                     {STEPS_FILE} records them again."
-                );
-                self.remarks.push(line(&self.redaction.apply(&remark)));
-            }
-        }
+            Err(problem) => Some(line(&format!(
+                "The steps cannot be shown, because {TRACE_FILE} is unusable: {problem}. A replay of \
+                 {STEPS_FILE} records them again."
+            ))),
+        };
         if directory.join(STEPS_FILE).is_file() {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
         }
+        remark
     }
 
-    /// Takes the headline from the trace if the history's sentence is about other calls. Otherwise that sentence stays,
-    /// because it may name a cause, which only the final reads have shown.
-    fn choose_headline(&mut self) {
-        let differs = (self.stepped_violation().zip(self.steps.as_ref()))
-            .is_some_and(|(row, trace)| !describes(row, trace));
-        let Some(trace) = &mut self.steps else {
+    /// Finds the first violation again, in the calls of the steps.
+    fn check_round(&mut self, checked: Checked<'_>, trace: &Trace, redaction: &Redaction) {
+        if violation_of(trace, checked.history, checked.analysis) != Some(0) {
             return;
-        };
-        let own = trace.headline.take().filter(|_| differs);
-        trace.headline = own.map(|it| line(&story::keys::shorten(trace, &visible(&it, HEADLINE_CHARS_MAX))));
-        if let Some(sentence) = &trace.headline {
-            self.reason.sentence.clone_from(sentence);
-            self.reason.spans.clear();
         }
-    }
-
-    /// Whether the first violation has another sentence than the headline, which is about the trace.
-    pub(crate) fn has_headline_of_trace(&self) -> bool {
-        let own = self.steps.as_ref().is_some_and(|trace| trace.headline.is_some());
-        own && self
-            .violations
-            .first()
-            .is_some_and(|row| row.sentence != self.reason.sentence)
-    }
-
-    /// Gives the headline the story's name of the key, and the story's times or lines.
-    fn adapt_headline(&mut self) {
-        if self.is_disagreement() {
-            if let Some(shrunk) = self.steps.as_ref().and_then(|trace| trace.disagreement.as_ref()) {
-                self.reason = super::disagreement::reason_of(shrunk, false);
+        let (model, key) = (
+            checked.analysis.model,
+            story::keys::value(trace, trace.violated_key),
+        );
+        self.round = Round::check(trace, &key, checked.history, model, checked.settings);
+        self.steps_violation = self.round.as_ref().map(|round| {
+            let (history, analysis) = (
+                redaction.history(&round.history),
+                redaction.analysis(&round.analysis),
+            );
+            let mut row = violation_row(&history, model, &analysis.violations[0], &round.diagnoses, &[]);
+            let whole = self.violations[0].diagnosis.as_ref();
+            if let (Some(own), Some(whole), Some(_)) = (&mut row.diagnosis, whole, proven_cause(checked)) {
+                own.title.clone_from(&whole.title);
             }
-            return;
-        }
-        if let Some(trace) = self.steps.as_ref().filter(|trace| trace.is_violation) {
-            let spans = self.reason.spans.iter_mut().map(|span| &mut span.text);
-            let first = self.violations.iter_mut().take(1).flat_map(|row| {
-                row.spans
-                    .iter_mut()
-                    .map(|span| &mut span.text)
-                    .chain([&mut row.sentence])
-                    .chain(&mut row.detail)
-            });
-            for text in spans
-                .chain([&mut self.reason.sentence])
-                .chain(&mut self.reason.detail)
-                .chain(first)
-            {
-                *text = story::keys::shorten(trace, &story::with_times_of(trace, text));
-            }
-        }
+            row
+        });
     }
 
-    /// Puts the step and the node's message into the headline of a crash.
-    fn describe_exit(&mut self) {
-        let (Some(Finding::Crash), Some(trace)) = (self.stepped_finding(), &self.steps) else {
-            return;
-        };
-        let (Some(exit), step) = (&trace.exit, trace.steps.len()) else {
-            return;
-        };
-        // Other nodes may have crashed earlier, before the steps began.
-        let Some(row) = self.crashes.iter().find(|row| row.node == trace.nodes[exit.node]) else {
-            return;
-        };
+    /// The sentence about the violation or the crash that the steps end in.
+    pub(super) fn sentence_of_trace(&self, checked: Checked<'_>) -> Option<String> {
+        if let Some(round) = &self.round {
+            let cause = proven_cause(checked).unwrap_or_default();
+            return Some(format!("{}{cause}", round.violation().sentence));
+        }
+        let (trace, row) = self.stepped_crash()?;
+        let step = trace.steps.len();
         let event = if trace.progress_check.is_some() {
             "crashed in a liveness check".to_owned()
         } else if trace.is_failed_restart() {
@@ -128,7 +100,7 @@ impl Results {
         } else {
             format!("crashed in step {step}")
         };
-        let ending = crashes::describe(&NodeExit::parse(&exit.status).ending);
+        let ending = crashes::describe(&NodeExit::parse(&trace.exit.as_ref()?.status).ending);
         let program = row
             .program
             .as_ref()
@@ -136,39 +108,21 @@ impl Results {
         let message = row.fatal_message().map_or(".".to_owned(), |text| {
             format!(": {}", visible(&story::without_timestamp(text), 200))
         });
-        self.reason.sentence = line(&format!(
-            "{} {event} ({program}{ending}){message}",
-            visible(&row.node, 40)
-        ));
-        if self.verdict == Outcome::Unknown {
-            FINDING.clone_into(&mut self.reason.kind);
-            self.failure = Some(super::Failure::Crash);
-            // The other rules have failed because of the crash.
-            self.reason.detail = Vec::from_iter(self.reason.detail.pop());
-            if row.may_be_intended() && !trace.is_failed_restart() {
-                self.reason.detail.insert(0, SUPERVISOR_ADVICE.to_owned());
-            }
-            self.advice.clear();
-        }
+        let node = visible(&row.node, 40);
+        Some(line(&format!("{node} {event} ({program}{ending}){message}")))
     }
 
-    /// Whether the run is unknown because a stepped round has found a stall or an exit, and not because evidence is missing.
-    pub fn is_finding(&self) -> bool {
-        self.reason.kind == FINDING
+    /// Other nodes may have crashed earlier, before the steps began.
+    fn stepped_crash(&self) -> Option<(&Trace, &CrashRow)> {
+        let trace = self.steps.as_ref().filter(|trace| !trace.is_violation)?;
+        let node = &trace.nodes[trace.exit.as_ref()?.node];
+        Some((trace, self.crashes.iter().find(|row| row.node == *node)?))
     }
 
-    /// What the run's steps end in, if that is the reason for the verdict.
-    pub fn stepped_finding(&self) -> Option<Finding> {
-        let (trace, code) = (self.steps.as_ref()?, self.reason.code.as_str());
-        trace.finding().filter(|finding| match finding {
-            Finding::Violation => self.has_violating_steps(),
-            Finding::Stall => self.is_finding() && code == evidence::PROGRESS,
-            Finding::Crash => trace.exit.as_ref().is_some_and(|exit| {
-                // Crashes that only a bug explains come first, whenever they happened.
-                let is_bug = crashes::is_bug(&NodeExit::parse(&exit.status).ending);
-                code == if is_bug { crashes::CODE } else { crashes::RULE }
-            }),
-        })
+    /// Whether the steps end in an exit that the program may have chosen.
+    pub(super) fn may_have_exited_on_purpose(&self) -> bool {
+        self.stepped_crash()
+            .is_some_and(|(trace, row)| row.may_be_intended() && !trace.is_failed_restart())
     }
 
     /// Whether the run's steps repeat the run. Otherwise its timed faults have the reason for the verdict.
@@ -178,24 +132,28 @@ impl Results {
 
     /// Whether the run has the steps of a round that ends in a violation.
     pub fn has_violating_steps(&self) -> bool {
-        (self.is_disagreement() || !self.violations.is_empty())
-            && self.steps.as_ref().is_some_and(|trace| trace.is_violation)
+        matches!(
+            self.stepped_finding(),
+            Some(FindingKind::Violation | FindingKind::Disagreement)
+        )
+    }
+
+    /// The first violation as outputs show it: in the steps, if the run has them.
+    pub(crate) fn first_violation(&self) -> Option<&ViolationRow> {
+        self.steps_violation.as_ref().or(self.violations.first())
     }
 
     /// The first violation, if it is in the stepped round.
     pub(crate) fn stepped_violation(&self) -> Option<&ViolationRow> {
-        let trace = self.steps.as_ref().filter(|trace| trace.is_violation)?;
-        // The shrunk round of a store may have fewer keys than the round in the history.
-        let offsets = 0..if trace.has_keys() { KEYS_PER_ROUND } else { 1 };
-        let mut keys = offsets.map(|offset| trace.key.saturating_add(offset));
-        let row = self.violations.first()?;
-        keys.any(|key| row.key == key || row.key.as_str() == Some(&key.to_string()))
-            .then_some(row)
+        let is_stepped = self.stepped_finding() == Some(FindingKind::Violation);
+        self.first_violation().filter(|_| is_stepped)
     }
 
     /// The story of the stepped round, whether or not it ends in a violation.
     pub(crate) fn story(&self) -> Option<Story<'_>> {
-        let row = self.stepped_violation().filter(|_| !self.has_headline_of_trace());
+        let row = self
+            .stepped_violation()
+            .filter(|_| self.reason.subject == Some(Subject::Violation));
         let core = row.into_iter().flat_map(|row| &row.core);
         let mut headline = Vec::new();
         for value in core.map(|member| member.value()) {
@@ -231,28 +189,27 @@ impl Results {
     }
 }
 
-/// Whether a trace has the operations of a counterexample, and its sentence names no node except the last one to respond.
-fn describes(row: &ViolationRow, trace: &Trace) -> bool {
-    let calls = || trace.calls.iter().filter(|call| call.key == trace.violated_key);
-    let is_in_trace = |member: &CoreRow| {
-        calls().any(|call| {
-            let has_result = match &call.outcome {
-                steps::Outcome::Ok(value) => {
-                    member.kind == "ok" && (*value == member.output || !member.answer_counts)
-                }
-                _ => member.kind != "ok",
-            };
-            call.function == member.f
-                && call.argument.clone().unwrap_or_default() == member.input
-                && has_result
-        })
-    };
-    let last = calls()
-        .max_by_key(|call| call.ended)
-        .map(|call| &trace.nodes[call.node]);
-    let mut words = row.sentence.split([' ', ',', '.', ':', ';']);
-    row.core.iter().all(is_in_trace)
-        && words.all(|word| trace.nodes.iter().all(|node| node != word || Some(node) == last))
+/// Moves the violation of the run's steps before those of other rounds, so that the headline has steps.
+pub fn put_stepped_violation_first(directory: &Path, history: &History, analysis: &mut AnyAnalysis) {
+    if analysis.violations.len() > 1
+        && let Ok(Some(trace)) = read(directory)
+        && let Some(index) = violation_of(&trace, history, analysis)
+    {
+        analysis.violations[..=index].rotate_right(1);
+    }
+}
+
+/// What the reads after the round of the first violation have proved, to follow a sentence. These reads are not among the steps.
+pub(super) fn proven_cause(checked: Checked<'_>) -> Option<&'static str> {
+    let diagnosis = checked.diagnoses.of(checked.analysis.violations.first()?);
+    match diagnosis.evidence.as_ref()?.fate {
+        Fate::Lost => Some(" Final reads showed that an acknowledged update was lost."),
+        Fate::Diverged => Some(" Final reads showed that the replicas had diverged."),
+        Fate::Stale if *diagnosis.family == Family::STALE_READ => {
+            Some(" Later reads showed that it was a stale read.")
+        }
+        _ => None,
+    }
 }
 
 fn read(directory: &Path) -> Result<Option<Trace>, String> {

@@ -5,16 +5,16 @@
 //! A run has at most one annotation, because GitHub shows only ten per step. The details are in the job
 //! summary; see [`mod@crate::render::markdown`].
 
-use crate::document::{Outcome, Results};
+use crate::document::Results;
 use crate::text::{line, visible};
 
 /// Formats the annotation of a run, without a newline: an error for an invalid run and for a stall or crash with steps, and
 /// otherwise a warning for a doubt.
 pub fn annotation(results: &Results) -> Option<String> {
-    let (level, message) = if results.verdict == Outcome::Invalid || results.is_finding() {
+    let (level, message) = if results.conclusion.headline().is_some() {
         ("error", results.reason.sentence.clone())
     } else {
-        let doubt = results.set_aside.iter().find(|it| it.is_doubt)?;
+        let doubt = results.conclusion.set_aside.iter().find(|it| it.is_doubt)?;
         ("warning", format!("Set aside: {}", doubt.clause()))
     };
     let title = match &results.run {
@@ -46,7 +46,8 @@ mod tests {
         let sentence = "First as a%0A::error::b\n::warning::c".to_owned();
         let mut results = Results::error(None, &History::default(), sentence, vec![]);
         assert_eq!(annotation(&results), None, "only violations are annotated");
-        results.verdict = Outcome::Invalid;
+        results.verdict = crate::Outcome::Invalid;
+        let results = Results::from_json(&serde_json::to_vec(&results).unwrap()).unwrap();
         assert_eq!(
             annotation(&results).unwrap(),
             "::error title=INVALID::First as a%250A::error::b\\u{a}::warning::c"

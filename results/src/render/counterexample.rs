@@ -14,7 +14,7 @@ mod operation;
 pub use faults::{FaultEvent, Faults, Timing};
 pub use operation::{OperationLine, Role};
 
-use crate::document::{EdgeRow, NemesisRow, Results, ViolationRow};
+use crate::document::{EdgeRow, NemesisRow, Results, Subject, ViolationRow};
 use crate::text::{count, counted, line, listed, stretch};
 use clock::Clock;
 
@@ -24,7 +24,7 @@ const REASONS_MAX: usize = 40;
 /// A violation as every output shows it.
 pub struct Counterexample<'a> {
     pub violation: &'a ViolationRow,
-    /// The problem in one sentence. `None` if that is the headline, which only counts several violations.
+    /// The problem in one sentence. `None` if that is the headline.
     pub sentence: Option<&'a str>,
     /// The operations, ordered by invocation.
     pub operations: Vec<OperationLine<'a>>,
@@ -89,7 +89,7 @@ pub fn chronology<'l>(operations: &'l [OperationLine<'l>], faults: &'l Faults<'l
 impl<'a> Counterexample<'a> {
     /// The first violation of a run, which summaries explain.
     pub fn first(results: &'a Results) -> Option<Counterexample<'a>> {
-        Some(Counterexample::new(results, results.violations.first()?))
+        Some(Counterexample::new(results, results.first_violation()?))
     }
 
     pub fn new(results: &'a Results, violation: &'a ViolationRow) -> Counterexample<'a> {
@@ -112,9 +112,13 @@ impl<'a> Counterexample<'a> {
                 .then(|| "That assumes that failed updates have no effect.".to_owned()),
             violation.caveat(),
         ];
+        let is_first = results
+            .first_violation()
+            .is_some_and(|first| std::ptr::eq(first, violation));
+        let is_headline = is_first && results.reason.subject == Some(Subject::Violation);
         Counterexample {
             violation,
-            sentence: (violation.sentence != results.reason.sentence).then_some(violation.sentence.as_str()),
+            sentence: (!is_headline).then_some(violation.sentence.as_str()),
             operations,
             omitted_operations: violation.core.len() - violation.shown().len(),
             reasons,

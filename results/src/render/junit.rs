@@ -10,10 +10,10 @@
 
 mod names;
 
-use crate::document::{Check, Outcome, Results};
+use crate::document::{Certainty, Check, Ground, Outcome, Results};
 use crate::render::terminal::{BlockOptions, final_block};
 use crate::text::{command, line, permitted, visible};
-use evidence::{SetAside, crashes};
+use evidence::SetAside;
 use names::Names;
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
 use std::collections::BTreeSet;
@@ -63,8 +63,12 @@ fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite
         }
         suite.add_test_case(case);
     }
-    for excuse in BTreeSet::from_iter(results.set_aside.iter().map(|it| &it.excuse)) {
-        let entries = results.set_aside.iter().filter(|it| it.excuse == *excuse);
+    for excuse in BTreeSet::from_iter(results.conclusion.set_aside.iter().map(|it| &it.excuse)) {
+        let entries = results
+            .conclusion
+            .set_aside
+            .iter()
+            .filter(|it| it.excuse == *excuse);
         let mut skipped = TestCaseStatus::skipped();
         skipped.set_message(line(&Vec::from_iter(entries.map(SetAside::clause)).join("; ")));
         suite.add_test_case(new_case(&format!("set aside: {excuse}"), skipped));
@@ -96,32 +100,38 @@ fn add_properties(suite: &mut TestSuite, results: &Results, directory: Option<&s
 }
 
 fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
-    let is_reason = check.keys.is_some() || results.violations.is_empty();
-    let is_found = results.is_finding() && check.name == results.reason.code.replace('-', " ");
-    let verdict = if is_found { "invalid" } else { &check.verdict };
-    let (kind, error_type, message) = match verdict {
-        "valid" => return TestCaseStatus::success(),
-        "invalid" if is_reason => (
-            NonSuccessKind::Failure,
-            results.reason.code.as_str(),
-            &results.reason.sentence,
-        ),
-        // A crash, or a failed rule that the user required, in addition to a violation.
-        "invalid" => {
-            let is_crash = check.name == crashes::RULE.replace('-', " ");
-            let error_type = if is_crash { crashes::CODE } else { &check.name };
-            (NonSuccessKind::Failure, error_type, &check.result)
+    // The check against the model has no rule.
+    let name = check.keys.is_none().then(|| check.name.replace(' ', "-"));
+    let mut findings = results.conclusion.findings.iter();
+    let proven = findings.find(|it| it.certainty == Certainty::Proven && it.rule() == name.as_deref());
+    let failure =
+        |code: &str, message: &str| problem(NonSuccessKind::Failure, code, message, Some(block.to_owned()));
+    match (results.ground(), proven, check.verdict.as_str()) {
+        (.., "valid") => TestCaseStatus::success(),
+        (Ground::Finding(first), ..) if first.rule() == name.as_deref() => {
+            failure(&first.code, &results.reason.sentence)
         }
-        // Missing evidence does not matter if the run is invalid.
-        verdict if results.verdict == Outcome::Invalid || results.is_finding() || verdict == "not-asked" => {
+        (_, Some(finding), _) => failure(&finding.code, &finding.sentence),
+        // Missing evidence does not matter beside a finding.
+        (Ground::Finding(_), ..) | (.., "not-asked") => {
             let mut skipped = TestCaseStatus::skipped();
             skipped.set_message(line(&check.result));
-            return skipped;
+            skipped
         }
-        _ => (NonSuccessKind::Error, "unknown", &check.result),
-    };
-    let description = (verdict == "invalid").then(|| block.to_owned());
-    problem(kind, error_type, message, description)
+        // A limit of the machine has made the finding a suspicion.
+        (.., "invalid") => {
+            let reason = &results.reason;
+            problem(
+                NonSuccessKind::Error,
+                &reason.code,
+                &reason.sentence,
+                Some(block.to_owned()),
+            )
+        }
+        (Ground::MissingEvidence | Ground::Evidence | Ground::Error, ..) => {
+            problem(NonSuccessKind::Error, "unknown", &check.result, None)
+        }
+    }
 }
 
 /// The status of a test case that did not succeed. The strings may come from the system under test.

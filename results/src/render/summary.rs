@@ -6,7 +6,7 @@
 
 use super::block::Block;
 use super::counterexample::Counterexample;
-use crate::document::{FaultRow, Outcome, Results, UnknownRow, as_sentence};
+use crate::document::{FaultRow, FindingKind, Ground, Outcome, Results, Subject, UnknownRow};
 use crate::text::{count, counted, fault, line, stretch, visible};
 use checker::AnyModel;
 use evidence::{Rule, table};
@@ -20,49 +20,32 @@ const ERROR_CHARS_MAX: usize = 140;
 pub fn explanation(results: &Results) -> Vec<Block<'_>> {
     let detail = Block::text(&results.reason.detail);
     let mut blocks = crashes(results);
-    match (results.verdict, Counterexample::first(results), &results.unknown) {
+    match results.ground() {
         // The details continue the headline, so nothing may come between them.
-        (Outcome::Error, ..) => blocks.insert(0, detail),
-        _ if results.is_disagreement() => {
-            blocks.insert(0, detail);
-            blocks.extend(steps(results));
-        }
-        // The operations of the counterexample are from the round before shrinking, and the story has their results.
-        (Outcome::Invalid, Some(counterexample), _)
-            if results.stepped_violation().is_some() && results.story().is_some() =>
-        {
-            let source = if results.has_headline_of_trace() {
-                "In the whole history: "
-            } else {
-                ""
-            };
-            blocks.extend([
-                Block::text(counterexample.sentence.map(|it| format!("{source}{it}"))),
-                Block::text(&counterexample.rule),
-            ]);
-            blocks.extend(steps(results));
-        }
-        (Outcome::Invalid, Some(counterexample), _) => {
-            blocks.extend(counterexample.blocks());
-            blocks.extend(steps(results));
-        }
-        // A limit of the machine has made the violation a suspicion.
-        (Outcome::Unknown, Some(counterexample), _) => {
-            blocks.extend(counterexample.blocks());
-            blocks.push(Block::text(results.reason.detail.last()));
-        }
-        (Outcome::Unknown, ..) if results.is_finding() => {
+        Ground::Error => blocks.insert(0, detail),
+        Ground::Finding(finding) => match finding.kind {
+            FindingKind::Violation => blocks.extend(violation(results).into_iter().chain(steps(results))),
+            FindingKind::Disagreement => {
+                blocks.insert(0, detail);
+                blocks.extend(steps(results));
+            }
+            FindingKind::Crash | FindingKind::Stall | FindingKind::UnmetRequirement => {
+                blocks.extend(steps(results).into_iter().chain([detail]));
+            }
+        },
+        Ground::MissingEvidence => match (Counterexample::first(results), &results.unknown) {
+            // A limit of the machine has made the violation a suspicion.
+            (Some(counterexample), _) => {
+                blocks.extend(counterexample.blocks());
+                blocks.push(Block::text(results.reason.detail.last()));
+            }
+            (None, Some(unknown)) => blocks.extend(checker_limit(results, unknown)),
+            (None, None) => blocks.extend(missing_evidence(results).into_iter().chain(steps(results))),
+        },
+        Ground::Evidence if results.is_step_replay() => {
             blocks.extend(steps(results).into_iter().chain([detail]))
         }
-        (Outcome::Unknown, _, Some(unknown)) => blocks.extend(checker_limit(results, unknown)),
-        (Outcome::Unknown, _, None) => {
-            blocks.extend(missing_evidence(results).into_iter().chain(steps(results)))
-        }
-        (Outcome::Valid, ..) if !results.is_step_replay() => {
-            blocks.push(Block::Text(results.coverage_sentences()))
-        }
-        // Also a legal history in which a node crashed or a required rule failed.
-        (Outcome::Valid | Outcome::Invalid, ..) => blocks.extend(steps(results).into_iter().chain([detail])),
+        Ground::Evidence => blocks.push(Block::Text(results.coverage_sentences())),
     }
     // A finding is more urgent than the evidence that did not count.
     let place = if results.verdict == Outcome::Valid {
@@ -80,6 +63,21 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             .map(|next| Block::Command(next.purpose, next.arguments)),
     );
     blocks
+}
+
+/// The counterexample of the first violation. The story of a stepped round has its operations already.
+fn violation(results: &Results) -> Vec<Block<'_>> {
+    match Counterexample::first(results) {
+        Some(counterexample) if results.stepped_violation().is_some() && results.story().is_some() => vec![
+            Block::text(
+                counterexample
+                    .sentence
+                    .map(|it| format!("In the whole history: {it}")),
+            ),
+            Block::text(&counterexample.rule),
+        ],
+        counterexample => counterexample.map(|it| it.blocks()).unwrap_or_default(),
+    }
 }
 
 /// The observations that count neither for nor against the system.
@@ -100,9 +98,8 @@ pub fn steps(results: &Results) -> Vec<Block<'_>> {
 /// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and
 /// its last log lines, unless an earlier crash had the same signature. A crash that an error quotes is omitted.
 pub fn crashes(results: &Results) -> Vec<Block<'_>> {
-    let first = results.crashes.first();
     // If the headline describes the first crash, it also names the other nodes with the same signature.
-    let is_headline = first.is_some_and(|first| first.is_described_by(&results.reason));
+    let is_headline = results.reason.subject == Some(Subject::Crash);
     let mut signatures: Vec<&str> = Vec::new();
     let mut details = Vec::new();
     for (index, crash) in results.crashes.iter().enumerate() {
@@ -129,13 +126,14 @@ pub fn crashes(results: &Results) -> Vec<Block<'_>> {
 /// The evidence rules that failed, except for a rule whose result is the headline.
 fn failed_rules(results: &Results) -> impl Iterator<Item = &Rule> {
     let rules = results.coverage.evidence.iter();
-    rules.filter(|rule| !rule.ok && line(&as_sentence(rule)) != results.reason.sentence)
+    let headline = results.reason.subject.map(|_| &results.reason.code);
+    rules.filter(move |rule| !rule.ok && Some(&rule.rule) != headline)
 }
 
 /// The evidence that a run without violations lacks, and how to get it.
 fn missing_evidence(results: &Results) -> Vec<Block<'_>> {
     // Failed rules that `--evidence` ignores are not part of the reason.
-    let failed = failed_rules(results).filter(|rule| results.reason.detail.contains(&as_sentence(rule)));
+    let failed = failed_rules(results).filter(|rule| results.conclusion.has_failed(&rule.rule));
     let mut blocks = vec![
         // The last sentence of the detail says that no violation was found.
         Block::text(results.reason.detail.last()),

@@ -25,6 +25,15 @@ pub fn name(trace: &Trace, offset: u64) -> String {
     }
 }
 
+/// The key with an offset as a value of a history: its [`name`], or its number if that is short.
+pub fn value(trace: &Trace, offset: u64) -> serde_json::Value {
+    if are_shortened(trace) {
+        name(trace, offset).into()
+    } else {
+        trace.key.saturating_add(offset).into()
+    }
+}
+
 /// Replaces each key of the round by its name.
 pub fn shorten(trace: &Trace, text: &str) -> String {
     let replace = |found: &Captures<'_>| {
@@ -92,7 +101,8 @@ fn is_other_field(before: &str) -> bool {
 
 /// Says which key a name stands for, so that a reader can search the history and the logs.
 pub fn note(trace: &Trace) -> Option<String> {
-    let offset = if trace.is_violation { trace.violated_key } else { 1 };
+    let has_key = trace.is_violation && trace.disagreement.is_none();
+    let offset = if has_key { trace.violated_key } else { 1 };
     let key = trace.key.saturating_add(offset);
     are_shortened(trace)
         .then(|| format!("Keys have short names: k{offset} stands for the key {key} of the history."))

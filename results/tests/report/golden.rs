@@ -18,7 +18,7 @@ fn problems(document: &Value) -> Vec<String> {
 fn the_first_version_of_the_format_is_still_valid_and_still_read() {
     let document: Value = serde_json::from_str(FIRST).unwrap();
     assert_eq!(problems(&document), Vec::<String>::new());
-    let results: Results = serde_json::from_str(FIRST).unwrap();
+    let results = Results::from_json(FIRST.as_bytes()).unwrap();
     assert_eq!(results.verdict, Outcome::Invalid);
     // That version did not record whether a rule was applicable.
     assert!(results.coverage.evidence.iter().all(|rule| rule.asked));

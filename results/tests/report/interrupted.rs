@@ -1,10 +1,10 @@
 //! An interrupted run is not valid, and its verdict says how far it got.
 
-use crate::script::{Script, render, worked};
+use crate::script::{Script, checked, render, worked};
 use checker::Model;
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
-use results::{Environment, Outcome, Results, RunInfo};
+use results::{Checked, Environment, Outcome, Results, RunInfo};
 use serde_json::json;
 
 /// The `RunInfo` of a 30 s run with these additional options.
@@ -68,15 +68,12 @@ fn check_script(script: &Script, info: Option<&RunInfo>, strictness: Strictness,
     }
     let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::Decree).unwrap());
     let coverage = Coverage::new(&history);
-    Results::with_evidence(
+    Results::of(Checked {
         info,
-        &history,
-        &analysis,
-        &checker::Diagnoses::default(),
-        &coverage,
         strictness,
         writer,
-    )
+        ..checked(&history, &analysis, &coverage)
+    })
 }
 
 #[test]

@@ -156,7 +156,7 @@ fn irrelevant_faults_change_no_verdict_and_raise_no_doubt() {
             for noise in irrelevant_faults(model) {
                 let (results, context) = check(model, [story(model, early, last), noise].concat());
                 assert_eq!(is_accused(&results), last != [2, 2], "{context}");
-                assert_eq!(results.set_aside, [], "{context}");
+                assert_eq!(results.conclusion.set_aside, [], "{context}");
             }
         }
     }
@@ -182,7 +182,11 @@ fn a_fault_excuses_a_node_that_it_keeps_from_an_update_and_that_is_shown() {
         for fault in relevant_faults() {
             let (results, context) = check(model, [story(model, [2, 1], [2, 1]), fault].concat());
             assert!(!is_accused(&results), "{context}");
-            assert_eq!(evidence::set_aside::doubts(&results.set_aside), 1, "{context}");
+            assert_eq!(
+                evidence::set_aside::doubts(&results.conclusion.set_aside),
+                1,
+                "{context}"
+            );
         }
     }
 }

@@ -3,7 +3,7 @@
 use checker::{Limits, Model};
 use evidence::coverage::Coverage;
 use history::History;
-use results::{BlockOptions, Results, final_block, report_html, schema};
+use results::{BlockOptions, Checked, Results, final_block, report_html, schema};
 use serde_json::json;
 use std::sync::LazyLock;
 
@@ -159,6 +159,27 @@ pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Resul
     render_with(history, model, &options)
 }
 
+/// The check of a history file that must pass all evidence rules.
+pub fn checked<'a>(
+    history: &'a History,
+    analysis: &'a checker::AnyAnalysis,
+    coverage: &'a Coverage,
+) -> Checked<'a> {
+    static SETTINGS: LazyLock<checker::Settings> = LazyLock::new(Default::default);
+    static DIAGNOSES: LazyLock<checker::Diagnoses> = LazyLock::new(Default::default);
+    Checked {
+        info: None,
+        directory: None,
+        history,
+        settings: &SETTINGS,
+        analysis,
+        diagnoses: &DIAGNOSES,
+        coverage,
+        strictness: evidence::Strictness::Strict,
+        writer: evidence::Writer::Gone,
+    }
+}
+
 /// Checks and diagnoses a history, as the program does.
 pub fn diagnosed(
     history: &History,
@@ -170,10 +191,11 @@ pub fn diagnosed(
         .diagnose(history, settings, &checker::Watch::default())
         .unwrap();
     let coverage = Coverage::new(history);
-    let (strictness, writer) = (evidence::Strictness::Strict, evidence::Writer::Gone);
-    let results = Results::with_evidence(
-        None, history, &analysis, &diagnoses, &coverage, strictness, writer,
-    );
+    let results = Results::of(Checked {
+        settings,
+        diagnoses: &diagnoses,
+        ..checked(history, &analysis, &coverage)
+    });
     (results, analysis, coverage)
 }
 

@@ -7,11 +7,13 @@ mod round;
 mod summary;
 
 use crate::hostile::HOSTILE;
-use crate::script::{SCHEMA, Script, in_80_columns};
+use crate::script::{SCHEMA, Script, checked, in_80_columns};
 use evidence::coverage::Coverage;
 use results::export::{Repetition, Run, issue};
 use results::store::{STEPS_FILE, TRACE_FILE};
-use results::{BlockOptions, Redaction, Results, RunDir, final_block, junit_xml, markdown, report_html};
+use results::{
+    BlockOptions, Checked, Redaction, Results, RunDir, final_block, junit_xml, markdown, report_html,
+};
 use round::{Round, Wire};
 use serde_json::{Value, json};
 use steps::{Fate, Outcome, Trace};
@@ -24,11 +26,11 @@ struct Documents {
 }
 
 fn documents(trace: &Trace) -> Documents {
-    documents_of_file(&serde_json::to_string(trace).unwrap(), Redaction::default())
+    documents_of_file(&serde_json::to_string(trace).unwrap(), None)
 }
 
 /// The documents of a run in which decree 147 was decided as 17 and as 42, with this `trace.json`.
-fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
+fn documents_of_file(file: &str, redact: Option<&str>) -> Documents {
     let directory = tempfile::tempdir().unwrap();
     let run = RunDir::at(directory.path());
     run.write(TRACE_FILE, file.as_bytes()).unwrap();
@@ -37,10 +39,15 @@ fn documents_of_file(file: &str, redaction: Redaction) -> Documents {
     let history = script.kill(1, "n3", 100, 200).history();
     let analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
     let coverage = Coverage::new(&history);
-    let mut results = Results::new(Some(&crate::ci::info()), &history, &analysis, &coverage);
+    let mut info = crate::ci::info();
+    info.options.insert("redact".to_owned(), redact.into());
+    let mut results = Results::of(Checked {
+        info: Some(&info),
+        directory: Some(run.path()),
+        ..checked(&history, &analysis, &coverage)
+    });
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
-    results.redact(redaction.clone());
-    results.add_steps(run.path());
+    let redaction = info.redaction();
     let data = Run {
         history: &history,
         analysis: Some(&analysis),
@@ -213,7 +220,8 @@ fn steps_that_only_lose_messages_are_one_line() {
 fn values_that_differ_from_the_headline_are_pointed_out() {
     let mut trace = Round::decided_twice(Wire::Text);
     assert!(!documents(&trace).block.contains("other values"));
-    trace.calls[1].outcome = Outcome::Ok(json!(43));
+    // These calls alone are legal, so the headline has to come from the history.
+    trace.calls[1].outcome = Outcome::Info;
     let Documents { block, page, .. } = documents(&trace);
     assert!(
         block.contains("other values") && page.contains("other values"),
@@ -247,7 +255,10 @@ fn results_and_markdown_have_the_steps() {
     );
     assert_eq!(
         serde_json::from_value::<Results>(document).unwrap().steps,
-        Some(trace)
+        Some(Trace {
+            headline: Some(results.reason.sentence.clone()),
+            ..trace
+        })
     );
     for text in [&issue, &markdown(&results, None)] {
         assert!(text.contains("\n13  n1 gets ACCEPT 1 17 from n2"), "{text}");
@@ -312,16 +323,16 @@ fn secrets_are_redacted_in_text_in_binary_messages_and_in_logs() {
     trace.steps[1].log[0].text = "password hunter2".to_owned();
     let file = serde_json::to_string(&trace).unwrap();
     // The other words are also names of variants in the trace, which must stay intact.
-    let redaction = Redaction::parse("hunter2|deliver|held").unwrap();
+    let pattern = "hunter2|deliver|held";
     let mut later = documents(&trace).results;
     later.steps = Some(trace);
-    later.redact(redaction.clone());
+    later.redact(Redaction::parse(pattern).unwrap());
     let Documents {
         results,
         block,
         page,
         issue,
-    } = documents_of_file(&file, redaction);
+    } = documents_of_file(&file, Some(pattern));
     let [results, later] = [results, later].map(|results| serde_json::to_string(&results).unwrap());
     for text in [results, later, block, page, issue] {
         assert!(text.contains("password ███") && !text.contains("hunt") && !text.contains("68756e"));
@@ -342,7 +353,7 @@ fn a_damaged_trace_gives_a_remark() {
     ] {
         let Documents {
             results, block, page, ..
-        } = documents_of_file(file, Redaction::default());
+        } = documents_of_file(file, None);
         let remark = format!("trace.json is unusable: {problem}");
         assert!(block.contains(&remark) && page.contains(&remark), "{block}");
         assert!(results.steps.is_none() && !page.contains("id=\"steps\""));
@@ -435,8 +446,7 @@ fn a_secret_with_its_field_name_is_also_redacted_under_its_field_number() {
     let mut trace = Round::decided_twice(Wire::Json);
     trace.messages[0].text = Some(r##"/S/Join {"#1":"hunter2"}"##.to_owned());
     trace.messages[0].display = Some(r#"Join {"pin":"hunter2"}"#.to_owned());
-    let redaction = Redaction::parse(r#"pin":"\w+"#).unwrap();
-    let documents = documents_of_file(&serde_json::to_string(&trace).unwrap(), redaction);
+    let documents = documents_of_file(&serde_json::to_string(&trace).unwrap(), Some(r#"pin":"\w+"#));
     let results = serde_json::to_string(&documents.results).unwrap();
     assert!(documents.block.contains("Join"));
     assert!(

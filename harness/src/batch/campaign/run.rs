@@ -1,6 +1,9 @@
 //! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to the
 //! campaign directory unless it is valid and free of crashes.
 
+#[cfg(test)]
+mod same_finding;
+
 use super::copy::copy_run;
 use super::disk_steps::DiskSteps;
 use super::document::{Combination, RunRow, ViolationKind};
@@ -10,8 +13,9 @@ use crate::process::redaction;
 use crate::process::stop::Stop;
 use crate::ui::ci;
 use anyhow::Result;
+use results::document::Certainty;
 use results::text::line;
-use results::{Outcome, Results, RunDir, Store};
+use results::{FindingKind, Outcome, Results, RunDir, Store};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -81,12 +85,12 @@ impl Job {
         match results {
             Ok(results) => {
                 row.verdict = results.verdict;
-                row.sentence = line(reason(results));
+                row.sentence = line(&reason(results));
                 row.violations = violations(results);
                 row.crashes = crashes(results);
                 let kind = |code: &str| ViolationKind {
                     code: code.to_owned(),
-                    sentence: line(reason(results)),
+                    sentence: line(&reason(results)),
                     operations: None,
                     signature: None,
                 };
@@ -111,43 +115,37 @@ impl Job {
 }
 
 /// The reason for a verdict. For a run with too little evidence, this is the first missing piece of evidence.
-fn reason(results: &Results) -> &str {
-    let reason = &results.reason;
-    match reason.detail.first() {
-        Some(missing)
-            if results.verdict == Outcome::Unknown
-                && reason.kind == "evidence"
-                && results.failure().is_none() =>
-        {
-            missing
-        }
-        _ => &reason.sentence,
+fn reason(results: &Results) -> String {
+    let missing = results.conclusion.weaknesses.first();
+    match missing.filter(|rule| rule.rule != evidence::table::CHECKER_FINISHED) {
+        Some(rule) if results.verdict == Outcome::Unknown && results.failure().is_none() => rule.sentence(),
+        _ => results.reason.sentence.clone(),
     }
 }
 
 /// Lists the kinds of violation in a run, each with its smallest counterexample.
 fn violations(results: &Results) -> Vec<ViolationKind> {
-    if results.verdict != Outcome::Invalid {
-        return Vec::new();
-    }
-    let kinds = results.violations.iter().map(|violation| ViolationKind {
-        code: violation.code.clone(),
-        sentence: line(&violation.sentence),
-        operations: Some(violation.core.len()),
-        signature: None,
-    });
-    let mut kinds: Vec<ViolationKind> = kinds.collect();
-    kinds.sort_by(|a, b| (&a.code, a.operations).cmp(&(&b.code, b.operations)));
-    kinds.dedup_by(|next, first| next.code == first.code);
-    if kinds.is_empty() && results.reason.code != evidence::crashes::CODE {
-        // Low availability is a violation without a counterexample.
+    let mut kinds = Vec::new();
+    let findings = results.conclusion.findings.iter().enumerate();
+    for (index, finding) in findings.filter(|(_, it)| it.certainty == Certainty::Proven) {
+        let counterexample = match finding.kind {
+            FindingKind::Violation => {
+                let of_steps = results.steps_violation.as_ref().filter(|_| finding.is_stepped);
+                of_steps.or(results.violations.get(index))
+            }
+            FindingKind::Disagreement | FindingKind::UnmetRequirement => None,
+            // A row has its own fields for these.
+            FindingKind::Crash | FindingKind::Stall => continue,
+        };
         kinds.push(ViolationKind {
-            code: results.reason.code.clone(),
-            sentence: line(&results.reason.sentence),
-            operations: None,
+            code: finding.code.clone(),
+            sentence: line(&finding.sentence),
+            operations: counterexample.map(|it| it.core.len()),
             signature: None,
         });
     }
+    kinds.sort_by(|a, b| (&a.code, a.operations).cmp(&(&b.code, b.operations)));
+    kinds.dedup_by(|next, first| next.code == first.code);
     kinds
 }
 
@@ -236,7 +234,9 @@ mod tests {
         assert!(row(Ok(results.clone())).violations.is_empty());
         results.verdict = Outcome::Invalid;
         results.reason.code = "availability".to_owned();
-        let found = row(Ok(results));
+        let found = row(Ok(
+            Results::from_json(&serde_json::to_vec(&results).unwrap()).unwrap()
+        ));
         let violation = &found.violations[0];
         assert_eq!(
             (&*violation.code, &*violation.sentence, violation.operations),

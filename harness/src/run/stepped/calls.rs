@@ -165,6 +165,8 @@ impl<'a> Calls<'a> {
             started: trace.steps.len(),
             ended: None,
             outcome: Outcome::Pending,
+            process: None,
+            is_mismatch: false,
         });
         if is_served && operation.attempt == Attempt::Retry && self.retry(trace) {
             return;
@@ -184,6 +186,7 @@ impl<'a> Calls<'a> {
         let operation = PlannedOperation::new(trace.key + operation.key, f, Argument::Fixed(argument));
         let (mut client, (interest, give_up)) = (self.idle.remove(client), oneshot::channel());
         self.used.push(client.number());
+        trace.calls[index].process = Some(client.process());
         let is_retried = self.spec.retried_functions.iter().any(|it| it == f);
         let retries = is_retried.then(|| RetryControl::new(&mut client, loses_response));
         let (starting, started) = mpsc::channel::<()>();
@@ -338,6 +341,7 @@ impl<'a> Calls<'a> {
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,
         };
+        trace.calls[index].is_mismatch = outcome == Outcome::Fail && client.last_was_mismatch();
         end_attempt(trace, index, outcome);
         // Each client that a round uses has to be renewed. Only an own model can tell the clients apart.
         let takes_turns = crate::model_program::is_custom(self.plan.kind.model);

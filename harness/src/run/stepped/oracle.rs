@@ -210,7 +210,6 @@ impl<'a> Oracle<'a> {
             && checker::is_same_bug(code, first.code)
         {
             (trace.is_violation, trace.violated_key) = (true, *key_offset);
-            trace.headline = Some(first.sentence.clone());
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The findings of stored stepped rounds do not fade.
 //!
-//! `earlier/stepped-*` are runs of commit 6757eb05 on the programs of the tutorials, without their pages and logs. Never
-//! update these files: every later version has to read them.
+//! `earlier/stepped-*` are runs on the programs of the tutorials, without their pages and logs: `lost-write` and
+//! `disagreement` of commit db697dc0, the others of commit 6757eb05. Never update these files: every later version has to read them.
 
 use crate::place::{Place, ROOT};
 use serde_json::Value;
@@ -27,13 +27,23 @@ fn read(path: &Path) -> Value {
 
 #[test]
 fn each_stored_verdict_is_shown_and_checked_as_before() {
-    for (name, code) in [("valid", 0), ("invalid", 1), ("stall", 2), ("crash", 2)] {
+    for (name, label, code) in [
+        ("valid", "VALID", 0),
+        ("invalid", "INVALID", 1),
+        ("lost-write", "INVALID", 1),
+        ("disagreement", "INVALID", 1),
+        ("stall", "STALL", 2),
+        ("crash", "CRASH", 2),
+    ] {
         let place = Place::new();
         let run = stored(&place, name);
         let before = read(&run.join("results.json"));
         for (command, code) in [("show", 0), ("check", code)] {
             let text = place.expect(code, &format!("{command} {}", run.display()));
-            assert!(text.contains(&format!(" {}  ", name.to_uppercase())), "{text}");
+            assert!(text.contains(&format!(" {label}  ")), "{text}");
+            for part in ["step by step", "\n steps", "\n replay "] {
+                assert_eq!(text.contains(part), name != "valid", "{part}: {text}");
+            }
         }
         place.expect(0, &format!("report {}", run.display()));
         let after = read(&run.join("results.json"));
@@ -47,6 +57,25 @@ fn each_stored_verdict_is_shown_and_checked_as_before() {
             assert_eq!(before.pointer(field), after.pointer(field), "{name}: {field}");
         }
     }
+}
+
+#[test]
+fn a_redaction_that_matches_a_word_of_the_conclusion_keeps_the_verdict_and_the_steps() {
+    let place = Place::new();
+    let run = stored(&place, "stall");
+    let mut options = read(&run.join("options.json"));
+    options["options"]["redact"] = "stall|observed|silent".into();
+    fs::write(run.join("options.json"), options.to_string()).unwrap();
+    let text = place.expect(2, &format!("check {}", run.display()));
+    assert!(
+        text.contains(" STALL  ") && text.contains("step by step"),
+        "{text}"
+    );
+    assert!(
+        !read(&run.join("results.json"))["findings"]
+            .to_string()
+            .contains("silent")
+    );
 }
 
 #[test]

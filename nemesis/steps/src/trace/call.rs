@@ -27,6 +27,12 @@ pub struct Call {
     pub ended: Option<usize>,
     /// The outcome so far.
     pub outcome: Outcome,
+    /// The process of the call in the history. Absent if the call sent no first request, and in the records of older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<u64>,
+    /// Whether the call has failed because its condition did not hold, as a compare-and-set can.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_mismatch: bool,
 }
 
 /// Which attempt of an update a call is.

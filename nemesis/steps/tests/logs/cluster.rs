@@ -331,6 +331,8 @@ impl<R: Replica> Cluster<R> {
             started: self.trace.steps.len(),
             ended: None,
             outcome: Outcome::Pending,
+            process: None,
+            is_mismatch: false,
         });
         self.replicas[node].1.client = first_attempt(&self.trace.calls, index);
         let command = Command::of(&self.trace.calls[index]);

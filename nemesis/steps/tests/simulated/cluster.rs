@@ -312,6 +312,8 @@ impl Cluster {
             started: self.step(),
             ended: None,
             outcome: Outcome::Pending,
+            process: None,
+            is_mismatch: false,
         };
         self.trace.calls.push(call);
         self.trace.calls.len() - 1

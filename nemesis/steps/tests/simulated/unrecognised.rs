@@ -166,6 +166,8 @@ impl Stepper for Cluster {
                     started: step,
                     ended: None,
                     outcome: Outcome::Pending,
+                    process: None,
+                    is_mismatch: false,
                 });
                 node
             }

@@ -249,7 +249,8 @@ pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
         // The error of a response is about the files of the node.
         misses.any(|miss| matches!(miss.cause, Cause::NotSent | Cause::NoConnection | Cause::Other))
     } else {
-        run.results.reason.detail.iter().any(|text| text.contains(EMFILE))
+        let mut faults = run.coverage.faults.iter();
+        faults.any(|span| span.trouble.as_ref().is_some_and(|error| error.contains(EMFILE)))
     };
     if !is_of_harness {
         return None;

@@ -9,7 +9,7 @@ mod summary;
 mod timeline;
 
 use super::Run;
-use crate::document::{Outcome, Results};
+use crate::document::{Certainty, Finding, FindingKind, Results};
 use crate::excerpts;
 use crate::redaction::Redaction;
 use crate::render::counterexample::{Counterexample, Faults};
@@ -20,7 +20,7 @@ use indexmap::IndexSet;
 use regex::Regex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
-use steps::{Crash, Finding};
+use steps::Crash;
 
 /// Replaces the sections that exceed the size limit of an issue tracker.
 const CUT: &str = "The rest was too long for this report.";
@@ -32,8 +32,6 @@ const LINE_CHARS_MAX: usize = 300;
 const FAULT_EVENTS_MAX: usize = 24;
 /// The class of the log lines that mention the violated object.
 const MARKED: &str = "marked";
-/// Evidence rules that fail because the system stopped working. Their runs are UNKNOWN, but worth a report.
-const LIVENESS_RULES: [&str; 4] = ["recovered", "objects-answered", "progress", "no-unexpected-exit"];
 
 /// Finds the first version number in the version output of a program.
 static VERSION: LazyLock<Regex> =
@@ -83,20 +81,20 @@ impl Repetition {
 
 /// Writes the report. `None` if the run has neither a violation nor a system that stopped working.
 pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Option<String> {
-    if results.verdict != Outcome::Invalid && liveness_failures(results).is_empty() {
-        return None;
-    }
+    // A suspected stall is still worth a look by those who know the system.
+    let is_reported = |it: &&Finding| it.certainty != Certainty::Suspected || it.kind == FindingKind::Stall;
+    let finding = results.conclusion.findings.first().filter(is_reported)?;
     // The report is public, and a descriptor also has the password where it creates the user.
     let add_passwords = |redaction: Redaction, text: &String| redaction.with_passwords_in(text);
     let redaction = repetition.texts().fold(run.redaction.clone(), add_passwords);
-    let violation = results.violations.first();
+    let violation = results.first_violation();
     let counterexample = Counterexample::first(results);
     let faults = Faults::new(results, violation, FAULT_EVENTS_MAX);
-    let mut sections = vec![format!("# {}", title(results, &faults))];
-    sections.extend(summary::sections(run, results, repetition, &redaction));
+    let mut sections = vec![format!("# {}", title(results, finding, &faults))];
+    sections.extend(summary::sections(run, results, finding, repetition, &redaction));
     sections.extend(reproduce::command_section(results, repetition, &redaction));
     // The times and clients of a stepped round mean nothing, and its steps have the log lines.
-    if results.stepped_violation().is_none() && !results.is_finding() {
+    if !finding.is_stepped {
         sections.extend(timeline::sections(counterexample.as_ref(), &faults, repetition));
         if let Some(counterexample) = &counterexample {
             sections.extend(blocks(counterexample.proof()));
@@ -127,29 +125,15 @@ fn headed(heading: &str, mut sections: Vec<String>) -> Vec<String> {
     sections
 }
 
-/// The findings of the failed [`LIVENESS_RULES`], in an UNKNOWN run.
-fn liveness_failures(results: &Results) -> Vec<&str> {
-    let rules = results.coverage.evidence.iter();
-    let failed = rules.filter(|rule| !rule.ok && LIVENESS_RULES.contains(&rule.rule.as_str()));
-    let failed = failed.filter(|_| results.verdict == Outcome::Unknown);
-    failed.map(|rule| rule.value.as_str()).collect()
-}
-
 /// `etcd 3.4.23: stale read after a network partition`
-fn title(results: &Results, faults: &Faults<'_>) -> String {
-    let diagnosis = results.violations.first().and_then(|it| it.diagnosis.as_ref());
-    let problem = match (results.stepped_finding(), diagnosis) {
-        (Some(Finding::Stall), _) => "a connected quorum makes no progress",
-        // The final reads are not among the steps.
-        (_, Some(diagnosis))
-            if results.has_headline_of_trace() && diagnosis.title.starts_with("the final reads") =>
-        {
-            "a response contradicts earlier responses"
-        }
-        (_, Some(diagnosis)) => &diagnosis.title,
-        _ if results.is_disagreement() => "the nodes disagree",
-        _ if results.crashes.is_empty() => "unavailable",
-        _ => "crash",
+fn title(results: &Results, finding: &Finding, faults: &Faults<'_>) -> String {
+    let diagnosis = results.first_violation().and_then(|it| it.diagnosis.as_ref());
+    let problem = match finding.kind {
+        FindingKind::Violation => diagnosis.map_or("responses contradict each other", |it| &it.title),
+        FindingKind::Disagreement => "the nodes disagree",
+        FindingKind::Crash => "crash",
+        FindingKind::Stall if finding.is_stepped => "a connected quorum makes no progress",
+        FindingKind::Stall | FindingKind::UnmetRequirement => "unavailable",
     };
     let events = faults.earlier.iter().chain(&faults.during);
     let nouns = events.map(|event| match (event.fault.kind.as_str(), event.fault.power) {

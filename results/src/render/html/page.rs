@@ -21,13 +21,12 @@ use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link
 use super::overview::{self, Overview, Window, lanes, whole_period};
 use super::stepped::{SteppedView, stepped};
 use super::untimed;
-use crate::document::{CrashRow, Outcome, Results, RunInfo, UnknownRow, ViolationRow, as_sentence};
+use crate::document::{Certainty, CrashRow, FindingKind, Ground, Results, RunInfo, UnknownRow, ViolationRow};
 use crate::highlight::palette::Palette;
 use crate::highlight::span::{StyledSpan, styled};
 use crate::run::Run;
 use crate::text::{command, count, counted, line, noun, visible};
 use ::evidence::coverage::Coverage;
-use ::evidence::crashes::CODE as CRASH;
 use askama::Template;
 use checker::AnyAnalysis;
 use history::History;
@@ -115,13 +114,18 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
     let rows = &results.violations[..found.len().min(results.violations.len())];
     let shapes = Shapes::new(rows);
     let view = |&index: &usize| {
-        ViolationView::new(
+        let view = ViolationView::new(
             data,
             results,
             &rows[index],
             &found[index],
             shapes.count_similar(index),
-        )
+        );
+        if index == 0 {
+            view.in_steps(data, results)
+        } else {
+            view
+        }
     };
     let other = |(&index, number): (&usize, usize)| OtherView {
         row: &rows[index],
@@ -207,21 +211,25 @@ impl Page<'_> {
     fn eyebrow(&self) -> String {
         let analysis = self.data.analysis;
         let guarantee = analysis.map_or("linearizable", |it| it.property()).to_uppercase();
-        match self.results.verdict {
-            Outcome::Valid => guarantee,
-            Outcome::Invalid if analysis.is_some_and(|it| it.keys.invalid > 0) => format!("NOT {guarantee}"),
-            Outcome::Invalid if self.results.reason.code == CRASH => "CRASHED".to_owned(),
-            // The history is legal, but the run missed another requirement, such as --availability.
-            Outcome::Invalid => "REQUIREMENT NOT MET".to_owned(),
-            Outcome::Unknown => self.results.label().to_owned(),
-            Outcome::Error => "NO VERDICT".to_owned(),
+        match self.results.ground() {
+            Ground::Finding(finding) => match finding.kind {
+                FindingKind::Violation => return format!("NOT {guarantee}"),
+                FindingKind::Disagreement => "NODES DISAGREE",
+                FindingKind::Crash if finding.certainty == Certainty::Proven => "CRASHED",
+                FindingKind::Crash | FindingKind::Stall => self.results.label(),
+                FindingKind::UnmetRequirement => "REQUIREMENT NOT MET",
+            },
+            Ground::MissingEvidence => self.results.label(),
+            Ground::Evidence => &guarantee,
+            Ground::Error => "NO VERDICT",
         }
+        .to_owned()
     }
 
     /// The verdict's sentence, with the values of the first violation as chips.
     fn heading(&self) -> Vec<StyledSpan> {
         let reason = &self.results.reason;
-        match self.results.violations.first() {
+        match self.results.first_violation() {
             Some(row) => styled(&reason.sentence, &reason.spans, &Palette::new(row), "chip"),
             None => vec![StyledSpan::plain(visible(&reason.sentence, 400))],
         }
@@ -247,7 +255,7 @@ impl Page<'_> {
         above.extend(
             evidence::failed_rules(results)
                 .into_iter()
-                .map(|rule| Some(visible(&as_sentence(rule), 600))),
+                .map(|rule| Some(visible(&rule.sentence(), 600))),
         );
         let details = results
             .reason

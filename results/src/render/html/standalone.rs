@@ -21,6 +21,10 @@ pub fn counterexample_svg(
     coverage: &Coverage,
 ) -> Option<String> {
     let redaction = results.redaction();
+    let (history, analysis, coverage) = match &results.round {
+        Some(round) => (&round.history, &round.analysis, &Coverage::new(&round.history)),
+        None => (history, analysis, coverage),
+    };
     let (history, analysis) = (&redaction.history(history), &redaction.analysis(analysis));
     let (counterexample, violation) = (Counterexample::first(results)?, analysis.violations.first()?);
     let timeline = timeline::draw(history, coverage, &counterexample, violation, Context::Nearby);

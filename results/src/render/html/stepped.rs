@@ -48,9 +48,14 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
     let outline = if is_short { Vec::new() } else { story.outline() };
     let mut notes = story.notes();
     if results.phase_s(SHRINK).is_some() {
-        notes.push(
-            "The sections below show the round as the search found it, before any shrinking.".to_owned(),
-        );
+        let sections = if results.round.is_some() {
+            "The logs and the run"
+        } else {
+            "The sections"
+        };
+        notes.push(format!(
+            "{sections} below show the round as the search found it, before any shrinking."
+        ));
     }
     Some(SteppedView {
         title: results.story_title(&story),

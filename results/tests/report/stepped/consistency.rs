@@ -2,9 +2,8 @@
 
 use super::round::{Round, Wire};
 use super::{documents, documents_of_file};
-use results::Redaction;
 use serde_json::json;
-use steps::{Action, Fate, Outcome, Trace};
+use steps::{Action, Fate, Trace};
 
 #[test]
 fn a_message_on_a_closed_connection_does_not_arrive() {
@@ -35,10 +34,7 @@ fn base64_is_decoded_unless_it_hides_a_secret_and_only_keys_are_renamed() {
         block.contains("key=k1 id=1000001 size=1000050 value=base64(hunter2) word=Rejected"),
         "{block}"
     );
-    let redacted = documents_of_file(
-        &serde_json::to_string(&trace).unwrap(),
-        Redaction::requested(Some("hunter2")),
-    );
+    let redacted = documents_of_file(&serde_json::to_string(&trace).unwrap(), Some("hunter2"));
     assert!(!redacted.page.contains("hunter2") && !redacted.page.contains("aHVudGVyMg"));
 }
 
@@ -62,30 +58,6 @@ fn a_long_story_has_sixty_rows_and_says_why_it_is_long() {
             documents.block
         );
     }
-}
-
-#[test]
-fn the_headline_is_the_traces_own_if_the_history_has_other_calls() {
-    let own = "Decree 147 was decided twice: as 17 and as 55.";
-    let mut trace = Round::decided_twice(Wire::Text);
-    trace.headline = Some(own.to_owned());
-    let of_history = documents(&trace).results.reason.sentence;
-    assert!(of_history.contains("42"), "{of_history}");
-
-    (trace.calls[1].argument, trace.calls[1].outcome) = (Some(55.into()), Outcome::Ok(55.into()));
-    let documents = documents(&trace);
-    assert_eq!(documents.results.reason.sentence, own);
-    assert!(
-        documents.issue.contains(&format!("**Happened:** {own}")),
-        "{}",
-        documents.issue
-    );
-    let block = documents.block;
-    assert!(
-        block.contains(&format!("In the whole history: {of_history}")),
-        "{block}"
-    );
-    assert!(!block.contains("another execution"), "{block}");
 }
 
 /// n1 and n2 win elections in turn. Restarts lie between the elections, and a fill of four writes ends the round.

@@ -250,6 +250,8 @@ impl Round {
             started: self.trace.steps.len() - 1,
             ended: None,
             outcome: Outcome::Pending,
+            process: None,
+            is_mismatch: false,
         });
     }
 

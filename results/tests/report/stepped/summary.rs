@@ -1,11 +1,11 @@
 //! The figures and sentences of runs with stepped rounds.
 
-use crate::script::{SCHEMA, Script};
+use crate::script::{SCHEMA, Script, checked};
+use evidence::Strictness;
 use evidence::coverage::Coverage;
-use evidence::{Strictness, Writer};
 use history::{Note, StopReason};
 use results::browse::runs;
-use results::{BlockOptions, Results, final_block, report_html};
+use results::{BlockOptions, Checked, Results, final_block, report_html};
 use serde_json::{Value, json};
 
 /// A run whose stepped round begins after 1 s. The second proposal returns `result`.
@@ -25,15 +25,11 @@ fn documents(history: &history::History, schedule: Value) -> (Results, String, S
     info.options.insert("schedule".to_owned(), schedule);
     let analysis = checker::AnyAnalysis::from(checker::check(history, checker::Model::Decree).unwrap());
     let coverage = Coverage::new(history);
-    let results = Results::with_evidence(
-        Some(&info),
-        history,
-        &analysis,
-        &checker::Diagnoses::default(),
-        &coverage,
-        Strictness::Off,
-        Writer::Gone,
-    );
+    let results = Results::of(Checked {
+        info: Some(&info),
+        strictness: Strictness::Off,
+        ..checked(history, &analysis, &coverage)
+    });
     assert!(SCHEMA.is_valid(&serde_json::to_value(&results).unwrap()));
     let block = final_block(&results, None, BlockOptions::PLAIN);
     let page = report_html(&results, history, Some(&analysis), &coverage, None).unwrap();

@@ -1,7 +1,7 @@
 //! The first screen of a bug report: the effect, its cause as far as it is known, the version and the main events.
 
-use super::{Repetition, Run, liveness_failures};
-use crate::document::{Results, ViolationRow};
+use super::{Repetition, Run};
+use crate::document::{Finding, FindingKind, Results, ViolationRow};
 use crate::redaction::Redaction;
 use crate::render::markdown::{code_block, prose};
 use crate::text::operation::call;
@@ -12,29 +12,30 @@ use history::timeline::final_reads_ns;
 pub(super) fn sections(
     run: &Run<'_>,
     results: &Results,
+    finding: &Finding,
     repetition: &Repetition,
     redaction: &Redaction,
 ) -> Vec<String> {
-    let violation = results.violations.first();
-    let expected = match violation.and_then(ViolationRow::rule) {
-        Some(rule) => capitalized(rule),
-        None if results.is_disagreement() => "The nodes agree on one value for each position.".to_owned(),
-        None if violation.is_some() => "The operations have a legal order.".to_owned(),
-        None => "Nodes keep running, and serve requests once the faults are over.".to_owned(),
-    };
-    let happened = match (violation, liveness_failures(results)) {
-        (Some(_), _) if results.has_headline_of_trace() => results.reason.sentence.clone(),
-        (Some(violation), _) => violation.sentence.clone(),
-        (None, failures) if failures.is_empty() || results.is_disagreement() => {
-            results.reason.sentence.clone()
+    let expected = match finding.kind {
+        FindingKind::Violation => {
+            let rule = results.first_violation().and_then(ViolationRow::rule);
+            capitalized(rule.unwrap_or("the operations have a legal order."))
         }
-        (None, failures) => format!("{}.", capitalized(&failures.join("; "))),
+        FindingKind::Disagreement => "The nodes agree on one value for each position.".to_owned(),
+        FindingKind::Crash | FindingKind::Stall => {
+            "Nodes keep running, and serve requests once the faults are over.".to_owned()
+        }
+        FindingKind::UnmetRequirement => "The required share of the operations succeeds.".to_owned(),
     };
+    // Under timed faults, a stall or a crash often fails several rules, each with another symptom.
+    let findings = results.conclusion.findings.iter();
+    let findings = findings.take(if finding.is_conclusive() { 1 } else { usize::MAX });
+    let happened = Vec::from_iter(findings.map(|it| it.sentence.as_str())).join(" ");
     let mut sections = vec![
         format!("**Expected:** {}", prose(&line(&expected))),
         format!("**Happened:** {}", prose(&line(&happened))),
     ];
-    if results.is_disagreement() {
+    if finding.kind == FindingKind::Disagreement {
         sections.push(code_block("text", &results.reason.detail.join("\n")));
     }
     let readers = results.elements.as_ref().and_then(|it| it.readers_sentence());

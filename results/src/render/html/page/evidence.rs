@@ -1,7 +1,7 @@
 //! The report section for a run without a violation: the faults, the system's behaviour under them, and the
 //! rules that decide whether that is enough to call the run valid.
 
-use crate::document::{Outcome, Results};
+use crate::document::{Ground, Results};
 use crate::render::html::operations;
 use crate::render::html::overview::Window;
 use crate::run::Run;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub fn failed_rules(results: &Results) -> Vec<&Rule> {
     let rules = results.coverage.evidence.iter();
     rules
-        .filter(|rule| !rule.ok && results.verdict == Outcome::Unknown && !results.is_finding())
+        .filter(|rule| !rule.ok && results.ground() == Ground::MissingEvidence)
         .collect()
 }
 

@@ -11,8 +11,7 @@ const SQUARES_MAX: usize = 40;
 pub fn command(results: &Results) -> Option<String> {
     let run = results.run.as_ref()?;
     let argv = ["replay", run.id.as_str(), "--times", "10"].map(str::to_owned);
-    let is_reproducible =
-        (results.verdict == Outcome::Invalid || results.is_finding()) && run.replay_of.is_none();
+    let is_reproducible = results.conclusion.headline().is_some() && run.replay_of.is_none();
     is_reproducible.then(|| format!("harness {}", text::command(&argv)))
 }
 

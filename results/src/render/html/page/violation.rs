@@ -43,6 +43,7 @@ pub struct ViolationView<'a> {
     pub counts: Vec<(&'static str, String)>,
     /// A link to all operations on the object in the interactive view.
     pub in_run: String,
+    pub possible_states: Option<String>,
     pub logs: Logs,
     pub messages: Option<Messages>,
 }
@@ -84,6 +85,10 @@ impl<'a> ViolationView<'a> {
             in_full: in_full(row),
             counts: counts(history, &on_object, row),
             in_run: operations::link(history, key, ""),
+            possible_states: row
+                .possible_states
+                .as_ref()
+                .map(|it| possible_states(history, it)),
             logs: excerpts::around(data, &listed, row),
             messages: excerpts::messages::around(data, &listed, row),
             layout,
@@ -91,6 +96,35 @@ impl<'a> ViolationView<'a> {
             similar,
             key_name,
             has_name,
+        }
+    }
+
+    /// The same violation with the counterexample of the steps, if the run has them. The logs stay those of the history.
+    pub fn in_steps(self, data: &Run<'_>, results: &'a Results) -> ViolationView<'a> {
+        let (Some(round), Some(row)) = (&results.round, &results.steps_violation) else {
+            return self;
+        };
+        let (history, analysis) = (
+            data.redaction.history(&round.history),
+            data.redaction.analysis(&round.analysis),
+        );
+        let data = Run {
+            history: &history,
+            coverage: &evidence::Coverage::new(&history),
+            analysis: Some(&analysis),
+            directory: None,
+            redaction: data.redaction,
+        };
+        ViolationView {
+            key_name: format!(
+                "{} {}",
+                text::noun(&history),
+                history.key_name(0).trim_matches('"')
+            ),
+            in_run: self.in_run,
+            logs: self.logs,
+            messages: self.messages,
+            ..ViolationView::new(&data, results, row, &analysis.violations[0], self.similar)
         }
     }
 
@@ -186,7 +220,7 @@ fn contexts(
 }
 
 /// `Possible states at 0.010 s: 1; 4. Other updates under way since then: 1.`
-pub fn possible_states(history: &History, possible: &PossibleStatesRow) -> String {
+fn possible_states(history: &History, possible: &PossibleStatesRow) -> String {
     let moment = match possible.at_s {
         Some(at_s) => format!("at {at_s:.3} s"),
         None => format!(

@@ -126,6 +126,8 @@ mod tests {
             started: step,
             ended: Some(step),
             outcome,
+            process: None,
+            is_mismatch: false,
         };
         let trace = &Trace {
             calls: vec![

@@ -1,6 +1,7 @@
 //! The four verdicts of a run, with their names and exit codes.
 
-use crate::text::count;
+use crate::Failure;
+use history::text::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +21,15 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// The verdict as people read it. A stall or a crash is *unknown* only for programs.
+    pub fn label(self, failure: Option<Failure>) -> &'static str {
+        match (self, failure) {
+            (Outcome::Unknown, Some(Failure::Stall)) => "STALL",
+            (Outcome::Unknown, Some(Failure::Crash)) => "CRASH",
+            _ => self.word(),
+        }
+    }
+
     /// Name in capitals, for headings.
     pub fn word(self) -> &'static str {
         match self {

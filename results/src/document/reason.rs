@@ -1,16 +1,14 @@
-//! Decides the verdict of a run, and words its reason.
-//!
-//! A violation always makes a run invalid, and so does a crash that only a bug explains. Otherwise, the first
-//! failed evidence rule makes the run unknown.
+//! Words the conclusion of a run: its headline and the details. Decides nothing.
 
 use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
-use super::{FaultRow, Outcome, availability, core_operations};
+use super::{Checked, FaultRow, Finding, FindingKind, Ground, Outcome, Results, core_operations};
 use crate::text::{self, count, counted};
-use checker::{AnyAnalysis, Capability, Diagnoses, Violation};
+use checker::{AnyAnalysis, Capability, Violation};
+use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
 use evidence::table::CHECKER_FINISHED;
-use evidence::{Crash, Failure, Rule, Strictness, crashes, table};
+use evidence::{Crash, Failure, MACHINE_LIMIT_NOTE, Rule, crashes, table};
 use history::History;
 use history::functions::{self, Effect};
 use schemars::JsonSchema;
@@ -30,6 +28,34 @@ pub struct ReasonGiven {
     pub spans: Vec<SpanRow>,
     /// Further sentences of explanation.
     pub detail: Vec<String>,
+    /// The entry that `sentence` states in full, and that outputs need not repeat. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<Subject>,
+}
+
+/// The entry of the results that a headline states in full.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "ReasonSubject")]
+pub enum Subject {
+    /// `steps_violation`, or else the first of `violations`.
+    Violation,
+    /// The first of `crashes`.
+    Crash,
+    /// The evidence rule that `code` names.
+    Rule,
+}
+
+impl ReasonGiven {
+    pub(super) fn new(kind: &str, code: &str, sentence: &str, detail: Vec<String>) -> ReasonGiven {
+        ReasonGiven {
+            kind: kind.to_owned(),
+            code: code.to_owned(),
+            sentence: text::line(sentence),
+            detail,
+            ..ReasonGiven::default()
+        }
+    }
 }
 
 /// The kind of reason of an unknown run whose stepped rounds have found a stall or an exit.
@@ -38,26 +64,17 @@ pub const FINDING: &str = "finding";
 /// The most failed rules of the timed part that follow the story of a stall.
 const TIMED_FAILURES_MAX: usize = 3;
 
-/// The rules whose failure may be why later rules and all other rules failed, root causes first.
-const CAUSES: [&[&str]; 10] = [
-    &[crashes::RULE],
-    &[
-        evidence::FINDINGS_CONFIRMED,
-        evidence::STEPS_FIT,
-        evidence::STEPS_REPEATED,
-    ],
-    &[
-        table::UPGRADES_SUCCEEDED,
-        CHECKER_FINISHED,
-        table::SOMETHING_JUDGED,
-    ],
-    &[table::RUN_FINISHED],
-    &[table::RECOVERED],
-    &[table::PROGRESS],
-    &[table::OBJECTS_ANSWERED],
-    &[table::ELEMENTS_ACCOUNTED_FOR],
-    &[table::NO_RECURRING_DOUBT],
-    &[table::EVERY_OPERATION_WORKED, table::WORKED_UNDER_FAULTS],
+const SUPERVISOR_ADVICE: &str = "If the program exits on purpose, so that a supervisor restarts it, start it in a loop: \
+                                 command = [\"sh\", \"-c\", \"until PROGRAM; do sleep 1; done\"].";
+
+/// The rules whose result is the whole headline, which is then short enough for lists.
+pub(super) const RULES_STATED_IN_FULL: [&str; 6] = [
+    crashes::RULE,
+    table::FINDINGS_CONFIRMED,
+    table::STEPS_FIT,
+    table::STEPS_REPEATED,
+    table::RUN_FINISHED,
+    table::ELEMENTS_ACCOUNTED_FOR,
 ];
 
 /// The rules whose failure a node that stays down does not explain.
@@ -69,102 +86,147 @@ const BEFORE_UNHEALED: [&str; 5] = [
     table::UPGRADES_SUCCEEDED,
 ];
 
-fn cause_rank(rule: &Rule) -> Option<usize> {
-    CAUSES
-        .iter()
-        .position(|names| names.contains(&rule.rule.as_str()))
-}
-
-/// The failed rules that count, ordered from causes to effects.
-pub fn failed_rules(rules: &[Rule], strictness: Strictness) -> Vec<&Rule> {
-    let mut failed = Vec::from_iter(
-        rules
-            .iter()
-            .filter(|rule| !rule.ok && strictness.counts(&rule.rule)),
-    );
-    failed.sort_by_key(|rule| cause_rank(rule).unwrap_or(CAUSES.len()));
-    failed
-}
-
-pub fn decide(
-    history: &History,
-    analysis: &AnyAnalysis,
-    diagnoses: &Diagnoses,
-    coverage: &Coverage,
-    rules: &[Rule],
+/// The reason for the conclusion of `results`. `failed` has the failed rules that count, causes first.
+pub(super) fn of(
+    results: &Results,
+    checked: Checked<'_>,
+    failed: &[&Rule],
     crashes: &[Crash],
-    strictness: Strictness,
-) -> (Outcome, ReasonGiven) {
-    if let Some(violation) = analysis.violations.first() {
-        let reason = violation_reason(history, analysis, violation, diagnoses);
-        return (Outcome::Invalid, with_crash(reason, history, violation, crashes));
+) -> ReasonGiven {
+    let mut reason = match results.ground() {
+        Ground::Finding(finding) => return of_finding(results, checked, finding, failed, crashes),
+        Ground::MissingEvidence if results.has_machine_limit() => of_machine_limit(results),
+        Ground::MissingEvidence => of_missing_evidence(checked, failed),
+        Ground::Evidence => of_valid_run(results, checked),
+        Ground::Error => unreachable!("no conclusion is an error"),
+    };
+    // A finding stands without what the run had to do without.
+    if let Some(fallback) = evidence::Fallback::of(checked.history) {
+        reason.sentence += &format!(" The run had {}.", text::visible(&fallback.lacks, 80));
     }
-    let operations = counted(coverage.operations.total(), "operation");
-    // Crashes come first among the rules.
-    let mut violated: Vec<&Rule> = rules.iter().filter(|rule| is_violated(rule, crashes)).collect();
-    violated.sort_by_key(|rule| rule.rule != crashes::RULE);
-    if let Some((first, others)) = violated.split_first() {
-        let code = match first.rule.as_str() {
-            crashes::RULE => crashes::CODE,
-            rule => rule,
-        };
-        let mut detail: Vec<String> = others.iter().map(|rule| as_sentence(rule)).collect();
-        detail.push(format!("No other problem was found in {operations}."));
-        let reason = reason("violation", code, as_sentence(first), detail);
-        return (Outcome::Invalid, reason);
+    reason
+}
+
+fn of_finding(
+    results: &Results,
+    checked: Checked<'_>,
+    finding: &Finding,
+    failed: &[&Rule],
+    crashes: &[Crash],
+) -> ReasonGiven {
+    let (history, is_invalid) = (checked.history, results.verdict == Outcome::Invalid);
+    let mut detail = Vec::new();
+    match finding.kind {
+        FindingKind::Violation => {
+            return with_crash(of_violation(results, checked, finding), checked, crashes);
+        }
+        FindingKind::Disagreement => {
+            return ReasonGiven::new(
+                "violation",
+                &finding.code,
+                &finding.sentence,
+                results.disagreeing_lines(),
+            );
+        }
+        FindingKind::Crash if !is_invalid => {
+            detail.extend(
+                results
+                    .may_have_exited_on_purpose()
+                    .then(|| SUPERVISOR_ADVICE.to_owned()),
+            );
+        }
+        FindingKind::Crash | FindingKind::UnmetRequirement => {
+            let others = results.conclusion.findings[1..].iter();
+            let others = others.filter(|other| other.certainty == finding.certainty);
+            detail.extend(others.map(|other| other.sentence.clone()));
+        }
+        FindingKind::Stall => {
+            detail.extend(evidence::stepped_stall(history).as_ref().map(stall_advice));
+            // Timed faults may have met another bug, such as a node that cannot restart.
+            let is_timed = |other: &&&Rule| {
+                checked.coverage.confirmed().1 > 0
+                    && other.rule != finding.code
+                    && !other.rule.starts_with("stepped-")
+            };
+            let timed = failed.iter().filter(is_timed).take(TIMED_FAILURES_MAX);
+            detail.extend(timed.map(|other| format!("Under timed faults, {}.", other.value)));
+        }
     }
-    let (mut failed, unhealed) = (
-        failed_rules(rules, strictness),
-        unhealed_sentence(history, coverage),
-    );
-    // The code of the reason stays the first failed rule, whatever has caused that failure.
-    let first_rule = failed.first().copied();
+    let (kind, problem) = if is_invalid {
+        ("violation", "other problem")
+    } else {
+        (FINDING, "violation")
+    };
+    detail.push(format!("No {problem} was found in {}.", operations(checked)));
+    ReasonGiven {
+        subject: (finding.kind == FindingKind::Crash).then_some(Subject::Crash),
+        ..ReasonGiven::new(kind, &finding.code, &finding.sentence, detail)
+    }
+}
+
+fn operations(checked: Checked<'_>) -> String {
+    counted(checked.coverage.operations.total(), "operation")
+}
+
+fn of_machine_limit(results: &Results) -> ReasonGiven {
+    let remedy = "Repeat the run on the switch; `harness doctor` shows what this machine needs for that.";
+    let detail = results
+        .conclusion
+        .suspicion()
+        .into_iter()
+        .chain([remedy.to_owned()]);
+    let sentence = results.conclusion.weaknesses[0].sentence();
+    ReasonGiven::new("evidence", MACHINE_LIMIT_NOTE, &sentence, detail.collect())
+}
+
+/// The code is the first failed rule, whatever has caused that failure.
+fn of_missing_evidence(checked: Checked<'_>, failed: &[&Rule]) -> ReasonGiven {
+    let (first, mut failed) = (failed[0], failed.to_vec());
+    let unhealed = unhealed_sentence(checked.history, checked.coverage);
     if unhealed.is_some() {
         failed.sort_by_key(|rule| {
             let is_cause = BEFORE_UNHEALED.contains(&rule.rule.as_str());
             (!is_cause, !is_cause && rule.rule != evidence::FAULTS_CONFIRMED)
         });
     }
-    if let Some(stall) =
-        evidence::stepped_stall(history).filter(|stall| evidence::is_clear_stall(history, stall))
-        && let Some(rule) = failed.iter().find(|rule| rule.rule == evidence::PROGRESS)
-    {
-        // Timed faults may have met another bug, such as a node that cannot restart.
-        let is_timed = |other: &&&Rule| {
-            coverage.confirmed().1 > 0 && other.rule != rule.rule && !other.rule.starts_with("stepped-")
-        };
-        let timed = failed.iter().filter(is_timed).take(TIMED_FAILURES_MAX);
-        let mut detail = vec![stall_advice(&stall)];
-        detail.extend(timed.map(|other| format!("Under timed faults, {}.", other.value)));
-        detail.push(format!("No violation was found in {operations}."));
-        return (
-            Outcome::Unknown,
-            reason(FINDING, &rule.rule, as_sentence(rule), detail),
-        );
+    let mut detail = Vec::from_iter(failed.iter().map(|rule| rule.sentence()));
+    detail.push(format!("No violation was found in {}.", operations(checked)));
+    let is_limit = first.rule == CHECKER_FINISHED;
+    // A limit of the checker must not be the headline of a stall.
+    let stall = failed
+        .iter()
+        .find(|rule| is_limit && rule.failure >= Some(Failure::Stall));
+    let rule = stall.map_or(first, |stall| stall);
+    let (sentence, subject) = match (unhealed, rule.rule.as_str()) {
+        (Some(unhealed), _) if failed[0].rule == evidence::FAULTS_CONFIRMED => (unhealed, None),
+        (_, CHECKER_FINISHED) => (checker_limit_sentence(checked.analysis), None),
+        (_, crashes::RULE) => (rule.sentence(), Some(Subject::Crash)),
+        (_, name) if RULES_STATED_IN_FULL.contains(&name) => {
+            (rule.sentence(), (!is_limit).then_some(Subject::Rule))
+        }
+        _ if is_root_cause(rule) || rule.failure.is_some() => {
+            (format!("{}; no violation was found.", rule.clause()), None)
+        }
+        _ => {
+            let sentence = "No violation was found, but too little was tested to call this valid.";
+            (sentence.to_owned(), None)
+        }
+    };
+    let kind = if is_limit { "checker-limit" } else { "evidence" };
+    ReasonGiven {
+        subject,
+        ..ReasonGiven::new(kind, &first.rule, &sentence, detail)
     }
-    if let Some(first) = first_rule {
-        let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
-        detail.push(format!("No violation was found in {operations}."));
-        let (kind, sentence) = unknown_reason(analysis, first);
-        // A limit of the checker must not be the headline of a stall.
-        let stall = failed
-            .iter()
-            .find(|rule| rule.failure >= Some(Failure::Stall) && first.rule == CHECKER_FINISHED);
-        let sentence = stall.map_or(sentence, |rule| unknown_reason(analysis, rule).1);
-        let unhealed = unhealed.filter(|_| failed[0].rule == evidence::FAULTS_CONFIRMED);
-        return (
-            Outcome::Unknown,
-            reason(kind, &first.rule, unhealed.unwrap_or(sentence), detail),
-        );
-    }
-    // Stepped rounds have faults that the coverage does not count.
-    let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
-    let detail = Vec::from_iter((!is_stepped).then(|| faults_sentence(history, coverage)));
+}
+
+fn of_valid_run(results: &Results, checked: Checked<'_>) -> ReasonGiven {
+    let (history, analysis, coverage) = (checked.history, checked.analysis, checked.coverage);
     let lines = evidence::agreement::Comparison::of(history).unwrap_or_default();
     let mut sentence = if lines.is_only_check {
         format!(
-            "{}. Without a read, the responses to {operations} were not checked.",
-            text::capitalized(&lines.summary())
+            "{}. Without a read, the responses to {} were not checked.",
+            text::capitalized(&lines.summary()),
+            operations(checked)
         )
     } else {
         valid_sentence(history, analysis, coverage)
@@ -183,7 +245,22 @@ pub fn decide(
     {
         sentence += &format!(" But {caveat}.");
     }
-    (Outcome::Valid, reason("none", "", sentence, detail))
+    let (mut sentence, detail) = if results.is_step_replay() {
+        let detail = vec![text::line(&sentence)];
+        ("The replayed steps cause no violation.".to_owned(), detail)
+    } else {
+        // Stepped rounds have faults that the coverage does not count.
+        let is_stepped = history.setup.first_stepped_key.is_some() && coverage.confirmed().1 == 0;
+        let faults = (!is_stepped).then(|| faults_sentence(history, coverage));
+        (sentence, Vec::from_iter(faults))
+    };
+    // Lists of runs show only the headline.
+    match evidence::set_aside::doubts(&results.conclusion.set_aside) {
+        0 => {}
+        1 => sentence += " But 1 doubt remains.",
+        doubts => sentence += &format!(" But {} remain.", counted(doubts, "doubt")),
+    }
+    ReasonGiven::new("none", "", &sentence, detail)
 }
 
 /// The headline for a failed restart:
@@ -248,31 +325,19 @@ fn stall_advice(stall: &steps::StallNote) -> String {
     advice
 }
 
-/// Whether a failed rule makes the run invalid: a crash shows a bug, nodes disagree, or the user required the rule.
-pub fn is_violated(rule: &Rule, crashes: &[Crash]) -> bool {
-    match rule.rule.as_str() {
-        crashes::RULE => crashes.iter().any(|crash| crash.is_bug),
-        name => [availability::NAME, table::NODES_AGREED].contains(&name) && !rule.ok,
-    }
-}
-
 /// Mentions the first crash after the violation. If a crash that shows a bug may have caused the violation, that
 /// crash becomes the headline instead. Any other exit does not make a run invalid, so it cannot be the reason.
-fn with_crash(
-    mut reason: ReasonGiven,
-    history: &History,
-    violation: &Violation,
-    crashes: &[Crash],
-) -> ReasonGiven {
+fn with_crash(mut reason: ReasonGiven, checked: Checked<'_>, crashes: &[Crash]) -> ReasonGiven {
     let Some(first) = crashes.first() else {
         return reason;
     };
     let mut bugs = crashes.iter().filter(|crash| crash.is_bug);
-    let cause = bugs.find(|crash| may_cause(history, violation, crash));
+    let cause = bugs.find(|crash| may_cause(checked.history, &checked.analysis.violations[0], crash));
     let mut sentence = text::line(&format!("{}.", cause.unwrap_or(first).sentence()));
     if cause.is_some() {
         std::mem::swap(&mut reason.sentence, &mut sentence);
         reason.spans.clear();
+        reason.subject = (cause == Some(first)).then_some(Subject::Crash);
     }
     reason.detail.insert(0, sentence);
     reason
@@ -300,31 +365,20 @@ fn may_cause(history: &History, violation: &Violation, crash: &Crash) -> bool {
         })
 }
 
-pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<String>) -> ReasonGiven {
-    ReasonGiven {
-        kind: kind.to_owned(),
-        code: code.to_owned(),
-        sentence: text::line(&sentence),
-        spans: Vec::new(),
-        detail,
-    }
-}
-
-fn violation_reason(
-    history: &History,
-    analysis: &AnyAnalysis,
-    violation: &Violation,
-    diagnoses: &Diagnoses,
-) -> ReasonGiven {
+fn of_violation(results: &Results, checked: Checked<'_>, finding: &Finding) -> ReasonGiven {
+    let (history, analysis, diagnoses) = (checked.history, checked.analysis, checked.diagnoses);
     let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
-    let headline = if evidence::counts_jobs(history) {
-        Some("Two jobs held the same lock at once, and an addition was lost.".to_owned())
-    } else {
-        findings_sentence(analysis)
+    let violation = &analysis.violations[0];
+    let (shown, summary) = match &results.round {
+        Some(round) => (round.violation(), None),
+        None if evidence::counts_jobs(history) => {
+            let sentence = "Two jobs held the same lock at once, and an addition was lost.";
+            (violation, Some(sentence.to_owned()))
+        }
+        None => (violation, findings_sentence(analysis)),
     };
-    let mut detail = Vec::new();
-    detail.extend(headline.is_some().then(|| violation.sentence.clone()));
-    detail.extend(violation.detail.iter().cloned());
+    let mut detail = Vec::from_iter(summary.is_some().then(|| violation.sentence.clone()));
+    detail.extend(shown.detail.iter().cloned());
     detail.extend(evidence::missing(analysis).map(|missing| format!("{missing}.")));
     detail.extend(still(history, violation, diagnoses));
     detail.extend(match (keys.invalid, keys.valid) {
@@ -332,7 +386,7 @@ fn violation_reason(
         (1, 0) => None,
         (1, 1) => Some(format!("The other {noun} is {property}.")),
         (1, valid) => Some(format!("The other {} are {property}.", counted(valid, noun))),
-        (invalid, _) if analysis.violations.len() < invalid => Some(format!(
+        (invalid, _) if analysis.violations.len() < invalid || finding.is_stepped => Some(format!(
             "{} of {} are not {property}.",
             count(invalid),
             counted(keys.total, noun)
@@ -343,13 +397,24 @@ fn violation_reason(
             counted(keys.total, noun)
         )),
     });
-    if let Some(headline) = headline {
-        return reason("violation", violation.code, headline, detail);
+    if let Some(summary) = summary {
+        return ReasonGiven::new("violation", &finding.code, &summary, detail);
     }
-    let reason = reason("violation", violation.code, violation.sentence.clone(), detail);
+    let cause = results
+        .round
+        .as_ref()
+        .and_then(|_| super::stepped::proven_cause(checked));
+    let cause = cause.map(|text| checker::Span {
+        text: text.to_owned(),
+        kind: checker::SpanKind::Text,
+    });
     ReasonGiven {
-        spans: spans(&violation.spans, &reason.sentence),
-        ..reason
+        spans: spans(
+            &Vec::from_iter(shown.spans.iter().cloned().chain(cause)),
+            &finding.sentence,
+        ),
+        subject: Some(Subject::Violation),
+        ..ReasonGiven::new("violation", &finding.code, &finding.sentence, detail)
     }
 }
 
@@ -386,25 +451,6 @@ fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
         clauses.push(format!("{} more {verb} not {property}", count(others)));
     }
     Some(format!("{}.", clauses.join("; ")))
-}
-
-/// The reason kind and sentence for an unknown verdict, given the first failed rule.
-fn unknown_reason(analysis: &AnyAnalysis, failed: &Rule) -> (&'static str, String) {
-    let sentence = match failed.rule.as_str() {
-        CHECKER_FINISHED => return ("checker-limit", checker_limit_sentence(analysis)),
-        // Short enough for lists. The detail adds that no violation was found.
-        crashes::RULE
-        | evidence::FINDINGS_CONFIRMED
-        | evidence::STEPS_FIT
-        | evidence::STEPS_REPEATED
-        | table::RUN_FINISHED
-        | table::ELEMENTS_ACCOUNTED_FOR => as_sentence(failed),
-        _ if cause_rank(failed).is_some() || failed.failure.is_some() => {
-            format!("{}; no violation was found.", capitalized_value(failed))
-        }
-        _ => "No violation was found, but too little was tested to call this valid.".to_owned(),
-    };
-    ("evidence", sentence)
 }
 
 fn checker_limit_sentence(analysis: &AnyAnalysis) -> String {
@@ -466,19 +512,6 @@ fn valid_sentence(history: &History, analysis: &AnyAnalysis, coverage: &Coverage
             text::all_of(operations, "operation"),
             counted(objects, analysis.model.noun())
         ),
-    }
-}
-
-/// The measured value of a rule, as a sentence.
-pub(crate) fn as_sentence(rule: &Rule) -> String {
-    format!("{}.", capitalized_value(rule))
-}
-
-fn capitalized_value(rule: &Rule) -> String {
-    match rule.rule.as_str() {
-        // Do not capitalise a node name at the start of the sentence.
-        crashes::RULE | table::UPGRADES_SUCCEEDED | table::NODES_AGREED if !rule.ok => rule.value.clone(),
-        _ => text::capitalized(&rule.value),
     }
 }
 
