@@ -378,8 +378,7 @@ pub struct RunArgs {
         long,
         value_name = "SHARE",
         value_parser = maelstrom::parse_availability,
-        requires = "maelstrom",
-        help_heading = maelstrom::HEADING
+        help_heading = "Checking"
     )]
     pub availability: Option<f64>,
 
