@@ -297,10 +297,9 @@ fn object_key(history: &History, violation: &Violation) -> String {
 
 /// Names the nodes that have no relevant lines, and the nodes omitted because of the node limit.
 fn note(object: ObjectName<'_>, silent: &[Candidate], omitted: &[Candidate]) -> String {
-    let object_name = format!("{} {}", object.noun, object.key);
     let source = |candidates: &[Candidate]| {
         let nodes: Vec<&String> = candidates.iter().map(|candidate| &candidate.node).collect();
-        format!("about {object_name} from {}", names(&nodes))
+        format!("about the {} from {}", object.noun, names(&nodes))
     };
     let mut sentences = Vec::new();
     if !silent.is_empty() && !object.key.is_empty() {

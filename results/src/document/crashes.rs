@@ -1,6 +1,6 @@
 //! Nodes that exited unexpectedly, with the last lines of their logs.
 //!
-//! The verdict depends only on the history. The logs explain a crash, and show which crashes in different
+//! The logs change no verdict. They explain a crash, and show which crashes in different
 //! runs have the same cause.
 
 use super::{ReasonGiven, Results, RunInfo};

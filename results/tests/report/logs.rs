@@ -206,7 +206,7 @@ fn every_node_that_names_the_object_is_shown_and_the_silent_ones_are_named() {
     );
     assert!(of_n4.contains("lines not shown"));
     assert!(!page.contains("<div class=\"head\"><h3>n5</h3>"));
-    assert!(page.contains("No lines about decree 147 from n5 at this time."));
+    assert!(page.contains("No lines about the decree from n5 at this time."));
 }
 
 #[test]
