@@ -82,7 +82,8 @@ fn a_default_run_of_a_store_finds_a_lost_write_and_tells_its_story() {
         "becomes the leader, with",
         "succeeds on",
         "returns no value on",
-        " key k",
+        " read null from k",
+        "Final reads showed that an acknowledged update was lost.",
         " stands for the key",
         "leader change",
     ] {

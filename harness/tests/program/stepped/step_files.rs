@@ -153,6 +153,14 @@ const ELSEWHERE: &[(&str, Use)] = &[
         OTHER_PROGRAM,
     ),
     (
+        "harness/tests/program/files/earlier/stepped-disagreement/",
+        Exempt("was recorded on a changed copy of the tutorial's Raft, which was not kept"),
+    ),
+    (
+        "harness/tests/program/files/earlier/stepped-lost-write/",
+        PlayedBy("stepped/step_files.rs", "stepped-lost-write/steps.json"),
+    ),
+    (
         "harness/tests/program/files/earlier/stepped-invalid/",
         PlayedBy("stepped/step_files.rs", "stepped-invalid/steps.json"),
     ),
@@ -348,6 +356,10 @@ fn a_step_file_that_an_earlier_release_has_stored_still_fails() {
     let test = format!("test {ROOT}/docs/examples/paxos.toml --set bug=accept-below-promise");
     let text = Place::new().expect_words(1, &format!("{test} --no-shrink --schedule {file}"));
     assert!(text.contains("was decided twice"), "{text}");
+    let file = format!("{ROOT}/harness/tests/program/files/earlier/stepped-lost-write/steps.json");
+    let test = format!("test {ROOT}/docs/examples/raft.toml --no-shrink --schedule {file}");
+    let text = Place::new().expect_words(1, &test);
+    assert!(text.contains("read null from k5"), "{text}");
 }
 
 /// Stored step files depend on these numbers. If they have to change, add a [`steps::Timing`].
