@@ -222,7 +222,9 @@ fn check_times(history: &History) -> Result<(), ReadError> {
         let completion = (operation.end_ns != u64::MAX).then_some((operation.complete, operation.end_ns));
         for (event, time_ns) in std::iter::once(invocation).chain(completion) {
             let previous_ns = previous_times.insert(operation.process, time_ns).unwrap_or(0);
-            let problem = if time_ns == 0 && event != 0 {
+            // Several logs may count from the same moment, and begin with a call at 0.
+            let is_first_call = event == operation.invoke && previous_ns == 0 && operation.end_ns != 0;
+            let problem = if time_ns == 0 && event != 0 && !is_first_call {
                 "the event has no time, but others contradict the order of lines".to_owned()
             } else if time_ns < previous_ns {
                 let step = Duration::from_nanos(previous_ns - time_ns);

@@ -291,7 +291,14 @@ impl Clock {
         let timestamp = Timestamp::parse(text, self.date_order).ok_or_else(|| invalid(text))?;
         let named = named.filter(|_| !self.is_given);
         let shown = match &timestamp {
-            Timestamp::Missing => return Ok(0),
+            // Even a time of 0 shows the unit in its name, so that a duration can be added to it.
+            Timestamp::Missing => {
+                let scale = named.map(Scale::of_unit).filter(|_| self.is_undecided());
+                if scale.is_some_and(convert_earlier) {
+                    self.scale = scale;
+                }
+                return Ok(0);
+            }
             Timestamp::Calendar(Moment::Date(_, true)) => Some(Scale::Dates),
             Timestamp::Calendar(Moment::Date(_, false)) => Some(Scale::LocalDates),
             Timestamp::Calendar(Moment::TimeOfDay(_, has_zone)) => {

@@ -55,7 +55,7 @@ impl Format {
     }
 }
 
-fn events(operations: &[Operation]) -> Vec<Value> {
+pub fn events(operations: &[Operation]) -> Vec<Value> {
     const SUBSCRIBER: u64 = 99;
     let mut events = Vec::new();
     if operations.iter().any(|operation| operation.revision.is_some()) {
@@ -86,7 +86,7 @@ fn events(operations: &[Operation]) -> Vec<Value> {
 }
 
 /// The last operation comes first, because the order of records must not matter.
-fn records(operations: &[Operation]) -> Vec<Value> {
+pub fn records(operations: &[Operation]) -> Vec<Value> {
     let record = |it: &Operation| {
         json!({
             "client": it.process, "op": it.f, "key": it.key, "input": it.input, "output": it.output,
@@ -96,7 +96,7 @@ fn records(operations: &[Operation]) -> Vec<Value> {
     operations.iter().rev().map(record).collect()
 }
 
-fn csv(columns: &[&str], rows: &[Value]) -> String {
+pub fn csv(columns: &[&str], rows: &[Value]) -> String {
     let cell = |value: &Value| match value {
         Value::Null => String::new(),
         Value::String(word) if word.starts_with(char::is_alphabetic) => word.clone(),

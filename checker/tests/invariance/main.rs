@@ -8,6 +8,7 @@ mod equal_times;
 mod formats;
 mod late_writes;
 mod store;
+mod times;
 
 use checker::{IsolationLevel, Model, Settings, ShrinkBudget, Verdict};
 use formats::Format;

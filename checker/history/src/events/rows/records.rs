@@ -110,7 +110,7 @@ impl Records {
                 "{problem}; correct it, or pass {skip} to skip all lines of its function"
             ))
         })?;
-        let end = times::end(row);
+        let end = times::end(row, stated.is_some_and(|kind| kind != EventType::Info));
         let kind = match stated {
             Some(kind) if end.is_some() || kind == EventType::Info => kind,
             None if end.is_some() && outcome::error(row).is_none() => EventType::Ok,

@@ -95,11 +95,14 @@ pub fn start<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
 }
 
 /// The field with the return time or the duration of a record; `None` if the operation never returned.
-pub fn end<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
+///
+/// A return time of 0 means "never", unless the call time is 0 too and the record `has_outcome`.
+pub fn end<'r, 'a>(row: &'r Row<'a>, has_outcome: bool) -> Option<&'r Field<'a>> {
+    let is_instant = || has_outcome && start(row).is_some_and(|it| it.text().trim().parse() == Ok(0.0));
     let field = row.get(Role::End).or(row.get(Role::Duration))?;
     let text = field.text();
     let is_never = match text.trim().parse::<f64>() {
-        Ok(0.0) => field.role == Some(Role::End),
+        Ok(0.0) => field.role == Some(Role::End) && !is_instant(),
         Ok(number) => !(0.0..NEVER_MIN).contains(&number),
         // Go's zero time is in the year 1.
         Err(_) => {
@@ -197,7 +200,7 @@ impl Times {
             .parse::<f64>()
             .map_err(|_| invalid_duration(&duration_text))?;
         let start_ns = read_time(start, text, unit, builder)?;
-        let duration_ns = (amount * duration_unit.nanoseconds() as f64).ceil() as u64;
+        let duration_ns = (amount * duration_unit.nanoseconds() as f64).round() as u64;
         (last(builder).start_ns, last(builder).end_ns) = (start_ns, start_ns.saturating_add(duration_ns));
         let start_unit_ns = builder.clock.unit().map_or(SECOND_NS, Unit::nanoseconds);
         let resolutions_ns = [
