@@ -8,6 +8,7 @@
 
 pub mod anomalies;
 pub mod definition;
+mod excused;
 pub mod failures;
 pub mod handle;
 pub mod initial;

@@ -35,11 +35,19 @@ fn delayed_read(history: &History, diagnoses: &Diagnoses) -> Option<SetAside> {
         .core
         .iter()
         .map(|it| &history.operations[it.operation as usize]);
-    let text = format!(
-        "a fault may have delayed an update, so this is no violation: {}",
-        violation.sentence.trim_end_matches('.')
-    );
-    Some(SetAside::new(table::DELAYED_READ, text).at(operations.filter_map(|it| history.node_name(it))))
+    let (excuse, reason) = if diagnoses.may_be_lost {
+        (
+            table::POSSIBLE_LOSS,
+            "updates may be lost, but a fault may also hide them, because the file names no nodes",
+        )
+    } else {
+        (
+            table::DELAYED_READ,
+            "a fault may have delayed an update, so this is no violation",
+        )
+    };
+    let text = format!("{reason}: {}", violation.sentence.trim_end_matches('.'));
+    Some(SetAside::new(excuse, text).at(operations.filter_map(|it| history.node_name(it))))
 }
 
 fn merged(entries: impl IntoIterator<Item = SetAside>) -> Vec<SetAside> {
@@ -64,8 +72,11 @@ pub fn doubts(entries: &[SetAside]) -> usize {
 }
 
 /// The node with the most doubts, their number and their first entry, if they recur. Doubts without nodes count as the doubts
-/// of one node without a name.
+/// of one node without a name. A possible loss lasts, so one is enough.
 pub fn recurring(entries: &[SetAside]) -> Option<(Option<&str>, usize, &SetAside)> {
+    if let Some(loss) = entries.iter().find(|it| it.excuse == table::POSSIBLE_LOSS) {
+        return Some((None, loss.count, loss));
+    }
     let mut by_node: BTreeMap<Option<&str>, (usize, &SetAside)> = BTreeMap::new();
     for entry in entries.iter().filter(|it| it.is_doubt) {
         let nodes = entry.nodes.iter().map(|node| Some(node.as_str()));
@@ -82,11 +93,12 @@ pub fn recurring(entries: &[SetAside]) -> Option<(Option<&str>, usize, &SetAside
 pub fn rule(entries: &[SetAside]) -> Option<Rule> {
     let (node, sum, first) = recurring(entries)?;
     let place = node.map_or(String::new(), |node| format!(" at {}", visible(node, 40)));
-    let value = format!(
-        "{} doubts{place} are too many for chance: {}",
-        count(sum),
-        visible(&first.text, 400)
-    );
+    let text = visible(&first.text, 400);
+    let value = if first.excuse == table::POSSIBLE_LOSS {
+        text
+    } else {
+        format!("{} doubts{place} are too many for chance: {text}", count(sum))
+    };
     Some(Rule::of_system(
         Failure::Suspected,
         table::NO_RECURRING_DOUBT,

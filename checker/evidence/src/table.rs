@@ -129,6 +129,8 @@ macro_rules! excuses {
 excuses! {
     FINISHED_NODE = "finished-node", Remark, "";
     DELAYED_READ = "delayed-read", Doubt, "heal all faults, and wait a few seconds before the last reads";
+    POSSIBLE_LOSS = "possible-loss", Doubt,
+        "record the node of each operation in the field `node`, or heal all faults and wait a few seconds before the last reads";
     SHORT_STALL = "short-stall", Doubt,
         "failover_ms in the descriptor if the system may take so long to fail over, or else longer faults with --nemesis-interval 10s";
     UNSENT_REQUEST = "unsent-request", Doubt, "a higher limit on open files";

@@ -1,19 +1,17 @@
 //! The public handle of a model, and the steps that all checks share.
 
 use super::loss::Ending;
-use super::{Checker, Definition, Orders, Task, results};
+use super::{Checker, Definition, Orders, Task, excused, results};
 use crate::search::groups::Groups;
 use crate::verdict::{kind, severity};
 use crate::{
     Analysis, AnyCheckError, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Scope,
     Settings, Verdict, Violation, Watch,
 };
-use history::replicas::Outages;
-use history::timeline::CATCH_UP_NS;
-use history::{Event, History, Outcome};
+use history::{Event, History};
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// Any model: a variant of [`Model`](crate::Model), a newer built-in model, or a [custom](AnyModel::custom) one.
 ///
@@ -161,28 +159,9 @@ impl AnyModel {
     ) -> Result<(AnyAnalysis, Diagnoses), AnyCheckError> {
         let (analysis, mut diagnoses) = self.analyse(history, settings, watch)?;
         if analysis.verdict == Verdict::Valid {
-            diagnoses.excused = self.excused(history, settings, analysis.stats.took);
+            excused::diagnose(self, history, settings, analysis.stats.took, &mut diagnoses);
         }
         Ok((analysis, diagnoses))
-    }
-
-    /// Checks a history again without its faults, if these may have excused its last reads. The first check has `taken` a part
-    /// of the time limit.
-    fn excused(self, history: &History, settings: &Settings, taken: Duration) -> Option<Violation> {
-        /// The last reads of different nodes may be this far apart.
-        const LAST_READS_NS: u64 = 5 * CATCH_UP_NS;
-        let allows_lag = self.has(Capability::Anomalies) || self.has(Capability::Eventual);
-        let last = history
-            .operations
-            .iter()
-            .rfind(|it| allows_lag && it.outcome == Outcome::Ok)?;
-        if !Outages::new(history).may_delay(last, LAST_READS_NS) {
-            return None;
-        }
-        let mut settings = settings.clone();
-        settings.limits.time = settings.limits.time.map(|time| time.saturating_sub(taken));
-        let analysis = self.check(&history.without_faults(), &settings).ok()?;
-        analysis.violations.into_iter().next()
     }
 
     fn analyse(

@@ -20,6 +20,9 @@ pub struct Diagnoses {
     pub missing: Option<MissingElements>,
     /// For a valid history, the violation that it would have without its faults.
     pub excused: Option<Violation>,
+    /// Whether `excused` is more than a late update at some clients: no last read shows the update, or a client had
+    /// returned it before. The history does not name the nodes, which could prove or refute a loss.
+    pub may_be_lost: bool,
 }
 
 /// What went wrong with an object.

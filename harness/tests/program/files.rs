@@ -14,6 +14,7 @@ mod file_verdicts;
 mod findings;
 mod foreign_files;
 mod imports;
+mod losses;
 mod maelstrom_stores;
 mod recorded;
 mod records;

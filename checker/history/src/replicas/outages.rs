@@ -6,6 +6,7 @@
 
 use crate::timeline::{self, FaultSpan};
 use crate::{Fault, History, NemesisAction, Note, Operation, Outcome};
+use indexmap::IndexSet;
 
 /// For this time after its start, a fault may keep the unaffected nodes busy with an election.
 const FAILOVER_NS: u64 = 5_000_000_000;
@@ -274,6 +275,28 @@ impl History {
         let mut history = self.clone();
         history.notes.retain(|(_, note)| !matches!(note, Note::Fault(_)));
         history.setup.nemesis_actions.clear();
+        history
+    }
+
+    /// A copy in which each client has a node to itself, which is always cut off and never restarts. Its check excuses
+    /// every late update, and shows whether a client has lost an update that it had returned.
+    pub fn with_isolated_clients(&self) -> History {
+        let mut history = self.without_faults();
+        let mut clients = IndexSet::new();
+        for operation in &mut history.operations {
+            let (index, _) = clients.insert_full(self.client(operation));
+            operation.node = u16::try_from(index).unwrap_or(u16::MAX);
+        }
+        let named = clients.iter().take(usize::from(u16::MAX));
+        history.nodes = named.map(|client| format!("client {client}")).collect();
+        history.setup.nemesis_actions.push(NemesisAction {
+            text: "partition".to_owned(),
+            start_ns: 0,
+            end_ns: 0,
+            positions: None,
+            faults: Vec::new(),
+            unknown_until_ns: Some(u64::MAX),
+        });
         history
     }
 }
