@@ -111,7 +111,7 @@ pub enum Command {
         #[arg(required = true, value_name = "IMAGE")]
         images: Vec<String>,
     },
-    /// Run many tests over systems, workloads and faults, and list the distinct violations
+    /// Run many tests over systems, workloads and faults, and group their similar findings
     Campaign(Box<CampaignOptions>),
     /// Measure how many planted bugs the harness finds, and how soon
     Scorecard(Box<ScorecardOptions>),

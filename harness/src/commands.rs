@@ -10,6 +10,7 @@ mod docs;
 mod doctor;
 mod export;
 mod gc;
+mod group_file;
 mod heal;
 mod init;
 mod list;

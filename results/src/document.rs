@@ -28,6 +28,7 @@ mod elements;
 mod errors;
 mod faults;
 mod ground;
+pub mod groups;
 mod isolation;
 mod losses;
 mod mistakes;
@@ -69,6 +70,7 @@ pub use evidence::Failure;
 pub use evidence::conclusion::{Certainty, Conclusion, Finding, FindingKind, Outcome, WORST_FIRST, verdicts};
 pub use faults::FaultRow;
 pub use ground::Ground;
+pub use groups::GroupRow;
 pub use isolation::IsolationRow;
 pub use losses::{LossRow, LossesRow};
 pub use nemesis::NemesisRow;
@@ -80,6 +82,7 @@ pub use replays::{Replay, Replays};
 use restarts::RestartRow;
 pub use run_info::{Environment, ProgramFile, RunInfo, Scenario, SystemRow};
 pub use spans::SpanRow;
+pub(crate) use stepped::shown_trace;
 pub use stepped::{STEPS_FILE, TRACE_FILE, put_stepped_violation_first};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
 pub use unknown_updates::UnknownUpdatesRow;
@@ -149,9 +152,13 @@ pub struct Results {
     /// The further search that would cover most. Absent if none would add anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_search: Option<steps::NextSearch>,
-    /// The stalls and crashes that the search has found besides the finding in `steps`. Absent if there are none.
+    /// The first stall or crash of each further group in `finding_groups`. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_findings: Vec<steps::OtherFinding>,
+    /// All findings of the search in groups of similar ones, the worst first. The first group begins with the finding in
+    /// `steps`. Absent if there are none, and in the runs of earlier versions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub finding_groups: Vec<GroupRow>,
     /// Phases of the run, in order.
     pub phases: Vec<PhaseSpan>,
     /// Counts and latencies of operations.

@@ -164,10 +164,11 @@ const KEPT_SECTIONS: [&str; 15] = [
 
 /// Fields in the other sections that are never redacted: names of nodes, functions and files, and the
 /// harness's identifiers.
-const KEPT_FIELDS: [&str; 29] = [
+const KEPT_FIELDS: [&str; 34] = [
     "algorithm",
     "beginning",
     "certainty",
+    "circumstances",
     "code",
     "ended_early",
     "ending",
@@ -180,7 +181,9 @@ const KEPT_FIELDS: [&str; 29] = [
     "hit",
     "kind",
     "label",
+    "last_step",
     "limit",
+    "message_type",
     "name",
     "node",
     "nodes",
@@ -191,7 +194,9 @@ const KEPT_FIELDS: [&str; 29] = [
     "sides",
     "signal",
     "subject",
+    "symptoms",
     "to",
+    "trace_file",
     "type",
     "verdict",
 ];

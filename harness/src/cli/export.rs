@@ -12,7 +12,8 @@ pub struct ExportOptions {
     /// Output format
     pub format: ExportFormat,
 
-    /// Run (latest, latest:invalid, -1, a seed, a prefix of its id, a directory) or history file
+    /// Run (latest, latest:invalid, -1, a seed, a prefix of its id, a directory) or history file. For `issue`, also a
+    /// step file that `harness shrink` has reduced: DIRECTORY/other-steps-1.json
     #[arg(default_value = "latest", allow_hyphen_values = true, value_name = "RUN|FILE")]
     pub what: String,
 

@@ -10,7 +10,8 @@ use std::time::Duration;
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct ShrinkRunOptions {
-    /// Run with a violation: latest:invalid, -1, a seed, a prefix of its id, or a directory
+    /// Run with a violation: latest:invalid, -1, a seed, a prefix of its id, or a directory. For one of
+    /// its further findings, the step file: DIRECTORY/other-steps-1.json
     #[arg(default_value = "latest:invalid", allow_hyphen_values = true)]
     pub run: String,
 

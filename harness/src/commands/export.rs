@@ -4,6 +4,7 @@
 
 mod issue;
 
+use super::group_file;
 use crate::analysis::{self, RunAnalysis};
 use crate::cli::{ExportFormat, ExportOptions};
 use crate::process::ci_commands::EscapingWriter;
@@ -13,6 +14,7 @@ use history::{History, Import};
 use issue::Smallest;
 
 use results::export::{Repetition, write_csv, write_edn};
+use results::text::visible;
 use results::{RunDir, RunInfo, Store};
 use std::fs::File;
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -48,10 +50,32 @@ enum Source {
 
 impl Source {
     fn find(options: &ExportOptions) -> Result<Source> {
-        if let Some(file) = super::history_file(Path::new(&options.what)) {
+        let (name, step_file) = group_file::split(&options.what);
+        if let Some(file) = step_file {
+            return Source::with_shrunk(name, file, options);
+        } else if let Some(file) = super::history_file(Path::new(name)) {
             return Ok(Source::File(file, Box::new(options.input.import()?)));
         }
-        Ok(Source::Run(Store::at(&options.store).find(&options.what)?))
+        Ok(Source::Run(Store::at(&options.store).find(name)?))
+    }
+
+    /// The run that has a further step file. Only the report of the shrunk file has a single finding.
+    fn with_shrunk(name: &str, file: &str, options: &ExportOptions) -> Result<Source> {
+        let store = Store::at(&options.store);
+        let run = store.find(name)?;
+        let path = visible(&run.file(file).display().to_string(), 300);
+        ensure!(
+            options.format == ExportFormat::Issue && options.key.is_none(),
+            "{path} is a step file, which only `export issue` accepts, without --key; name a run instead"
+        );
+        if Smallest::find(&run, Some(file), &store).is_none() {
+            let results = run
+                .results()
+                .context("the run has no verdict yet; check it with: harness check")?;
+            group_file::group(&results, &run, file)?;
+            bail!("{path} is not shrunk yet; first run: harness shrink {path}");
+        }
+        Ok(Source::Run(run))
     }
 
     fn history(&self, key: Option<&str>) -> Result<History> {
@@ -104,7 +128,11 @@ impl Source {
     fn issue(&self, options: &ExportOptions) -> Result<String> {
         let smallest = match self {
             // The smallest case is another run, with other keys.
-            Source::Run(run) if options.key.is_none() => Smallest::find(run, &Store::at(&options.store)),
+            Source::Run(run) if options.key.is_none() => Smallest::find(
+                run,
+                group_file::split(&options.what).1,
+                &Store::at(&options.store),
+            ),
             _ => None,
         };
         let found = smallest

@@ -4,7 +4,7 @@
 //! for the search.
 
 use super::replay::{check_system, find_original, prepare_system};
-use super::{json, print, refuse};
+use super::{group_file, json, print, refuse};
 use crate::batch::child;
 use crate::batch::shrink::case::Case;
 use crate::batch::shrink::command_line::CommandLine;
@@ -29,13 +29,21 @@ use std::time::{Duration, Instant};
 
 pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     let store = Store::at(&options.store);
-    let (run, info) = find_original(&store, &options.run)?;
+    let (name, file) = group_file::split(&options.run);
+    let (run, info) = find_original(&store, name)?;
     redaction::configure(info.redaction());
     let shown = visible(&run.path().display().to_string(), 200);
     let results = run.results().with_context(|| {
         format!("cannot shrink {shown}: it has no verdict yet; check it with: harness check")
     })?;
-    let Some(failure) = Failure::new(&results) else {
+    let group = match file
+        .map(|file| group_file::group(&results, &run, file))
+        .transpose()
+    {
+        Ok(group) => group,
+        Err(problem) => return Ok(refuse(format!("nothing to shrink: {problem}"))),
+    };
+    let Some(failure) = group.map(Failure::of_group).or_else(|| Failure::new(&results)) else {
         let verdict = results.label();
         return Ok(refuse(format!(
             "nothing to shrink: {shown} is {verdict}; choose a run with a violation, such as latest:invalid"
@@ -58,7 +66,21 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     let hints = Hints::new(&results, &failure);
     let (command, case) = CommandLine::new(&arguments, hints.stops_early)?;
     if !is_quiet {
-        eprint!("{}", introduction(&shown, &results, &case, note.as_deref()));
+        let failure = match (file, group) {
+            (Some(file), Some(group)) => {
+                format!(
+                    " steps    {file}, of the group that begins with: {}",
+                    group.short_sentence()
+                )
+            }
+            _ => format!(
+                " {:8} {}\n case     {}",
+                results.label(),
+                line(&results.reason.sentence),
+                case.summary()
+            ),
+        };
+        eprintln!(" run      {shown}\n{failure}\n{}", note.unwrap_or_default());
     }
     let meeting_point = results.meeting_point().filter(|_| options.jobs > 1);
     meeting_point
@@ -74,17 +96,19 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
         jobs: if meeting_point.is_some() { 1 } else { options.jobs },
         is_quiet,
     };
-    let round = timed_round(&results).filter(|_| command.mode == Mode::Rounds);
+    let round = timed_round(&results).filter(|_| command.mode == Mode::Rounds && file.is_none());
     let (start, hints) = match round {
         Some(round) => (case.of_round(round), Hints::default()),
         None => (case.clone(), hints),
     };
     let mut document = Document::new(info.id, &failure, &case);
+    document.file = file.map(str::to_owned);
     let exit_code = child::block_on(async |stop| {
-        let (began, is_stepped) = (Instant::now(), results.stepped_finding().is_some());
+        let began = Instant::now();
+        let is_stepped = file.is_some() || results.stepped_finding().is_some();
         if is_stepped || round.is_some() {
             say(is_quiet, "shrinking the failure as a stepped round");
-            let attempt = stepped::shrink(&run, &start, &setup, &store, &stop).await?;
+            let attempt = stepped::shrink(&run, file, &start, &setup, &store, &stop).await?;
             (document.smallest, document.runs) = (attempt.smallest, attempt.runs);
         }
         if document.smallest.is_none() && !is_stepped && stop.requested().is_none() {
@@ -142,16 +166,6 @@ fn sibling_path(run: &RunDir) -> Result<PathBuf> {
     let mut paths = names.map(|name| parent.unwrap_or(Path::new("")).join(name));
     let unused = paths.find(|path| !path.exists());
     unused.context("there are too many directories with earlier results; choose one with --output")
-}
-
-fn introduction(shown: &str, results: &Results, case: &Case, note: Option<&str>) -> String {
-    format!(
-        " run      {shown}\n {:8} {}\n case     {}\n{}\n",
-        results.label(),
-        line(&results.reason.sentence),
-        case.summary(),
-        note.unwrap_or_default()
-    )
 }
 
 fn say(is_quiet: bool, text: &str) {

@@ -31,7 +31,7 @@ pub enum Signature {
         /// How the program ended, and the line that says why, without numbers.
         text: String,
         /// The kind of the last step.
-        step: StepKind,
+        last_step: StepKind,
         /// If the program has not said why it ended, and the last step delivered a message: a hash of that message's type.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         message_type: Option<String>,
@@ -120,7 +120,7 @@ impl Signature {
         let last = trace.steps.last();
         Signature::Crash {
             text: format!("{ending}{reason}"),
-            step: last.map_or(StepKind::Restart, |step| StepKind::of(step.action)),
+            last_step: last.map_or(StepKind::Restart, |step| StepKind::of(step.action)),
             // All segmentation faults have the same text.
             message_type: if reason.is_empty() {
                 last_message_type(trace).map(hexadecimal)
@@ -212,7 +212,7 @@ pub struct FindingGroup {
     /// One to three of these rounds, in their order. The first is the first round of the group.
     pub examples: Vec<Example>,
     /// The name of the file in the run's directory with the trace of the first example.
-    pub trace: String,
+    pub trace_file: String,
     /// In the first example: the names of the stalled nodes, or of the node that has crashed. Empty for a violation.
     pub nodes: Vec<String>,
     /// What sets a stall apart from the stalls of earlier groups.

@@ -1,4 +1,4 @@
-//! The campaign page: distinct violations with their rates and smallest runs, the tested combinations, and
+//! The campaign page: groups of similar findings with their rates and smallest runs, the tested combinations, and
 //! runs without a verdict. The page can also be rendered as a standalone file.
 //!
 //! Read next: [`list`] for the list of campaigns, [`changes`] for comparing two campaigns.
@@ -27,7 +27,7 @@ pub struct Campaign {
     pub headline: String,
     /// Seed and duration, then remarks.
     pub facts: Vec<String>,
-    /// Distinct violations and crashes, the worst first.
+    /// Groups of similar findings, the worst first.
     pub findings: Vec<Finding>,
     /// The tested combinations.
     pub combinations: Vec<Combination>,
@@ -42,8 +42,12 @@ pub struct Campaign {
 pub struct Finding {
     /// Stable code, such as `register.stale-read`.
     pub code: String,
-    /// For a crash, the signature that identifies crashes with the same cause.
+    /// For a crash, the exit status and the last message.
     pub signature: Option<String>,
+    /// For findings of stepped rounds, the features that decide their group.
+    pub similarity: Option<steps::Signature>,
+    /// The name of the step file in the smallest run.
+    pub steps: Option<String>,
     /// The system.
     pub system: String,
     /// The workload.

@@ -124,6 +124,7 @@ impl Results {
         }
         results.remarks = remarks::all(&results, shown, &crashes);
         results.remarks.extend(steps_remark);
+        results.add_groups(checked, &redaction);
         // The trace is redacted already.
         let steps = results.steps.take();
         results.redact(redaction);

@@ -106,12 +106,22 @@ impl Results {
     pub(crate) fn stepped_sentence(&self) -> Option<String> {
         let rounds = self.stepped_rounds?;
         let all = counted(rounds, "stepped round");
+        let is_set = |option| {
+            self.run
+                .as_ref()
+                .is_some_and(|run| run.options.get(option) == Some(&true.into()))
+        };
         Some(match self.stopped {
             _ if self.is_step_replay() => "The run replayed a step file.".to_owned(),
             _ if !self.is_only_stepped() => format!("{all} took the first {:.1} s.", self.phase_s(STEPS)?),
-            Some(StopReason::Violation) => format!(
-                "Stopped at the first violation, in stepped round {}.",
-                count(rounds)
+            Some(StopReason::Violation) if !is_set("all_findings") => format!(
+                "Stopped at the first violation, in stepped round {}. To search on for other bugs, pass --all-findings{}.",
+                count(rounds),
+                if is_set("fail_fast") {
+                    " in place of --fail-fast"
+                } else {
+                    ""
+                }
             ),
             _ => format!("The run had {all}, and no timed faults."),
         })

@@ -31,7 +31,7 @@ impl Results {
         directory: &Path,
         redaction: &Redaction,
     ) -> Option<String> {
-        let remark = match read(directory) {
+        let remark = match read_trace(directory, TRACE_FILE) {
             Ok(None) => None,
             // The timed part has shown that the nodes stalled only because they were stepped.
             Ok(Some(trace))
@@ -192,7 +192,7 @@ impl Results {
 /// Moves the violation of the run's steps before those of other rounds, so that the headline has steps.
 pub fn put_stepped_violation_first(directory: &Path, history: &History, analysis: &mut AnyAnalysis) {
     if analysis.violations.len() > 1
-        && let Ok(Some(trace)) = read(directory)
+        && let Ok(Some(trace)) = read_trace(directory, TRACE_FILE)
         && let Some(index) = violation_of(&trace, history, analysis)
     {
         analysis.violations[..=index].rotate_right(1);
@@ -212,8 +212,16 @@ pub(super) fn proven_cause(checked: Checked<'_>) -> Option<&'static str> {
     }
 }
 
-fn read(directory: &Path) -> Result<Option<Trace>, String> {
-    let bytes = match crate::files::read(&directory.join(TRACE_FILE), FILE_MIB_MAX) {
+/// A trace for a report. `None` if its file is missing or damaged.
+pub(crate) fn shown_trace(directory: &Path, file: &str, redaction: &Redaction) -> Option<Trace> {
+    let mut trace = read_trace(directory, file).ok()??;
+    redaction.trace(&mut trace);
+    cut_texts(&mut trace);
+    Some(trace)
+}
+
+pub(super) fn read_trace(directory: &Path, file: &str) -> Result<Option<Trace>, String> {
+    let bytes = match crate::files::read(&directory.join(file), FILE_MIB_MAX) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         bytes => bytes.map_err(|error| error.to_string())?,
     };

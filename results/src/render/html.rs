@@ -10,6 +10,7 @@
 
 mod axis;
 mod cycle;
+mod groups;
 mod operations;
 mod overview;
 mod page;

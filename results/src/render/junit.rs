@@ -3,6 +3,7 @@
 //! | result | test case |
 //! | --- | --- |
 //! | violation, crash that shows a bug, stall or exit in a stepped round | *failure*, with the reason as message and the terminal summary as text |
+//! | group of similar findings, if the search had several findings | *failure*, or *skipped* if it is not confirmed |
 //! | undecided check, failed evidence rule, run without a verdict | *error*, because none of these is a pass |
 //! | rule that does not apply, failed evidence rule in an invalid run, evidence that was set aside | *skipped* |
 //!
@@ -10,7 +11,7 @@
 
 mod names;
 
-use crate::document::{Certainty, Check, Ground, Outcome, Results};
+use crate::document::{Certainty, Check, Ground, GroupRow, Outcome, Results};
 use crate::render::terminal::{BlockOptions, final_block};
 use crate::text::{command, line, permitted, visible};
 use evidence::SetAside;
@@ -62,6 +63,10 @@ fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite
             case.set_system_out(format!("[[ATTACHMENT|{}/counterexample.svg]]", line(directory)));
         }
         suite.add_test_case(case);
+    }
+    for (number, row) in (1..).zip(results.listed_groups()) {
+        let name = format!("similar findings {number}: {}", row.code);
+        suite.add_test_case(new_case(&name, group_status(results, row)));
     }
     for excuse in BTreeSet::from_iter(results.conclusion.set_aside.iter().map(|it| &it.excuse)) {
         let entries = results
@@ -132,6 +137,16 @@ fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
             problem(NonSuccessKind::Error, "unknown", &check.result, None)
         }
     }
+}
+
+fn group_status(results: &Results, row: &GroupRow) -> TestCaseStatus {
+    // A limit of the machine can make every finding a suspicion.
+    if row.is_confirmed() && matches!(results.ground(), Ground::Finding(_)) {
+        return problem(NonSuccessKind::Failure, &row.code, &row.description(), None);
+    }
+    let mut skipped = TestCaseStatus::skipped();
+    skipped.set_message(row.description());
+    skipped
 }
 
 /// The status of a test case that did not succeed. The strings may come from the system under test.

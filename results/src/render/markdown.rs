@@ -63,6 +63,8 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.label())];
+    // A long story may be cut, and the groups must not share its fate.
+    sections.extend(blocks(summary::groups(results, directory)));
     sections.extend(blocks(summary::explanation(results)));
     let figures = summary::figures(results, false).into_iter();
     sections.push(list(figures.map(|(label, text)| match label {

@@ -6,7 +6,7 @@
 
 use super::block::Block;
 use super::counterexample::Counterexample;
-use crate::document::{FaultRow, FindingKind, Ground, Outcome, Results, Subject, UnknownRow};
+use crate::document::{FaultRow, FindingKind, Ground, GroupRow, Outcome, Results, Subject, UnknownRow};
 use crate::text::{count, counted, fault, line, stretch, visible};
 use checker::AnyModel;
 use evidence::{Rule, table};
@@ -93,6 +93,19 @@ pub fn steps(results: &Results) -> Vec<Block<'_>> {
     let title = format!("{} ({}):", results.story_title(&story), story.size());
     let notes = Block::text(story.notes());
     vec![Block::text([title]), Block::Story(Box::new(story)), notes]
+}
+
+/// The groups of similar findings, and the commands for their files. `directory` is the run's directory.
+pub fn groups<'a>(results: &Results, directory: Option<&str>) -> Vec<Block<'a>> {
+    let title = format!(
+        "{} (one bug can fill several groups, and one group can hold two bugs):",
+        results.groups_title()
+    );
+    let item = |(number, row): (usize, &GroupRow)| (format!("{number}."), row.description());
+    let list = Block::List(title, (1..).zip(results.listed_groups()).map(item).collect());
+    let commands = directory.into_iter().flat_map(|it| results.group_commands(it));
+    let commands = commands.map(|(purpose, words)| Block::Command(purpose.to_owned(), words));
+    std::iter::once(list).chain(commands).collect()
 }
 
 /// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and

@@ -56,7 +56,8 @@ pub fn final_block_of_command(
     let verdict = verdict(results, options.color);
     let headline = |screen: &mut Screen| screen.line(&format!("{verdict} "), &line(&results.reason.sentence));
     headline(&mut screen);
-    for block in summary::explanation(results) {
+    let groups = summary::groups(results, directory);
+    for block in summary::explanation(results).into_iter().chain(groups) {
         screen.block(block);
     }
     screen.gap();

@@ -2,6 +2,7 @@
 
 mod consistency;
 mod diagram;
+mod groups;
 mod main_events;
 mod round;
 mod summary;

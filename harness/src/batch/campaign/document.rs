@@ -1,4 +1,4 @@
-//! `campaign.json`: the planned runs of a campaign, the finished runs, and the distinct violations.
+//! `campaign.json`: the planned runs of a campaign, the finished runs, and the groups of similar findings.
 //!
 //! The format is stable: within `harness.campaign/v1`, fields are only added, and enums may get new values.
 //! `harness schema campaign` prints its JSON Schema.
@@ -70,7 +70,7 @@ pub struct Campaign {
     /// Combinations of system, workload and faults. A run uses the combination at its `index` modulo the
     /// number of combinations.
     pub combinations: Vec<Combination>,
-    /// Distinct violations and crashes: the worst first, then the most frequent.
+    /// Groups of similar violations, crashes and stalls: the worst first, then the most frequent.
     pub findings: Vec<Finding>,
     /// For each system with crash points: its disk steps, and whether the power failed there in any run.
     #[serde(default, skip_serializing_if = "DiskSteps::is_empty")]
@@ -120,6 +120,9 @@ pub struct RunRow {
     /// The stall, if that is the reason for the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<ViolationKind>,
+    /// The further stalls of the stepped rounds. Omitted if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_stalls: Vec<ViolationKind>,
     /// The suspected failure of the system, if that is the reason for the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspicion: Option<ViolationKind>,
@@ -144,7 +147,7 @@ pub struct RunRow {
 }
 
 /// A kind of violation or crash in a run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ViolationKind {
     /// Stable code, such as `register.stale-read`.
     pub code: String,
@@ -156,9 +159,15 @@ pub struct ViolationKind {
     /// a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,
+    /// For a finding of a stepped round: the features that decide its group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub similarity: Option<steps::Signature>,
+    /// For a finding of a stepped round: the name of its step file in the run's directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steps: Option<String>,
 }
 
-/// A violation or crash that may have occurred in many runs.
+/// Similar findings of one or more runs. One bug can fill several groups, and one group can hold two bugs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
     /// The system.
@@ -170,6 +179,9 @@ pub struct Finding {
     /// For a crash: the signature shared by these crashes, as in `runs`. Absent for a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,
+    /// For findings of stepped rounds: the features of the group's first finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub similarity: Option<steps::Signature>,
     /// The problem in one sentence, from the smallest run.
     pub sentence: String,
     /// Number of runs with this violation or crash.
@@ -206,6 +218,9 @@ pub struct SmallestRun {
     pub command: Vec<String>,
     /// Directory of the run, as in `runs`.
     pub directory: Option<String>,
+    /// For a finding of a stepped round: the name of its step file in that directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steps: Option<String>,
 }
 
 impl Combination {
@@ -241,6 +256,7 @@ impl RunRow {
             .iter()
             .chain(&self.crashes)
             .chain(&self.stall)
+            .chain(&self.other_stalls)
             .chain(&self.suspicion)
     }
 }

@@ -1,34 +1,46 @@
-//! Deduplicates violations and crashes: the same code in the same system and workload is one finding, however
-//! many runs had it. Crashes must also have the same signature.
+//! Groups the similar findings of all runs. They have the same system, workload and code, and crashes the same text.
+//! Findings of stepped rounds also have to be similar by [`steps::Signature`], as within a run.
 
 use super::document::{Finding, Rate, RunRow, SmallestRun, ViolationKind};
 use checker::Severity;
 use results::Outcome;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-/// The code and signature, which identify a finding together with the system and the workload.
-type Kind<'a> = (&'a str, Option<&'a str>);
+/// The first finding of a run in a group, by the index of the run.
+type Members<'a> = BTreeMap<u64, &'a ViolationKind>;
 
-fn kind(problem: &ViolationKind) -> Kind<'_> {
-    (&problem.code, problem.signature.as_deref())
-}
-
-/// Groups the violations and crashes of these runs: the worst first, then the most frequent.
+/// Groups the violations, crashes and stalls of these runs: the worst first, then the most frequent.
 pub fn group(runs: &[RunRow]) -> Vec<Finding> {
-    let mut keys = BTreeSet::new();
-    for run in runs {
+    // Runs without a verdict say nothing about the rate.
+    let mut runs = Vec::from_iter(runs.iter().filter(|run| run.verdict != Outcome::Error));
+    // The groups must not depend on the order in which runs and shards have ended.
+    runs.sort_by_key(|run| run.index);
+    let mut kinds: BTreeMap<_, Vec<(&ViolationKind, Members<'_>)>> = BTreeMap::new();
+    for run in &runs {
         for problem in run.problems() {
-            keys.insert((&run.system, &run.workload, kind(problem)));
+            let similarity = problem.similarity.as_ref();
+            let kind = (&problem.code, &problem.signature, similarity.is_some());
+            let groups = kinds.entry((&run.system, &run.workload, kind)).or_default();
+            let firsts = groups.iter().filter_map(|(first, _)| first.similarity.as_ref());
+            let position = similarity.map_or(Some(0), |it| it.group_among(firsts));
+            match position.and_then(|position| groups.get_mut(position)) {
+                Some((_, members)) => {
+                    members.entry(run.index).or_insert(problem);
+                }
+                None => groups.push((problem, Members::from([(run.index, problem)]))),
+            }
         }
     }
-    let findings = keys.into_iter().filter_map(|(system, workload, kind)| {
-        // Runs without a verdict say nothing about the rate.
-        let is_tested = |run: &&RunRow| {
-            (&run.system, &run.workload) == (system, workload) && run.verdict != Outcome::Error
-        };
-        finding(&runs.iter().filter(is_tested).collect::<Vec<_>>(), kind)
-    });
-    let mut findings: Vec<Finding> = findings.collect();
+    let mut findings = Vec::new();
+    for ((system, workload, _), groups) in kinds {
+        let mut tested = runs.clone();
+        tested.retain(|run| (&run.system, &run.workload) == (system, workload));
+        findings.extend(
+            groups
+                .iter()
+                .filter_map(|(first, members)| finding(&tested, first, members)),
+        );
+    }
     let severity = |finding: &Finding| Severity::new(&finding.code);
     findings.sort_by(|a, b| {
         let by_rate = || b.share().total_cmp(&a.share());
@@ -37,9 +49,9 @@ pub fn group(runs: &[RunRow]) -> Vec<Finding> {
     findings
 }
 
-/// Summarizes the problems of one kind. `runs` are the runs of one system and workload.
-fn finding(runs: &[&RunRow], wanted: Kind<'_>) -> Option<Finding> {
-    let problem = |run: &RunRow| run.problems().find(|problem| kind(problem) == wanted).cloned();
+/// Summarizes a group. `runs` are the runs of its system and workload.
+fn finding(runs: &[&RunRow], first: &ViolationKind, members: &Members<'_>) -> Option<Finding> {
+    let problem = |run: &RunRow| members.get(&run.index).map(|&it| it.clone());
     let mut rates: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for run in runs {
         let (invalid, total) = rates.entry(run.nemesis.as_str()).or_default();
@@ -58,6 +70,7 @@ fn finding(runs: &[&RunRow], wanted: Kind<'_>) -> Option<Finding> {
         workload: smallest.workload.clone(),
         code: violation.code,
         signature: violation.signature,
+        similarity: first.similarity.clone(),
         sentence: violation.sentence,
         invalid: rates.values().map(|(invalid, _)| invalid).sum(),
         runs: runs.len(),
@@ -75,6 +88,7 @@ fn finding(runs: &[&RunRow], wanted: Kind<'_>) -> Option<Finding> {
             faults: smallest.faults,
             command: smallest.command.clone(),
             directory: smallest.directory.clone(),
+            steps: violation.steps,
         },
     })
 }
@@ -153,6 +167,41 @@ mod tests {
                 ("exit status 1 · no peer", 1, 3)
             ]
         );
+    }
+
+    #[test]
+    fn findings_of_stepped_rounds_are_grouped_as_within_a_run_in_any_order_of_the_runs() {
+        use steps::{Circumstance, Signature};
+        let campaign = campaign();
+        let row = |index, circumstances: &[Circumstance], symptoms: &str| {
+            let mut row = run(&campaign, index, Outcome::Invalid, &[("stale", 2)]);
+            row.violations[0].similarity = Some(Signature::Violation {
+                code: "stale".to_owned(),
+                pattern: None,
+                circumstances: circumstances.iter().copied().collect(),
+            });
+            let symptoms = symptoms.chars().map(String::from).collect();
+            row.other_stalls = vec![ViolationKind {
+                code: "stall".to_owned(),
+                similarity: Some(Signature::Stall { symptoms }),
+                steps: Some(format!("other-steps-{index}.json")),
+                ..ViolationKind::default()
+            }];
+            row
+        };
+        let removal = [Circumstance::Removal];
+        let mut runs = [row(0, &[], "ab"), row(1, &removal, "a"), row(2, &removal, "c")];
+        let findings = group(&runs);
+        let mut counts = Vec::from_iter(findings.iter().map(|it| (&*it.code, it.invalid)));
+        counts.sort_unstable();
+        assert_eq!(counts, [("stale", 1), ("stale", 2), ("stall", 1), ("stall", 2)]);
+        let rare = findings.iter().find(|it| (&*it.code, it.invalid) == ("stall", 1));
+        assert_eq!(
+            rare.unwrap().smallest.steps.as_deref(),
+            Some("other-steps-2.json")
+        );
+        runs.reverse();
+        assert_eq!(group(&runs), findings);
     }
 
     #[test]

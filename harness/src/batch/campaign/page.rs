@@ -97,6 +97,8 @@ fn finding(finding: &Finding) -> browse::Finding {
     browse::Finding {
         code: line(&finding.code),
         signature: finding.signature.as_deref().map(line),
+        similarity: finding.similarity.clone(),
+        steps: finding.smallest.steps.as_deref().map(line),
         system: visible(&finding.system, 60),
         workload: visible(&finding.workload, 60),
         sentence: line(&finding.sentence),

@@ -1,4 +1,4 @@
-//! Run retention: keeps the smallest run of each distinct violation or crash, and the first few undecided
+//! Run retention: keeps the smallest run of each group of similar findings, and the first few undecided
 //! runs. All other runs are deleted immediately, so that the disk does not fill up.
 
 use super::document::{Campaign, run_path};

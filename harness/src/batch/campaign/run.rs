@@ -13,11 +13,14 @@ use crate::process::redaction;
 use crate::process::stop::Stop;
 use crate::ui::ci;
 use anyhow::Result;
+use history::Phase;
 use results::document::Certainty;
+use results::store::STEPS_FILE;
 use results::text::line;
 use results::{FindingKind, Outcome, Results, RunDir, Store};
 use std::path::Path;
 use std::time::{Duration, Instant};
+use steps::Signature;
 
 /// Subdirectory of the campaign for the runs in progress.
 pub const RUNNING: &str = ".running";
@@ -73,6 +76,7 @@ impl Job {
             violations: Vec::new(),
             crashes: Vec::new(),
             stall: None,
+            other_stalls: Vec::new(),
             suspicion: None,
             meeting_point: None,
             faults: 0,
@@ -91,8 +95,7 @@ impl Job {
                 let kind = |code: &str| ViolationKind {
                     code: code.to_owned(),
                     sentence: line(&reason(results)),
-                    operations: None,
-                    signature: None,
+                    ..ViolationKind::default()
                 };
                 match results.failure() {
                     Some(results::Failure::Stall) => row.stall = Some(kind(super::document::STALL)),
@@ -101,6 +104,7 @@ impl Job {
                     }
                     _ => {}
                 }
+                add_groups(&mut row, results);
                 row.meeting_point = results.meeting_point().map(str::to_owned);
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
@@ -141,7 +145,7 @@ fn violations(results: &Results) -> Vec<ViolationKind> {
             code: finding.code.clone(),
             sentence: line(&finding.sentence),
             operations: counterexample.map(|it| it.core.len()),
-            signature: None,
+            ..ViolationKind::default()
         });
     }
     kinds.sort_by(|a, b| (&a.code, a.operations).cmp(&(&b.code, b.operations)));
@@ -158,12 +162,63 @@ fn crashes(results: &Results) -> Vec<ViolationKind> {
             kinds.push(ViolationKind {
                 code: evidence::crashes::CODE.to_owned(),
                 sentence: line(&crash.sentence),
-                operations: None,
                 signature,
+                ..ViolationKind::default()
             });
         }
     }
     kinds
+}
+
+/// Replaces the findings of the stepped rounds by their groups, which tell more of them apart.
+fn add_groups(row: &mut RunRow, results: &Results) {
+    // The findings are only suspicions if a limit of the machine may have caused them.
+    if results.conclusion.headline().is_none() {
+        return;
+    }
+    let (mut violations, mut crashes, mut stalls) = (Vec::new(), Vec::new(), Vec::new());
+    for group in results.finding_groups.iter().filter(|it| it.is_confirmed()) {
+        let (list, code, signature) = match &group.group.signature {
+            Signature::Violation { .. } => (&mut violations, group.code.as_str(), None),
+            Signature::Crash { text, .. } => (&mut crashes, evidence::crashes::CODE, Some(line(text))),
+            Signature::Stall { .. } => (&mut stalls, super::document::STALL, None),
+        };
+        let counterexample = results
+            .steps_violation
+            .as_ref()
+            .filter(|_| group.file() == STEPS_FILE);
+        list.push(ViolationKind {
+            code: code.to_owned(),
+            sentence: group.short_sentence(),
+            operations: counterexample.map(|it| it.core.len()),
+            signature,
+            similarity: Some(group.group.signature.clone()),
+            steps: Some(group.file().to_owned()),
+        });
+    }
+    // No timed faults follow a violation.
+    if !violations.is_empty() {
+        row.violations = violations;
+    }
+    if !crashes.is_empty() {
+        let main = results
+            .phases
+            .iter()
+            .find(|phase| phase.name == Phase::Run.name());
+        let is_timed = |kind: &ViolationKind| {
+            let mut rows = results.crashes.iter();
+            rows.any(|it| {
+                Some(line(&it.signature)) == kind.signature
+                    && main.is_some_and(|main| it.at_s >= main.start_s)
+            })
+        };
+        crashes.extend(row.crashes.drain(..).filter(is_timed));
+        row.crashes = crashes;
+    }
+    if results.stepped_finding() == Some(FindingKind::Stall) && !stalls.is_empty() {
+        row.stall = Some(stalls.remove(0));
+    }
+    row.other_stalls = stalls;
 }
 
 /// Moves the run out of its temporary store, so that the campaign's directory is a store of all

@@ -66,6 +66,8 @@ pub fn markdown(campaign: &Campaign) -> String {
         ];
         let signature = finding.signature.as_ref();
         items.extend(signature.map(|signature| format!("- cause: {}", prose(&line(signature)))));
+        items.extend(features(finding).map(|features| format!("- rounds: {features}")));
+        items.extend(steps(&finding.smallest).map(|file| format!("- steps: {}", code(&file))));
         items.extend(report(&finding.smallest).map(|file| format!("- report: {}", code(&file))));
         sections.push(items.join("\n"));
         sections.push(fenced(&repeat(&finding.smallest)));
@@ -91,15 +93,21 @@ pub fn describe(finding: &Finding) -> String {
     if let Some(signature) = &finding.signature {
         text += &format!("    cause     {}\n", line(signature));
     }
+    if let Some(features) = features(finding) {
+        text += &format!("    rounds    {features}\n");
+    }
     text += &format!("    faults    {}\n", rates(finding));
     text += &format!("    smallest  {}\n", size(smallest));
+    if let Some(file) = steps(smallest) {
+        text += &format!("    steps     {file}\n");
+    }
     if let Some(file) = report(smallest) {
         text += &format!("    report    {file}\n");
     }
     text + &format!("    again     {}\n", repeat(smallest))
 }
 
-/// `2 distinct violations and 1 distinct crash in 240 runs: 12 invalid, 3 unknown, 225 valid`
+/// `2 groups of similar violations and 1 group of similar crashes in 240 runs: 12 invalid, 3 unknown, 225 valid`
 pub fn headline(campaign: &Campaign) -> String {
     let is_crash = |finding: &&Finding| finding.signature.is_some();
     let crashes = campaign.findings.iter().filter(is_crash).count();
@@ -111,16 +119,15 @@ pub fn headline(campaign: &Campaign) -> String {
             .count()
     });
     let violations = campaign.findings.len() - crashes - stalls - suspicions;
-    let mut parts = Vec::new();
-    if violations > 0 {
-        parts.push(counted(violations, "distinct violation"));
-    }
-    match crashes {
-        0 => {}
-        1 => parts.push("1 distinct crash".to_owned()),
-        _ => parts.push(format!("{} distinct crashes", count(crashes))),
-    }
-    parts.extend((stalls > 0).then(|| counted(stalls, "stall")));
+    let kinds = [
+        (violations, "violations"),
+        (crashes, "crashes"),
+        (stalls, "stalls"),
+    ];
+    let present = kinds.into_iter().filter(|(groups, _)| *groups > 0);
+    let mut parts = Vec::from_iter(
+        present.map(|(groups, noun)| format!("{} of similar {noun}", counted(groups, "group"))),
+    );
     parts.extend((suspicions > 0).then(|| counted(suspicions, "suspected failure")));
     let violations = if parts.is_empty() {
         "No violation".to_owned()
@@ -227,6 +234,15 @@ fn report(run: &SmallestRun) -> Option<String> {
     Some(format!("{}/report.html", visible(directory, 300)))
 }
 
+fn steps(run: &SmallestRun) -> Option<String> {
+    let (directory, file) = (run.directory.as_deref()?, run.steps.as_deref()?);
+    Some(visible(&format!("{directory}/{file}"), 400))
+}
+
+fn features(finding: &Finding) -> Option<String> {
+    results::document::groups::features(finding.similarity.as_ref()?)
+}
+
 pub fn repeat(run: &SmallestRun) -> String {
     format!("harness {}", visible(&command(&run.command), 2000))
 }
@@ -297,7 +313,7 @@ mod tests {
         let text = human(&campaign);
         let seed = campaign.runs[0].seed;
         for words in [
-            " CAMPAIGN  1 distinct violation in 9 runs: 1 invalid, 7 unknown, 1 valid\n   seed 5, 1 min 23 s\n",
+            " CAMPAIGN  1 group of similar violations in 9 runs: 1 invalid, 7 unknown, 1 valid\n   seed 5, 1 min 23 s\n",
             "   43 finds per hour; 0.2 runs at once, 25 % of their time in starts, recoveries and checks\n   Interrupted.\n",
             "\n 1  register.stale-read · mydb · register · 1 of 9 runs (11 %)\n    register.stale-read in run 0.\n",
             "    faults    kill 1 of 5; none 0 of 4\n",
@@ -327,7 +343,7 @@ mod tests {
         campaign.update_findings();
         let text = human(&campaign);
         for words in [
-            "1 distinct violation and 1 distinct crash in 4 runs: ",
+            "1 group of similar violations and 1 group of similar crashes in 4 runs: ",
             "crash · mydb · register · 2 of 4 runs (50 %)\n    n1 crashed 1.0 s after the start: ",
             "    cause     exit status 1 · no space\n",
         ] {
@@ -336,7 +352,7 @@ mod tests {
         assert!(!text.contains("Without a verdict"), "{text}");
         campaign.runs.drain(..2);
         campaign.update_findings();
-        assert!(human(&campaign).contains(" CAMPAIGN  1 distinct crash in 2 runs: "));
+        assert!(human(&campaign).contains(" CAMPAIGN  1 group of similar crashes in 2 runs: "));
     }
 
     #[test]
@@ -347,7 +363,7 @@ mod tests {
         campaign.update_findings();
         let text = markdown(&campaign);
         assert!(
-            text.starts_with("### 1 distinct violation in 9 runs: 1 invalid, "),
+            text.starts_with("### 1 group of similar violations in 9 runs: 1 invalid, "),
             "{text}"
         );
         assert!(text.contains("\n`Read <b>|\\u{1b}[31m @all`\n"), "{text}");

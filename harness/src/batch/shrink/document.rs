@@ -25,6 +25,9 @@ pub struct Document {
     pub schema: String,
     /// Identifier of the original run.
     pub run: String,
+    /// The step file of that run that was shrunk. Absent if the failure is the reason for the run's verdict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     /// Code of the failure to reproduce, such as `register.stale-read`.
     pub code: String,
     /// The original faults and load.
@@ -215,6 +218,7 @@ impl Document {
         Document {
             schema: SCHEMA.to_owned(),
             run,
+            file: None,
             code: failure.code.clone(),
             original: CaseRow::new(original),
             smallest: None,
@@ -304,6 +308,7 @@ mod tests {
         Document {
             schema: SCHEMA.to_owned(),
             run: "20261123T064512Z-11".to_owned(),
+            file: None,
             code: "register.stale-read".to_owned(),
             original: CaseRow::new(&case(&format!("{kill}, {kill}"))),
             smallest: Some(SmallestRow {

@@ -9,7 +9,7 @@ use checker::is_same_bug;
 use evidence::crashes;
 use history::StopReason;
 use history::text::counted;
-use results::document::ViolationRow;
+use results::document::{FindingKind, GroupRow, ViolationRow};
 use results::text::seconds;
 use results::{Outcome, Results};
 use std::collections::BTreeMap;
@@ -35,6 +35,14 @@ impl Failure {
         let is_rule = LIVENESS_RULES.contains(&&*code) || code == crashes::RULE;
         let is_failed_rule = results.verdict == Outcome::Unknown && is_rule;
         (is_violation || is_failed_rule).then_some(Failure { code, is_violation })
+    }
+
+    /// The failure of the step files of a group.
+    pub fn of_group(group: &GroupRow) -> Failure {
+        Failure {
+            code: group.code.clone(),
+            is_violation: group.kind != FindingKind::Stall && group.code != crashes::RULE,
+        }
     }
 
     /// Whether a run has the same failure, possibly among others. One bug can have several symptoms, and

@@ -38,8 +38,10 @@ pub struct Attempt {
 }
 
 /// Finds and shrinks a stepped round with the failure of `run`. `case` has the faults of the timed round, if any.
+/// With `other_file`, the failure is in that step file of the run.
 pub async fn shrink(
     run: &RunDir,
+    other_file: Option<&str>,
     case: &Case,
     setup: &Setup<'_>,
     store: &Store,
@@ -48,7 +50,7 @@ pub async fn shrink(
     let seconds = |duration: Duration| format!("{:.3}s", duration.as_secs_f64());
     let search_time = setup.budget.mul_f64(SEARCH_SHARE).min(SEARCH_TIME_MAX);
     let mut options = vec![("--shrink-budget", seconds(setup.budget.mul_f64(SHRINK_SHARE)))];
-    if let Some(steps) = run.step_file() {
+    if let Some(steps) = other_file.map(|it| run.file(it)).or_else(|| run.step_file()) {
         options.push(("--schedule", steps.display().to_string()));
     } else {
         options.extend([
@@ -79,7 +81,8 @@ pub async fn shrink(
     let steps = |results: &Results| results.steps.as_ref().map(steps::Trace::lead_up);
     let found = match run.results() {
         Some(original)
-            if run.step_file().is_some()
+            if other_file.is_none()
+                && run.step_file().is_some()
                 && steps(&original).is_some_and(|count| Some(count) < steps(&found)) =>
         {
             original

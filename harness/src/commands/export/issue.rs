@@ -27,8 +27,8 @@ pub struct Smallest {
 }
 
 impl Smallest {
-    /// Finds the newest result for a run, or for the run that such a result names.
-    pub fn find(run: &RunDir, store: &Store) -> Option<Smallest> {
+    /// Finds the newest result for a run or for one of its further step files, or for the run that such a result names.
+    pub fn find(run: &RunDir, step_file: Option<&str>, store: &Store) -> Option<Smallest> {
         let info = run.info()?;
         let real = run.path().canonicalize().ok()?;
         let beside = std::fs::read_dir(real.parent()?).ok()?;
@@ -51,8 +51,8 @@ impl Smallest {
             ]
             .into_iter()
             .find(|path| path.join("history.jsonl").is_file())?;
-            let is_meant =
-                document["run"] == info.id || smallest_run.canonicalize().is_ok_and(|path| path == real);
+            let is_meant = document["run"] == info.id && document["file"].as_str() == step_file
+                || step_file.is_none() && smallest_run.canonicalize().is_ok_and(|path| path == real);
             let rate = &smallest["rate"];
             let rate = rate["runs"]
                 .as_u64()

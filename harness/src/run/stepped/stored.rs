@@ -92,7 +92,7 @@ pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: 
             signature: group.signature.clone(),
             count: group.count,
             examples,
-            trace: TRACE_FILE.to_owned(),
+            trace_file: TRACE_FILE.to_owned(),
             nodes: group.first().trace().failed_nodes(),
             symptom: group.symptom.clone(),
         };
@@ -100,8 +100,8 @@ pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: 
             *text = redaction::apply(text).into();
         }
         if position > 0 {
-            note.trace = format!("other-trace-{position}.json");
-            directory.write_json(&note.trace, &group.first().trace().sampled())?;
+            note.trace_file = format!("other-trace-{position}.json");
+            directory.write_json(&note.trace_file, &group.first().trace().sampled())?;
             if let Some(other) = note.to_other_finding() {
                 recorder.note_extension(OtherFinding::NOTE, &other);
             }

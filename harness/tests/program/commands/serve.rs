@@ -184,7 +184,7 @@ fn campaigns_are_shown_beside_the_runs_and_compared() {
     let server = Server::start(&place);
     let list = server.get("/").body;
     assert!(
-        list.contains("1 distinct violation in 100 runs") && list.contains("3 runs"),
+        list.contains("1 group of similar violations in 100 runs") && list.contains("3 runs"),
         "{list}"
     );
     assert!(server.get("/campaigns/").body.contains("3 campaigns"));

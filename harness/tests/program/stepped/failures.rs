@@ -35,7 +35,7 @@ fn a_node_that_cannot_restart_is_a_crash_in_a_test_and_in_a_campaign() {
         2,
         &format!("{campaign} --runs 1 --unknown pass-weak -- {options}"),
     );
-    assert!(text.contains("1 distinct crash"), "{text}");
+    assert!(text.contains("1 group of similar crashes"), "{text}");
 }
 
 fn assert_all_outputs_say(place: &Place, terminal: String, reason: &str) {

@@ -43,7 +43,7 @@ fn a_stall_keeps_its_step_file_if_a_wrong_answer_takes_the_headline() {
     let search = "--steps only --nemesis partition --time-limit 5m --no-shrink --jobs 1 --seed 1";
     let text = place.expect_words(1, &format!("{test} {search} --set bug=accept-below-promise"));
     assert!(
-        text.contains("Also found, with steps in other-steps-1.json: a stall of n"),
+        text.contains("2. A stall of n") && text.contains("Steps: other-steps-1.json"),
         "{text}"
     );
     let steps = place.write("stall.json", &place.read("other-steps-1.json"));

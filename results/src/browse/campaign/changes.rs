@@ -90,12 +90,21 @@ fn lines(older: &Campaign, newer: &Campaign) -> Vec<Line> {
         .collect()
 }
 
-/// The same violation in another campaign.
+/// The similar findings in another campaign. Campaigns of earlier versions have only codes and texts.
 fn find<'a>(campaign: &'a Campaign, wanted: &Finding) -> Option<&'a Finding> {
-    campaign.findings.iter().find(|finding| {
+    let of_kind = campaign.findings.iter().filter(|finding| {
         (&finding.system, &finding.workload) == (&wanted.system, &wanted.workload)
             && (&finding.code, &finding.signature) == (&wanted.code, &wanted.signature)
-    })
+    });
+    let (stepped, others): (Vec<&Finding>, Vec<&Finding>) = of_kind.partition(|it| it.similarity.is_some());
+    let similar = match &wanted.similarity {
+        Some(own) => own.group_among(stepped.iter().filter_map(|it| it.similarity.as_ref())),
+        None => others.is_empty().then_some(0),
+    };
+    similar
+        .and_then(|position| stepped.get(position))
+        .or(others.first())
+        .copied()
 }
 
 fn line(older: &Campaign, newer: &Campaign, finding: &Finding) -> Line {
@@ -165,6 +174,8 @@ mod tests {
         let finding = |(system, code, found): &(&str, &str, usize)| Finding {
             code: (*code).to_owned(),
             signature: None,
+            similarity: None,
+            steps: None,
             system: (*system).to_owned(),
             workload: "register".to_owned(),
             sentence: format!("{code} <u>"),

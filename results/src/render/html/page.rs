@@ -17,6 +17,7 @@ mod tables;
 mod undecided;
 mod violation;
 
+use super::groups::{GroupsView, groups};
 use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link};
 use super::overview::{self, Overview, Window, lanes, whole_period};
 use super::stepped::{SteppedView, stepped};
@@ -50,6 +51,7 @@ struct Page<'a> {
     /// The arguments that repeat the run. `None` for a history file.
     argv: Option<Vec<String>>,
     stepped: Option<SteppedView>,
+    groups: Option<GroupsView<'a>>,
     /// The violations that get a full section.
     violations: Vec<ViolationView<'a>>,
     others: Vec<OtherView<'a>>,
@@ -166,6 +168,7 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         results,
         argv: run.map(RunInfo::argv_without_redact),
         stepped: stepped(results),
+        groups: groups(data, results),
         violations: shapes.shown.iter().map(view).collect(),
         others,
         more_others,

@@ -65,8 +65,13 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
         }),
         lane_names: draw::lane_names(&diagram),
         slices: draw::slices(&diagram, &story),
-        outline: outline.iter().map(|line| draw::styled(line)).collect(),
+        outline: styled_lines(&outline),
         notes,
-        lines: lines.iter().map(|line| draw::styled(line)).collect(),
+        lines: styled_lines(&lines),
     })
+}
+
+/// Gives the lines of a story their CSS classes.
+pub fn styled_lines(lines: &[Vec<crate::story::Span>]) -> Vec<Vec<StyledSpan>> {
+    lines.iter().map(|line| draw::styled(line)).collect()
 }

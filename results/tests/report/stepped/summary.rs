@@ -62,7 +62,8 @@ fn a_violation_in_a_stepped_round_is_not_described_as_a_run_without_faults_that_
         "{block}"
     );
     assert!(
-        block.contains("Stopped at the first violation, in stepped round 1."),
+        block.contains("Stopped at the first violation, in stepped round 1.")
+            && block.contains("--all-findings"),
         "{block}"
     );
     assert!(page.contains("+ 6.0 s shrinking") && page.contains(">stepped rounds</text>"));

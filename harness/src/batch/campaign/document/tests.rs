@@ -35,7 +35,7 @@ pub fn run(campaign: &Campaign, index: u64, verdict: Outcome, violations: &[(&st
         code: (*code).to_owned(),
         sentence: format!("{code} in run {index}."),
         operations: Some(*operations),
-        signature: None,
+        ..ViolationKind::default()
     };
     RunRow {
         disk_steps: Default::default(),
@@ -49,6 +49,7 @@ pub fn run(campaign: &Campaign, index: u64, verdict: Outcome, violations: &[(&st
         violations: violations.iter().map(kind).collect(),
         crashes: Vec::new(),
         stall: None,
+        other_stalls: Vec::new(),
         suspicion: None,
         meeting_point: None,
         faults: 3,
@@ -66,6 +67,7 @@ pub fn crash(signature: &str) -> ViolationKind {
         sentence: format!("n1 crashed 1.0 s after the start: {signature}."),
         operations: None,
         signature: Some(signature.to_owned()),
+        ..ViolationKind::default()
     }
 }
 

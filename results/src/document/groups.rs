@@ -1,0 +1,233 @@
+//! The groups of similar findings of a search, and the commands that work on their step files.
+
+use super::stepped::{STEPS_FILE, TRACE_FILE, read_trace};
+use super::{Checked, FindingKind, Results};
+use crate::redaction::Redaction;
+use crate::story;
+use crate::text::{capitalized, count, counted, line, listed, visible};
+use evidence::round::Round;
+use evidence::{agreement, crashes};
+use history::exit::NodeExit;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use steps::{Circumstance, FindingGroup, Signature, StepKind, Symptom, Trace};
+
+/// The most characters of a group's sentence in a summary or a report.
+const SENTENCE_CHARS_MAX: usize = 280;
+
+/// Similar findings of stepped rounds. One bug can fill several groups, and one group can hold two bugs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct GroupRow {
+    /// What went wrong.
+    pub kind: FindingKind,
+    /// The kind of violation, such as `register.stale-read` or `crash`, or else the evidence rule that the finding fails.
+    pub code: String,
+    /// The first finding in words.
+    pub sentence: String,
+    /// The number of the first round with such a finding, from 1.
+    pub first_round: u64,
+    /// The signature, the count and the files.
+    #[serde(flatten)]
+    pub group: FindingGroup,
+}
+
+impl GroupRow {
+    /// The printable sentence, which may be cut.
+    pub fn short_sentence(&self) -> String {
+        visible(&self.sentence, SENTENCE_CHARS_MAX)
+    }
+
+    /// Whether the first cluster has had the first finding, while it ran alone.
+    pub fn is_confirmed(&self) -> bool {
+        self.group.examples.first().is_some_and(|it| !it.is_unconfirmed)
+    }
+
+    /// The step file of the first finding.
+    pub fn file(&self) -> &str {
+        self.group.examples.first().map_or(STEPS_FILE, |it| &it.file)
+    }
+
+    /// `Found in 3 rounds with a removal, first in round 26`
+    pub(crate) fn frequency(&self) -> String {
+        let rounds = counted(self.group.count, "round");
+        let features = features(&self.group.signature).map_or(String::new(), |it| format!(" {it}"));
+        format!(
+            "Found in {rounds}{features}, first in round {}",
+            count(self.first_round)
+        )
+    }
+
+    /// All that a summary says about the group, in printable sentences.
+    pub(crate) fn description(&self) -> String {
+        let files = Vec::from_iter(self.group.examples.iter().map(|it| it.file.as_str()));
+        let doubt = if self.is_confirmed() { "" } else { UNCONFIRMED };
+        line(&format!(
+            "{} {}. Steps: {}.{doubt}",
+            self.short_sentence(),
+            self.frequency(),
+            files.join(", ")
+        ))
+    }
+}
+
+pub(crate) const UNCONFIRMED: &str = " Not confirmed: it did not recur on a cluster that ran alone.";
+
+/// What sets a group apart from others with the same code or text, as in `with a removal`.
+pub fn features(signature: &Signature) -> Option<String> {
+    match signature {
+        Signature::Violation { circumstances, .. } => {
+            let nouns = Vec::from_iter(circumstances.iter().map(|it| match it {
+                Circumstance::Removal => "a removal",
+                Circumstance::Transfer => "a transfer",
+                Circumstance::HeldSave => "a held save",
+            }));
+            (!nouns.is_empty()).then(|| format!("with {}", listed(&nouns, "and")))
+        }
+        Signature::Crash { last_step, .. } => {
+            let step = match last_step {
+                StepKind::Call => "a call",
+                StepKind::Operate => "a request of the operator",
+                StepKind::Deliver => "the arrival of a message",
+                StepKind::Network => "the loss or duplication of a message",
+                StepKind::Wait => "a wait",
+                StepKind::Restart => "a restart",
+                StepKind::Save => "the end of a held save",
+            };
+            Some(format!("with an exit at {step}"))
+        }
+        Signature::Stall { .. } => None,
+    }
+}
+
+/// `a stall of n1 and n3, in which n3 keeps printing "full"`
+pub(super) fn stall_phrase(nodes: &[String], symptom: Option<&Symptom>) -> String {
+    let repeated = match symptom {
+        None => String::new(),
+        Some(Symptom::Silence) => ", in which no message repeats".to_owned(),
+        Some(Symptom::Output { node, text }) => {
+            format!(", in which {node} keeps printing \"{}\"", text.trim())
+        }
+        Some(Symptom::Message { node, text }) => {
+            format!(", in which {node} keeps sending \"{}\"", text.trim())
+        }
+    };
+    format!("a stall of {}{repeated}", listed(nodes, "and"))
+}
+
+impl Results {
+    /// Adds the groups of the history. Their sentences stay whole, because a cut could keep a secret from matching.
+    pub(super) fn add_groups(&mut self, checked: Checked<'_>, redaction: &Redaction) {
+        let headline = self.conclusion.findings.iter().find(|it| it.is_stepped);
+        let row = |group: FindingGroup| {
+            let (kind, code, sentence) = match headline {
+                Some(finding) if group.trace_file == TRACE_FILE => {
+                    (finding.kind, finding.code.clone(), finding.sentence.clone())
+                }
+                _ => describe(&group, checked, redaction),
+            };
+            GroupRow {
+                kind,
+                code,
+                sentence,
+                first_round: group.examples[0].round,
+                group,
+            }
+        };
+        self.finding_groups = Vec::from_iter(evidence::finding_groups(checked.history).into_iter().map(row));
+    }
+
+    /// The groups that outputs list. Empty if the headline says everything, because the search had a single finding.
+    pub(crate) fn listed_groups(&self) -> &[GroupRow] {
+        match &self.finding_groups[..] {
+            [only] if only.group.count == 1 && self.stepped_finding().is_some() => &[],
+            groups => groups,
+        }
+    }
+
+    /// `2 groups of similar findings`
+    pub(crate) fn groups_title(&self) -> String {
+        format!(
+            "{} of similar findings",
+            counted(self.finding_groups.len(), "group")
+        )
+    }
+
+    /// The arguments of `harness` that shrink a step file of a group, and those that then export it, each with its purpose.
+    /// `run` is the run's directory.
+    pub(crate) fn group_commands(&self, run: &str) -> Vec<(&'static str, Vec<String>)> {
+        let groups = self.listed_groups().iter();
+        let mut files = groups.flat_map(|row| &row.group.examples).map(|it| &it.file);
+        let Some(first) = files.clone().next() else {
+            return Vec::new();
+        };
+        let file = files.find(|it| *it == "other-steps-1.json").unwrap_or(first);
+        let words = |command: &str| {
+            let words = command.split(' ').map(str::to_owned);
+            words.chain([format!("{run}/{file}")]).collect()
+        };
+        vec![
+            ("To shrink any of these files:", words("shrink")),
+            ("Then, to write its bug report:", words("export issue")),
+        ]
+    }
+
+    /// The group that has a step file.
+    pub fn group_with(&self, file: &str) -> Option<&GroupRow> {
+        let has_file = |row: &&GroupRow| row.group.examples.iter().any(|it| it.file == file);
+        self.finding_groups.iter().find(has_file)
+    }
+}
+
+/// The kind, the code and the sentence of a group that is not the headline. Its trace may be missing.
+fn describe(
+    group: &FindingGroup,
+    checked: Checked<'_>,
+    redaction: &Redaction,
+) -> (FindingKind, String, String) {
+    let trace = checked
+        .directory
+        .and_then(|directory| read_trace(directory, &group.trace_file).ok()?);
+    let (kind, code, sentence) = match &group.signature {
+        Signature::Violation {
+            code,
+            pattern: Some(_),
+            ..
+        } => {
+            let disagreement = trace.and_then(|trace| trace.disagreement).map(|mut it| {
+                redaction.disagreement(&mut it);
+                format!("{}.", agreement::describe(&it))
+            });
+            let sentence = disagreement.unwrap_or_else(|| "Two lines of the nodes disagree.".to_owned());
+            (FindingKind::Disagreement, code.as_str(), sentence)
+        }
+        Signature::Violation { code, .. } => {
+            let sentence = trace.and_then(|trace| violation_sentence(&trace, checked, redaction));
+            let sentence = sentence.unwrap_or_else(|| format!("A violation of the kind {code}."));
+            (FindingKind::Violation, code.as_str(), sentence)
+        }
+        Signature::Crash { text, .. } => {
+            let exit = trace.and_then(|trace| trace.exit);
+            let is_bug = exit.is_some_and(|it| crashes::is_bug(&NodeExit::parse(&it.status).ending));
+            let code = if is_bug { crashes::CODE } else { crashes::RULE };
+            let sentence = format!("{} crashed: {text}.", listed(&group.nodes, "and"));
+            (FindingKind::Crash, code, sentence)
+        }
+        Signature::Stall { .. } => {
+            let sentence = capitalized(&stall_phrase(&group.nodes, group.symptom.as_ref())) + ".";
+            (FindingKind::Stall, evidence::PROGRESS, sentence)
+        }
+    };
+    (kind, code.to_owned(), sentence)
+}
+
+fn violation_sentence(trace: &Trace, checked: Checked<'_>, redaction: &Redaction) -> Option<String> {
+    let key = story::keys::value(trace, trace.violated_key);
+    let round = Round::check(
+        trace,
+        &key,
+        checked.history,
+        checked.analysis.model,
+        checked.settings,
+    )?;
+    Some(redaction.analysis(&round.analysis).violations[0].sentence.clone())
+}
