@@ -193,6 +193,9 @@ pub struct System {
     /// Text of the descriptor. Empty if there is none.
     #[serde(skip)]
     pub text: String,
+    /// All strings in that text, with the values of its settings.
+    #[serde(skip)]
+    pub strings: Vec<String>,
     /// The supporting files of an embedded descriptor, such as its client program, as (path below `{dir}`,
     /// contents).
     #[serde(skip)]
@@ -440,6 +443,7 @@ impl System {
         }
         Ok(System {
             text: text.to_owned(),
+            strings: settings.strings_in(text),
             dir: dir.to_owned(),
             proto_schema,
             secrets,

@@ -3,6 +3,8 @@
 //! Nodes, hooks and client programs read those entries, and share one copy of what they change. A reset discards that copy.
 //! [`crate::sandbox::Needs`] decides which entries are named.
 
+mod spelling;
+
 use super::node::Node;
 use super::{Cluster, ClusterSpec};
 use crate::error::{Context, Error, failure};
@@ -15,7 +17,7 @@ use crate::sandbox::{Needs, TEMPORARY, is_shared};
 use crate::threads::lock;
 use crate::tracer::paths::{Copies, PathMap};
 use crate::view::{NamedOverlays, View};
-use descriptor::{Operations, System};
+use descriptor::{NodeInfo, Operations, System};
 use history::text::visible;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -51,16 +53,17 @@ pub fn create_copies(network: &Network) -> Result<Option<Arc<Copies>>, Error> {
 }
 
 /// The entries that a descriptor names anywhere, also for hooks and client programs.
-fn named_in(system: &System) -> Needs {
+fn named_in(system: &System, nodes: &[&NodeInfo]) -> Needs {
     let mut needs = Needs::default();
     needs.keep(Path::new(&system.dir));
     needs.name(system.settings.values().chain([&system.text]).cloned());
+    needs.name(spelling::spelt_out(&system.strings, &system.dir, nodes));
     needs
 }
 
 /// Makes the named entries read-only for a program that runs outside any cluster, as long as the result lives.
 pub fn protect_named_paths(system: &System, command: &mut std::process::Command) -> impl Send + use<> {
-    let mut needs = named_in(system);
+    let mut needs = named_in(system, &[]);
     needs.name([command.get_program().to_string_lossy().into_owned()]);
     let entries = Vec::from_iter(needs.protected_entries().cloned());
     let start = || {
@@ -85,7 +88,11 @@ impl NamedPaths {
         let needs = || nodes.iter().filter_map(|node| node.machine.needs());
         let sorted = |paths: BTreeSet<&PathBuf>| Vec::from_iter(paths.into_iter().cloned());
         let kept = sorted(needs().flat_map(|it| &it.kept).collect());
-        let of_clients = needs().next().map(|_| named_in(&spec.system)).unwrap_or_default();
+        let infos = Vec::from_iter(nodes.iter().map(|node| &node.info));
+        let of_clients = needs()
+            .next()
+            .map(|_| named_in(&spec.system, &infos))
+            .unwrap_or_default();
         // Only a node would replace a socket or a pipe, so a hook keeps those that no node names.
         let of_clients = of_clients
             .protected_entries()

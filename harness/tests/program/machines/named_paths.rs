@@ -189,6 +189,26 @@ fn a_small_file_is_private_to_each_node_and_the_run_says_so() {
 
 #[test]
 #[ignore = "needs root, namespaces, Python"]
+fn a_hook_changes_only_a_copy_of_a_path_with_placeholders() {
+    let place = prepared();
+    let entries = Entries::new(&place);
+    let name = &entries.0;
+    let create = format!("for d in /tmp/{name}-1 /dev/shm/{name}-n1; do mkdir $d; echo mine >$d/db; done");
+    expect(&place, "open", 0, &format!("sh -c '{create}'"));
+    let before = entries.describe(&place);
+    let removal = format!("rm -f /tmp/{name}-{{index}}/db /dev/shm/{name}-{{node}}/db");
+    let test = naming(&place, "", "", &hook("ready", "command", &removal));
+    for machine in ["open", "docker"] {
+        expect(&place, machine, 0, &format!("{test} {TIMED}"));
+        assert!(
+            before.contains("db") && entries.describe(&place) == before,
+            "{machine}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
 fn a_hook_and_the_version_command_only_read_the_paths_that_they_name() {
     let place = prepared();
     let entries = Entries::new(&place);
