@@ -11,7 +11,10 @@ const EXAMPLE: &str = r"'applied (?<at>\d+): (?<value>.*)'";
 
 /// A pattern for lines that assign a value to a position.
 #[derive(Debug, Clone)]
-pub struct AgreementPattern(Regex);
+pub struct AgreementPattern {
+    regex: Regex,
+    may_lag: bool,
+}
 
 /// Lines of output on which the nodes must agree. Two values for one position are a violation.
 #[derive(Deserialize, JsonSchema)]
@@ -21,6 +24,9 @@ struct RawAgreement {
     /// A regular expression for lines of stdout and stderr. Its group `at` is the position, such as a log index or a
     /// term. Its group `value` is the value; without that group, the value is the node that prints the line.
     log: String,
+    /// Whether a follower may stay behind in these lines while other nodes go on. Its lines are still compared.
+    #[serde(default)]
+    may_lag: bool,
 }
 
 validated!(AgreementPattern from RawAgreement, "a table");
@@ -29,8 +35,11 @@ impl TryFrom<RawAgreement> for AgreementPattern {
     type Error = Invalid;
 
     fn try_from(raw: RawAgreement) -> Result<Self, Invalid> {
-        let pattern = AgreementPattern(compile_pattern(&raw.log).map_err(|error| invalid!("log: {error}"))?);
-        let mut names = pattern.0.capture_names().flatten();
+        let pattern = AgreementPattern {
+            regex: compile_pattern(&raw.log).map_err(|error| invalid!("log: {error}"))?,
+            may_lag: raw.may_lag,
+        };
+        let mut names = pattern.regex.capture_names().flatten();
         // With a misspelt or unnamed value, all nodes that print a position would disagree.
         if let Some(name) = names.find(|name| !["at", "value"].contains(name)) {
             return Err(invalid!(
@@ -42,7 +51,7 @@ impl TryFrom<RawAgreement> for AgreementPattern {
                 "log needs a group `at` for the position, as in {EXAMPLE}"
             ));
         }
-        if !pattern.has_value() && pattern.0.captures_len() > 2 {
+        if !pattern.has_value() && pattern.regex.captures_len() > 2 {
             return Err(invalid!(
                 "log has a group without a name; write (?<value>...) if it is the value, or else (?:...)"
             ));
@@ -54,7 +63,7 @@ impl TryFrom<RawAgreement> for AgreementPattern {
 impl AgreementPattern {
     /// The regular expression.
     pub fn source(&self) -> &str {
-        self.0.as_str()
+        self.regex.as_str()
     }
 
     /// False if the value is the node that prints the line.
@@ -62,13 +71,18 @@ impl AgreementPattern {
         self.has_group("value")
     }
 
+    /// Whether followers need not catch up in these lines.
+    pub fn may_lag(&self) -> bool {
+        self.may_lag
+    }
+
     fn has_group(&self, name: &str) -> bool {
-        self.0.capture_names().any(|it| it == Some(name))
+        self.regex.capture_names().any(|it| it == Some(name))
     }
 
     /// The position and the value in a line, without surrounding spaces.
     pub fn find<'a>(&self, line: &'a str) -> Option<(&'a str, Option<&'a str>)> {
-        let groups = self.0.captures(line.as_bytes())?;
+        let groups = self.regex.captures(line.as_bytes())?;
         let text = |name| Some(line.get(groups.name(name)?.range())?.trim());
         Some((
             text("at")?,

@@ -109,7 +109,8 @@ impl AgreementMonitor {
         let state = lock(&self.state);
         let of_pattern =
             |pattern| Vec::from_iter(state.nodes.iter().map(|it| it.positions.get(&pattern).copied()));
-        (0..self.patterns.len()).map(of_pattern).collect()
+        let patterns = (0..self.patterns.len()).filter(|&it| !self.patterns[it].may_lag());
+        patterns.map(of_pattern).collect()
     }
 
     /// Forgets how far a node had come, before its next start.
@@ -204,6 +205,15 @@ impl AgreementMonitor {
                 table::MIXED_LINE,
                 format!("threads of {name} mixed a line with other output, so it was not compared: `{line}`"),
             ),
+            Excuse::Damaged => SetAside::new(
+                table::MIXED_LINE,
+                format!(
+                    "{name} printed `{line}` and {} printed `{}`, but its threads have mixed the output around that line",
+                    self.nodes[other.node],
+                    visible(&other.text, 100)
+                ),
+            )
+            .about("damaged"),
             Excuse::MayBeMixed => SetAside::new(
                 table::UNCERTAIN_LINE,
                 format!(
@@ -293,7 +303,10 @@ impl LineFollower for AgreementMonitor {
             let agrees = state.positions.add_match(position, printed);
             count.compared += usize::from(agrees);
             if let Some(value) = value {
-                output.last_value_us = Some(time_us);
+                // A follower that may lag proves nothing by its silence.
+                if !self.patterns[pattern].may_lag() {
+                    output.last_value_us = Some(time_us);
+                }
                 output.is_buffered |= output.last_read.1 >= BLOCK_LINES_MIN;
                 if agrees {
                     count.add_value(&value);

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | Neither can be mixed: it was one write of a node without threads, or nothing suggests mixing. | a disagreement |
 //! | One is mixed, and its node has printed the other value in pieces. | a remark |
+//! | One has remains of mixing, in a program that mixes, and few lines around it differ. | a remark |
 //! | One may be mixed. | a doubt |
 //! | One may be mixed, but many lines of its node differ without any remains of mixing. | a disagreement |
 //!
@@ -27,6 +28,9 @@ const OPEN_MAX: usize = 256;
 const LASTING_MIN: usize = 3;
 /// If more than one in so many of a node's matches is mixed, too little is left to compare, and further ones are doubts.
 const MATCHES_PER_MIXED: usize = 5;
+/// Within so many matches of a node, that many differences are no longer isolated, however long the run has been.
+const NEAR_MATCHES: usize = 20;
+const DENSE_MIN: usize = 8;
 
 /// The index of a pattern, and the text of its group `at`.
 type Position = (usize, String);
@@ -56,6 +60,8 @@ pub struct Difference {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Excuse {
     Mixed,
+    /// The expected value cannot be put together again.
+    Damaged,
     MayBeMixed,
 }
 
@@ -65,8 +71,32 @@ pub struct Findings {
     pub disagreements: Vec<Difference>,
     /// For each node and excuse, the first difference and the number of all.
     pub excused: BTreeMap<(usize, Excuse), (Difference, usize)>,
-    /// For each node, its differences without remains, and its other excused differences.
-    tallies: BTreeMap<usize, (usize, usize)>,
+    tallies: BTreeMap<usize, Tally>,
+}
+
+/// The differences of one node.
+#[derive(Clone, Debug, Default)]
+struct Tally {
+    /// Those without remains, and the other excused ones.
+    unexplained: usize,
+    others: usize,
+    /// The latest ones: the number of each among the node's matches, and whether it is unexplained.
+    latest: VecDeque<(usize, bool)>,
+}
+
+impl Tally {
+    fn add(&mut self, ordinal: usize, is_unexplained: bool) {
+        self.unexplained += usize::from(is_unexplained);
+        self.others += usize::from(!is_unexplained);
+        self.latest
+            .retain(|(other, _)| other.abs_diff(ordinal) < NEAR_MATCHES && *other != ordinal);
+        self.latest.push_back((ordinal, is_unexplained));
+    }
+
+    fn shows_divergence(&self) -> bool {
+        let lately = self.latest.iter().filter(|(_, is_unexplained)| *is_unexplained);
+        self.unexplained >= LASTING_MIN + self.others / 2 || lately.count() >= DENSE_MIN
+    }
 }
 
 /// The first line with a value.
@@ -74,6 +104,8 @@ struct Value {
     line: Printed,
     /// The number of the line in its stream.
     number: usize,
+    /// The number of the line among its node's matches.
+    ordinal: usize,
     /// Whether a second node has printed the value.
     is_shared: bool,
     is_judged: bool,
@@ -167,6 +199,7 @@ impl Positions {
         }
         self.bytes += VALUE_BYTES + 2 * line.text.len();
         values.push(Value {
+            ordinal: self.matches[line.node],
             line,
             number,
             is_shared: false,
@@ -342,13 +375,10 @@ impl Positions {
         for (own, other) in &suspects {
             let is_doubtful = other.remains.exist() || self.program_mixes && other.remains.has_value_near;
             let is_trusted = other.is_confirmed() || !is_doubtful;
-            let (unexplained, others) = findings.tallies.entry(own.value.line.node).or_default();
-            if is_trusted && !own.remains.exist() && !own.remains.has_value_near {
-                *unexplained += 1;
-                is_disagreement |= *unexplained >= LASTING_MIN + *others / 2;
-            } else {
-                *others += 1;
-            }
+            let is_unexplained = is_trusted && !own.remains.exist() && !own.remains.has_value_near;
+            let tally = findings.tallies.entry(own.value.line.node).or_default();
+            tally.add(own.value.ordinal, is_unexplained);
+            is_disagreement |= is_unexplained && tally.shows_divergence();
         }
         let likeliest = suspects[0].0.value.line.node;
         if is_disagreement {
@@ -362,7 +392,18 @@ impl Positions {
             }
             return;
         }
-        let key = mixed.map_or((likeliest, Excuse::MayBeMixed), |node| (node, Excuse::Mixed));
+        let is_damaged = |(own, _): &&(&Side<'_>, &Side<'_>)| {
+            let is_isolated = findings.tallies[&own.value.line.node].latest.len() < DENSE_MIN;
+            let has_pieces = own.remains.exist() || own.remains.has_value_near;
+            // A wrong value can look like a mixed line, but leaves the lines around it intact.
+            let looks_mixed = has_pieces && !(own.is_usual && own.remains.has_usual_neighbours);
+            self.program_mixes && looks_mixed && is_isolated
+        };
+        let key = match (mixed, suspects.iter().find(is_damaged)) {
+            (Some(node), _) => (node, Excuse::Mixed),
+            (None, Some((own, _))) => (own.value.line.node, Excuse::Damaged),
+            (None, None) => (likeliest, Excuse::MayBeMixed),
+        };
         findings.excused.entry(key).or_insert_with(|| (difference(), 0)).1 += 1;
     }
 }

@@ -36,6 +36,10 @@ enum Bug {
     Truncates,
     /// The last node applies each command one position late.
     Shifts,
+    /// The same, but only for the last 30 entries.
+    ShiftsLate,
+    /// The last node adds a digit to one value in fifty.
+    Extends,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +72,9 @@ fn applied(node: usize, index: u64, bug: Bug, noise: Noise) -> VecDeque<String> 
         Bug::Skips if value.starts_with('W') => value.clear(),
         Bug::Truncates => drop(value.pop()),
         Bug::Shifts => value = command(index - 1),
-        Bug::None | Bug::Once | Bug::Skips => {}
+        Bug::ShiftsLate if index + 30 > noise.entries => value = command(index - 1),
+        Bug::Extends if index.is_multiple_of(50) => value.push('7'),
+        Bug::None | Bug::Once | Bug::Skips | Bug::ShiftsLate | Bug::Extends => {}
     }
     let end = if noise.has_blank_lines { "|\n" } else { "" };
     pieces(&format!("applied |{index}|: |{}{end}", value.replace(' ', "| |")))
@@ -240,4 +246,36 @@ fn a_single_difference_is_a_disagreement_unless_the_program_mixes_and_is_always_
             "{noise:?}"
         );
     }
+}
+
+#[test]
+fn a_long_run_adds_no_doubts_and_does_not_dilute_a_late_divergence() {
+    let mut random = Random(4);
+    let numbers_mix = |noise: &Noise| noise.chatter == 3 && noise.has_blank_lines;
+    let mut has_damaged_line = false;
+    for noise in noises(&[10], 2000).into_iter().filter(numbers_mix) {
+        let findings = compare(Bug::None, noise, &mut random);
+        let has = |excuse| findings.excused.keys().any(|(_, it)| *it == excuse);
+        assert!(
+            findings.disagreements.is_empty() && !has(Excuse::MayBeMixed),
+            "{noise:?}: {findings:?}"
+        );
+        has_damaged_line |= has(Excuse::Damaged);
+        assert!(
+            !compare(Bug::ShiftsLate, noise, &mut random)
+                .disagreements
+                .is_empty(),
+            "{noise:?}"
+        );
+        let rare = compare(Bug::Extends, noise, &mut random);
+        let doubts = rare
+            .excused
+            .get(&(NODES - 1, Excuse::MayBeMixed))
+            .map_or(0, |it| it.1);
+        assert!(
+            !rare.disagreements.is_empty() || doubts >= evidence::set_aside::RECURRING,
+            "{noise:?}"
+        );
+    }
+    assert!(has_damaged_line);
 }
