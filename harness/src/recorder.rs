@@ -17,6 +17,7 @@ mod subscriptions;
 
 use crate::plan::Plan;
 use crate::process::mutex::lock;
+use evidence::coverage::LiveProgress;
 pub use excerpt::Excerpt;
 use extra_responses::ExtraResponses;
 use history::exit::ExitRecord;
@@ -89,6 +90,8 @@ struct State {
     /// The revisions that clients have seen, if the system has any.
     revisions: Revisions,
     extra_responses: ExtraResponses,
+    /// From [`Recorder::follow_progress`] on.
+    progress: Option<LiveProgress>,
 }
 
 /// Counters for the live display. The report counts the events of the file instead.
@@ -140,6 +143,7 @@ impl Recorder {
             disk_faults: Vec::new(),
             revisions: Revisions::default(),
             extra_responses: ExtraResponses::default(),
+            progress: None,
         };
         Ok(Recorder {
             epoch,
@@ -226,6 +230,14 @@ impl Recorder {
     /// The current phase; the main phase if none was entered.
     pub fn phase(&self) -> Phase {
         lock(&self.state).phase
+    }
+
+    /// Lets the nemesis ask whether the system has failed over. `failover` is the measured time, if there is one.
+    pub fn follow_progress(&self, failover: Duration) -> anyhow::Result<()> {
+        let mut state = lock(&self.state);
+        let history = state.excerpt.with_events(Vec::new()).history()?;
+        state.progress = LiveProgress::new(history, failover.as_nanos() as u64);
+        Ok(())
     }
 
     /// The disk faults so far, in request order.
@@ -412,6 +424,20 @@ impl nemesis::Journal for Recorder {
 
     fn primary(&self) -> Option<String> {
         lock(&self.state).primary.clone()
+    }
+
+    fn awaits_failover(&self) -> bool {
+        let progress = &mut lock(&self.state).progress;
+        progress
+            .as_mut()
+            .is_some_and(|it| it.awaits_failover(self.now_ns()))
+    }
+
+    fn may_keep(&self, fault: &Fault) -> bool {
+        lock(&self.state)
+            .progress
+            .as_ref()
+            .is_some_and(|it| it.may_keep(fault))
     }
 
     fn name_fault(&self, name: &FaultName) {

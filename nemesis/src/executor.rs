@@ -6,7 +6,8 @@
 //!
 //! Read next: `links` and `late` for network faults and `effect` for their rules; `nodes` for process faults;
 //! `upgrades`, `members`, `disk`, `clock` and `clients`; `flapping` for faults that toggle on and off;
-//! `trigger`, `primary` and `group` for start conditions; `until` for faults that end on an event;
+//! `trigger`, `primary` and `group` for start conditions; `until` for faults that end on an event; `failover_wait` for
+//! faults that last until the system serves;
 //! `crash_points` for power failures at disk steps; `coordinator` for the state that all faults share.
 
 mod clients;
@@ -16,6 +17,7 @@ mod crash_points;
 mod disk;
 mod effect;
 mod error;
+mod failover_wait;
 mod flapping;
 mod group;
 mod late;
@@ -30,6 +32,7 @@ mod upgrades;
 pub use clients::{ChosenClient, ClientControl, UpdateCount};
 pub use crash_points::Crash;
 pub use error::StepError;
+pub use failover_wait::FailoverWait;
 pub use nodes::start_all;
 
 use coordinator::FaultCoordinator;
@@ -62,6 +65,16 @@ pub trait Journal: Send + Sync {
     /// The most recent primary, if it is known without querying the nodes.
     fn primary(&self) -> Option<String> {
         None
+    }
+
+    /// Whether a connected majority has not served for so long that a change of the faults would leave a doubt.
+    fn awaits_failover(&self) -> bool {
+        false
+    }
+
+    /// Whether a correct system gets over this fault, however long the fault lasts.
+    fn may_keep(&self, _fault: &Fault) -> bool {
+        false
     }
 }
 
@@ -99,6 +112,7 @@ pub async fn execute(
     journal: Arc<dyn Journal>,
     clients: Arc<dyn ClientControl>,
     start: Instant,
+    failover_wait: Option<Arc<FailoverWait>>,
     stop: watch::Receiver<bool>,
 ) -> Execution {
     let crash_log = Arc::new(CrashLog::start(schedule, &cluster));
@@ -116,6 +130,8 @@ pub async fn execute(
             crash_log: Arc::clone(&crash_log),
             recovery: Recovery::Planned,
             start,
+            failover_wait: failover_wait.clone(),
+            delay: Duration::ZERO,
             hold: None,
             group: planned.group.and_then(|number| groups.get(&number).cloned()),
             primary: None,
@@ -160,8 +176,11 @@ struct Task {
     crash_log: Arc<CrashLog>,
     /// How the crash points during the restart of a node are chosen.
     recovery: Recovery,
-    /// The start of the main phase.
+    /// The start of the main phase, moved by the waits before the fault.
     start: Instant,
+    failover_wait: Option<Arc<FailoverWait>>,
+    /// The total of the waits that the times of this task already include.
+    delay: Duration,
     /// The packet, disk or updates that the trigger holds until the fault is active.
     hold: Option<Hold>,
     group: Option<Arc<Group>>,
@@ -188,6 +207,8 @@ impl Task {
             crash_log: Arc::clone(&self.crash_log),
             recovery: Recovery::Planned,
             start: self.start,
+            failover_wait: self.failover_wait.clone(),
+            delay: self.delay,
             hold: None,
             group: None,
             primary: self.primary.clone(),
@@ -237,12 +258,11 @@ impl Task {
 
     /// Begins a fault that does not wait for another fault.
     async fn begin_alone(&mut self, duration: Duration) -> Option<(Instant, Vec<String>)> {
-        let start = self.start + Duration::from_millis(self.planned.start_ms);
-        if self.stopped_before(start).await {
-            return None;
-        }
+        let offset = Duration::from_millis(self.planned.start_ms);
+        let delay = self.reach(self.start + offset).await?;
+        self.start += delay;
         let cluster = Arc::clone(&self.cluster);
-        let mut end = start + duration;
+        let mut end = self.start + offset + duration;
         let mut evidence = Vec::new();
         if !self.planned.names_primary(cluster.nodes())
             && let Some(primary) = self.journal.primary()
@@ -303,6 +323,7 @@ impl Task {
         let fault = self.planned.fault.clone();
         let evidence = (!evidence.is_empty()).then(|| evidence.join("; "));
         self.step(FaultStep::Requested, &fault, None, evidence);
+        self.forget_waits();
         match self.planned.until.clone() {
             None => self.inject(&fault, end).await,
             Some(event) => self.inject_until(&event, &fault, end).await,

@@ -21,7 +21,9 @@ pub mod role;
 pub mod schedule;
 pub mod target;
 
-pub use executor::{ChosenClient, ClientControl, Crash, Execution, Journal, UpdateCount, execute};
+pub use executor::{
+    ChosenClient, ClientControl, Crash, Execution, FailoverWait, Journal, UpdateCount, execute,
+};
 pub use interval::Interval;
 pub use package::process::ProcessForm;
 pub use package::shape::Shape;

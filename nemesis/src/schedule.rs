@@ -369,6 +369,9 @@ pub struct Schedule {
     pub schema: String,
     /// The seed that generated the faults.
     pub seed: u64,
+    /// Whether the schedule stands still while a system without `failover_ms` fails over.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_failovers: bool,
     /// The faults.
     pub faults: Vec<PlannedFault>,
 }
@@ -423,6 +426,7 @@ impl Schedule {
         Schedule {
             schema: SCHEMA.to_owned(),
             seed,
+            waits_for_failovers: false,
             faults,
         }
     }

@@ -153,6 +153,11 @@ impl<'a> Story<'a> {
                 None => format!("{rate}, which is too seldom for a regression test."),
             }
         });
+        // A replay has written no new file.
+        let is_unmeasured =
+            reliability.is_none() && self.trace.has_finding() && self.trace.comparison.is_none();
+        let unmeasured = "The step file's reliability was not measured, so a replay may miss the finding; `harness shrink RUN` \
+                          measures it.";
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values
             .into_iter()
@@ -162,6 +167,7 @@ impl<'a> Story<'a> {
             .chain(untested)
             .chain(self.labels.notes.clone())
             .chain(reliability)
+            .chain(is_unmeasured.then(|| unmeasured.to_owned()))
             .collect()
     }
 

@@ -20,7 +20,7 @@ use history::timeline::{FaultSpan, faults, phases};
 use history::{Fault, History, Outcome, Phase};
 use intervals::{any_contains, containing, contains, fully_active_ns, lasted_ns, merged, shared_ns};
 pub use names::FaultNames;
-pub use progress::{Allowance, Failover, Progress, Stall};
+pub use progress::{Allowance, FAILOVER_WAIT_NS, Failover, LiveProgress, Progress, Stall};
 use quorum::Outages;
 pub use recovery::Recovery;
 use std::collections::{BTreeMap, BTreeSet};

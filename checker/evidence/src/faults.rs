@@ -118,12 +118,15 @@ pub fn confirmed(history: &History, coverage: &Coverage) -> Rule {
 /// A working system is assumed to notice a fault if a running node is exposed to it for this long.
 const NOTICED_WITHIN_NS: u64 = 1_000_000_000;
 
+/// So many long faults with an effect show that one without an effect was chance.
+const HITS_PER_MISS: usize = 9;
+
 /// Returns a fault whose lack of effect is unexplained. `missed` is the total number of faults without an
 /// effect.
 ///
 /// Short and random faults may have no effect, because no node happens to use the broken resource. Three in
 /// four faults must take effect, with one extra miss allowed, because two of a handful of faults sometimes
-/// miss by chance.
+/// miss by chance. Of the long faults of a kind, nine in ten must take effect.
 fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Option<&FaultSpan> {
     let mut without_effect = coverage
         .faults
@@ -134,10 +137,27 @@ fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Opt
     }
     let mut no_quorum = [&coverage.no_quorum[..], &coverage.quorum_on_and_off].concat();
     no_quorum.sort_unstable();
-    without_effect.find(|span| {
-        let exposed_ns = exposure::longest_ns(span, &coverage.faults, &no_quorum, u64::MAX);
-        span.fault.is_certain() && exposed_ns >= NOTICED_WITHIN_NS
-    })
+    // All packets may pass between the phases of a flapping partition.
+    let is_long = |span: &&FaultSpan| {
+        let is_certain = span.fault.is_certain() && span.fault.flap().is_none();
+        is_certain && exposure::longest_ns(span, &coverage.faults, &no_quorum, u64::MAX) >= NOTICED_WITHIN_NS
+    };
+    let misses = Vec::from_iter(without_effect.filter(is_long));
+    let mut kinds = BTreeSet::new();
+    misses
+        .iter()
+        .copied()
+        .filter(|it| kinds.insert(it.fault.kind()))
+        .find(|miss| {
+            let is_alike = |span: &&FaultSpan| span.fault.kind() == miss.fault.kind();
+            let hits = coverage
+                .faults
+                .iter()
+                .filter(|span| span.confirmed())
+                .filter(is_alike);
+            let needed = HITS_PER_MISS * misses.iter().copied().filter(is_alike).count();
+            hits.filter(is_long).take(needed).count() < needed
+        })
 }
 
 /// Each node responded again during recovery. If only the primary serves clients, one node is enough.

@@ -10,7 +10,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::marker::PhantomData;
-use steps::{Coverage, Disagreement, NextSearch, OtherFinding, SearchReport, StallNote};
+use steps::{Coverage, Disagreement, FindingGroup, NextSearch, OtherFinding, SearchReport, StallNote};
 
 /// The response to a request of `[operator]`, as the history records it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -28,6 +28,36 @@ pub struct OperatorNote {
 impl OperatorNote {
     /// The kind of the note.
     pub const NOTE: &str = "operator";
+}
+
+/// A request on the stdin of a node that has kept further requests from being sent, or the late response to that request.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ConsoleNote {
+    /// The name of the node.
+    pub node: String,
+    /// The node's last line since the request. No rule matches it.
+    pub line: Option<String>,
+    /// Whether the note is about the response.
+    pub is_answered: bool,
+}
+
+impl ConsoleNote {
+    /// The kind of the note.
+    pub const NOTE: &str = "console";
+
+    /// The first such request that never got a response, preferably one with a line. Its node may be healthy, so the failures
+    /// of the later requests prove no stall.
+    pub fn unanswered(history: &History) -> Option<ConsoleNote> {
+        let mut open: Vec<ConsoleNote> = Vec::new();
+        for note in CONSOLE.all(history) {
+            if !note.is_answered {
+                open.push(note);
+            } else if let Some(last) = open.iter().rposition(|it| it.node == note.node) {
+                open.remove(last);
+            }
+        }
+        open.into_iter().min_by_key(|it| it.line.is_none())
+    }
 }
 
 /// What a run has done without, after an attempt had failed.
@@ -166,6 +196,7 @@ macro_rules! kinds {
 
 kinds! {
     AGREEMENT: Comparison = Comparison::NOTE;
+    CONSOLE: ConsoleNote = ConsoleNote::NOTE;
     COVERAGE: Vec<Coverage> = Coverage::NOTE;
     EXCEPTION: Exception = Exception::NOTE;
     EXIT: ExitRecord = ExitRecord::NOTE;
@@ -173,6 +204,7 @@ kinds! {
     FALLBACK: Fallback = Fallback::NOTE;
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
+    FINDING_GROUP: FindingGroup = FindingGroup::NOTE;
     MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;
     MISFIT: String = steps::MISFIT_NOTE;
     NEXT_SEARCH: NextSearch = NextSearch::NOTE;

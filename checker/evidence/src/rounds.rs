@@ -127,7 +127,9 @@ pub fn is_clear_stall(history: &History, stall: &StallNote) -> bool {
         history,
         &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
     );
-    if stall.is_of_reads {
+    if notes::ConsoleNote::unanswered(history).is_some_and(|it| it.line.is_some()) {
+        false
+    } else if stall.is_of_reads {
         is_understood || successes(history, stall).next().is_some()
     } else {
         !stall.is_doubtful || has_messages && is_understood

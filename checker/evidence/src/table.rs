@@ -136,6 +136,8 @@ excuses! {
     UNSENT_REQUEST = "unsent-request", Doubt, "a higher limit on open files";
     MACHINE_LIMIT = "machine-limit", Remark, "";
     SHORT_FAULT = "short-fault", Remark, "";
+    LATE_FAILOVER = "late-failover", Remark, "";
+    SERVED_AFTER_JUMP = "served-after-jump", Remark, "";
     UNPROVEN_GAP = "unproven-gap", Remark, "";
     UNREAD_OBJECT = "unread-object", Remark, "";
     DISK_EXIT = "disk-exit", Remark, "";

@@ -385,3 +385,20 @@ fn each_failed_rule_says_whether_the_system_or_the_test_has_failed() {
     }
     assert!(idle.iter().all(|rule| rule.failure.is_none()), "{idle:?}");
 }
+
+#[test]
+fn a_long_fault_without_an_effect_counts_against_the_other_long_faults_of_its_kind() {
+    let is_confirmed = |faults: u64, flap: Value| {
+        let cut =
+            json!({"kind": "partition", "shape": "one", "sides": [], "cut": [["n1", "n2"]], "flap": flap});
+        let add = |run: Run, number| run.fault(&cut, 1_500 * number, 1_500 * number + 1_200);
+        let mut run = (0..faults).fold(Run::new(3).every(1_000), add);
+        for (_, line) in &mut run.faults[..4] {
+            line["value"]["felt"] = json!(false);
+        }
+        let history = run.history(|_, _, _| "ok");
+        crate::faults::confirmed(&history, &Coverage::new(&history)).ok
+    };
+    assert!(!is_confirmed(9, Value::Null) && is_confirmed(10, Value::Null));
+    assert!(is_confirmed(4, json!({"cut_ms": 20, "whole_ms": 200})));
+}

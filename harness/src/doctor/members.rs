@@ -86,6 +86,7 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
     let schedule = Schedule {
         schema: SCHEMA.to_owned(),
         seed: 0,
+        waits_for_failovers: false,
         faults: vec![PlannedFault {
             id: 1,
             ..PlannedFault::new(0, REMOVED_MS, fault)
@@ -101,6 +102,7 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
         journal,
         Arc::new(()),
         Instant::now(),
+        None,
         stop,
     )
     .await;

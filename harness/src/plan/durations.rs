@@ -81,6 +81,8 @@ impl Plan {
             ..plan.config.clone()
         };
         let mut schedule = schedule::new(&config, &plan.schedule_inputs(None))?;
+        // A measured failover time is no promise.
+        schedule.waits_for_failovers |= self.schedule.waits_for_failovers;
         // The nodes already have their devices.
         let (has_disks, has_clocks) = (self.disks().is_some(), self.clocks().is_some());
         (schedule.faults).retain(|it| (has_disks || !it.needs_disks()) && (has_clocks || !it.needs_clocks()));

@@ -88,6 +88,12 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
             if let Some(lease) = lease.filter(|lease| !lease.is_zero()) {
                 schedule.outlast_lease(lease);
             }
+            let has_chosen_times =
+                config.is_set("nemesis_interval") || config.nemesis_interval.is_distribution();
+            schedule.waits_for_failovers = mode != Mode::Rounds
+                && system.failover.is_none()
+                && !has_chosen_times
+                && !schedule.faults.is_empty();
             schedule
         }
     };

@@ -87,6 +87,9 @@ impl Recorder {
                 is_redelivery,
             } => {
                 event.time = time_ns;
+                if let Some(progress) = &mut state.progress {
+                    progress.add_completion(&event, time_ns.saturating_sub(latency_ns), cause);
+                }
                 match event.kind {
                     EventType::Ok => {
                         state.tally.operations.ok += 1;
@@ -108,7 +111,12 @@ impl Recorder {
             Line::Extension(_, kind, value) => {
                 self.write(state, |writer| writer.extension_note(time_ns, &kind, &value))
             }
-            Line::Note(_, note) => self.write(state, |writer| writer.note(time_ns, &note)),
+            Line::Note(_, note) => {
+                if let Some(progress) = &mut state.progress {
+                    progress.add_note(time_ns, &note);
+                }
+                self.write(state, |writer| writer.note(time_ns, &note));
+            }
         }
     }
 }

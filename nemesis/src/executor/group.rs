@@ -136,6 +136,7 @@ impl Task {
         let Some(first) = begun else {
             return self.skip(SKIPPED);
         };
+        self.forget_waits();
         let distance_ms = self.planned.start_ms.saturating_sub(group.start_ms);
         let start = first.at + Duration::from_millis(distance_ms);
         let is_skipped = tokio::select! {
@@ -147,6 +148,8 @@ impl Task {
         if is_skipped {
             return self.skip(SKIPPED);
         }
+        let start = start + self.reach(start).await?;
+        self.start += self.delay;
         self.planned.start_ms += first.late_ms;
         self.planned.end_ms += first.late_ms;
         self.primary.clone_from(&first.primary);

@@ -38,6 +38,7 @@ impl Task {
                 Toggle::On => rule = network.cut(cut).ok(),
             }
         }
+        self.keep_for_failover(fault, end).await;
         self.step(FaultStep::Healing, fault, None, None);
         let delivered = delivered(network, cut).saturating_sub(delivered_before);
         if let Some(rule) = rule {

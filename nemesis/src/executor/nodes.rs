@@ -61,6 +61,7 @@ impl Task {
         let fault = on_nodes(fault, &stopped);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         let times = self.restart_loop(&stopped, method, fault.flap(), end).await;
+        self.keep_for_failover(&fault, end).await;
         self.step(FaultStep::Healing, &fault, None, None);
         let mut evidence = self.crash_in_recovery(&stopped[0]).await;
         let slow_start = match fault {
@@ -188,6 +189,7 @@ impl Task {
         let fault = on_nodes(fault, &paused);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         self.stopped_before(end).await;
+        self.keep_for_failover(&fault, end).await;
         self.step(FaultStep::Healing, &fault, None, None);
         let attempts = join_all(paused.iter().map(|node| self.cluster.resume(node))).await;
         let evidence = paused.iter().zip(attempts).map(|(node, outcome)| match outcome {

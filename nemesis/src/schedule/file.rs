@@ -40,6 +40,9 @@ struct FileForm<'a> {
     _about: String,
     /// Repeat all faults with this period in milliseconds, until the run's time limit.
     every_ms: Option<u64>,
+    /// Stop the schedule while a system without `failover_ms` fails over, for up to 30 s.
+    #[serde(default)]
+    waits_for_failovers: bool,
     /// The faults, in any order.
     #[serde(borrow)]
     #[schemars(with = "Vec<PlannedFault>")]
@@ -96,6 +99,7 @@ impl Schedule {
         Ok(Schedule {
             schema: SCHEMA.to_owned(),
             seed: form.seed,
+            waits_for_failovers: form.waits_for_failovers,
             faults,
         })
     }
@@ -371,7 +375,7 @@ mod tests {
             (
                 "{\n\"fault\": []}".to_owned(),
                 "line 2, column 7: unknown field `fault`, expected one of `$schema`, `schema`, `seed`, \
-                 `about`, `every_ms`, `faults`",
+                 `about`, `every_ms`, `waits_for_failovers`, `faults`",
             ),
             (
                 kill("\"end_ms\": 9, \"fault\": {\"kind\": \"kil\", \"nodes\": [\"n1\"]}"),

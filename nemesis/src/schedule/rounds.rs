@@ -131,6 +131,7 @@ impl Schedule {
         Schedule {
             schema: self.schema.clone(),
             seed: self.seed,
+            waits_for_failovers: false,
             faults: faults.map(relative).collect(),
         }
     }

@@ -10,13 +10,15 @@
 //! | need several elections, or many ballots to catch up | runs five more spans, and longer if that costs few steps |
 //! | back off after an outage, or wait for a lease | lets the clocks jump before each span |
 //! | wait for a lease under a steady leader, which a jump would depose | runs for as long as one jump instead |
+//! | have elected that leader a moment ago | runs further spans before it decides to jump |
 //! | have proposers that duel in lockstep | prefers the newest messages in every other span |
 //! | block on a silent peer until the kernel's TCP timeout | resets the connections to the silent nodes |
 //!
-//! Read next: `offers` for the calls, `members` for the majorities, `lag` for convergence, `sample` for the steps that a story shows,
+//! Read next: `offers` for the calls, `members` for the majorities, `leader` for steady leaders, `lag` for convergence, `sample` for the steps that a story shows,
 //! `symptoms` for telling stalls apart.
 
 mod lag;
+mod leader;
 mod members;
 mod offers;
 mod sample;
@@ -35,7 +37,10 @@ use offers::Offers;
 
 /// The number of further spans that confirm a stall.
 const CONFIRMING_SPANS: u64 = 5;
-/// Before each of those spans, the clocks jump by this time plus the length of the round before the check.
+/// So many further spans before a jump, and in the whole confirmation, show whether an election has succeeded.
+const ELECTION_SPANS: usize = 2;
+const ELECTION_SPANS_TOTAL: usize = 5;
+/// Before each of the confirming spans, the clocks jump by this time plus the length of the round before the check.
 const JUMP_MS: u64 = 30_000;
 /// A confirmation with fewer steps than this goes on, up to the following time.
 const CHEAP_STEPS: usize = 400;
@@ -48,6 +53,7 @@ const BURST: usize = 100;
 const LOOP_DELIVERIES: usize = 600;
 /// A check with more steps ends without a result.
 const STEPS_MAX: usize = 20_000;
+const GAVE_UP: &str = "one of its nodes has exited during a held save";
 const FINISHED: &str = "one of its nodes has exited after its decision";
 
 /// The result of a progress check.
@@ -134,6 +140,9 @@ pub(crate) fn check(
     if nodes.iter().any(|&node| trace.has_finished(node)) {
         return Ok(Service::Undecided(FINISHED));
     }
+    if nodes.iter().any(|&node| stepper.has_given_up(node)) {
+        return Ok(Service::Undecided(GAVE_UP));
+    }
     // A script may lack the steps that had made a node a member again.
     if !has_enough_members(stepper, nodes) {
         return Ok(Service::Undecided(
@@ -194,6 +203,9 @@ pub(crate) fn check(
         }
         Err(ended) => ended,
     };
+    if ended == Ok(Service::AfterJump) {
+        run.stepper.note_service_after_jump();
+    }
     // The first span has only ordinary steps, so a wrong answer or a crash in it needs no check to recur.
     let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
     run.stepper.trace_mut().progress_check = is_needed.then_some(run.check);
@@ -237,26 +249,39 @@ impl FairRun<'_> {
         let outage_ms: u64 = self.trace().steps.iter().map(|step| step.elapsed_ms).sum();
         self.run_for(span_ms, wait_ms)?;
         if known.first_new(self.trace()).is_none() {
+            self.stepper.note_known_stall(&self.check);
             return Err(Ok(Service::Undecided("the suspected stall is already known")));
         }
         self.check.confirms_from = Some(self.trace().steps.len());
         self.stepper.trace_mut().progress_check = Some(self.check.clone());
-        let mut span_start = first_step;
+        let (mut span_start, mut election_spans) = (first_step, ELECTION_SPANS_TOTAL);
+        // A steady leader gets until this time.
+        let mut lease_end_ms = JUMP_MS + span_ms;
         for span in 0..CONFIRMING_SPANS {
-            let now = self.trace().steps.len();
-            self.has_jumped |= !self.has_steady_leader(span_start.midpoint(now));
-            span_start = now;
-            let jump_ms = if self.has_jumped { JUMP_MS + outage_ms } else { 0 };
+            for _ in 0..ELECTION_SPANS.min(election_spans) {
+                if !leader::may_be_new(self.trace(), &self.check.nodes, span_start) {
+                    break;
+                }
+                election_spans -= 1;
+                span_start = self.trace().steps.len();
+                self.run_for(span_ms, wait_ms)?;
+                lease_end_ms = self.check.elapsed_ms + JUMP_MS + outage_ms;
+            }
+            let jumps = !leader::is_steady(self.trace(), &self.check.nodes, span_start);
+            span_start = self.trace().steps.len();
+            self.has_jumped |= jumps;
+            let jump_ms = if jumps { JUMP_MS + outage_ms } else { 0 };
             self.stepper.skip_time(jump_ms).map_err(Err)?;
             // The node that acted last goes first, so that a leader keeps its followers.
             self.order.rotate_right(1);
             self.shuffle = span.is_multiple_of(2).then(|| ChaCha8Rng::seed_from_u64(span));
             self.run_for(span_ms, wait_ms)?;
+            if jumps {
+                lease_end_ms = self.check.elapsed_ms + JUMP_MS + outage_ms;
+            }
         }
-        while !self.has_jumped
-            && self.check.elapsed_ms < JUMP_MS + span_ms
-            && self.trace().steps.len() < STEPS_MAX / 2
-        {
+        let has_leader = !self.has_jumped || leader::is_steady(self.trace(), &self.check.nodes, span_start);
+        while has_leader && self.check.elapsed_ms < lease_end_ms && self.trace().steps.len() < STEPS_MAX / 2 {
             self.run_for(span_ms, wait_ms)?;
         }
         // A proposer may need an attempt for each earlier ballot of the round.
@@ -265,26 +290,6 @@ impl FairRun<'_> {
             self.run_for(more_ms, more_ms)?;
         }
         Ok(())
-    }
-
-    /// Whether, from a step on, the timers of only one node of a store have sent something, and all others have answered.
-    fn has_steady_leader(&self, first_step: usize) -> bool {
-        let trace = self.trace();
-        let steps = || first_step..trace.steps.len();
-        let timers = steps().filter(|&step| matches!(trace.steps[step].action, Action::Wait { .. }));
-        let sent = timers.flat_map(|step| trace.sent_in(step));
-        let mut senders = sent
-            .filter(|it| it.to != it.from && self.check.nodes.contains(&it.to))
-            .map(|it| it.from);
-        let Some(leader) = senders.next().filter(|_| trace.has_keys()) else {
-            return false;
-        };
-        let has_answered = |&node: &usize| {
-            let mut arrivals = steps().filter_map(|step| trace.delivered(step));
-            node == leader
-                || arrivals.any(|it| (trace.messages[it].from, trace.messages[it].to) == (node, leader))
-        };
-        senders.all(|node| node == leader) && self.check.nodes.iter().all(has_answered)
     }
 
     fn run_for(&mut self, span_ms: u64, wait_ms: u64) -> Continue {

@@ -82,6 +82,14 @@ pub trait Stepper {
         false
     }
 
+    /// Whether a node has exited because the stepper was holding its save, and is still down.
+    fn has_given_up(&self, _node: usize) -> bool {
+        false
+    }
+
+    /// Learns that the running progress check has passed only after a jump of the clocks.
+    fn note_service_after_jump(&mut self) {}
+
     /// Learns that the running progress check ends early, because it suspects a stall like one that is already known.
     fn note_known_stall(&mut self, _check: &ProgressCheck) {}
 

@@ -149,7 +149,8 @@ impl Results {
 }
 
 /// Causes that distort all other measurements, so that further advice would be a guess.
-const ROOT_CAUSES: [&str; 9] = [
+const ROOT_CAUSES: [&str; 10] = [
+    "unanswered-console",
     "step-file",
     "not-sent",
     "late-service",
@@ -159,6 +160,16 @@ const ROOT_CAUSES: [&str; 9] = [
     "unmatched-successes",
     "overload",
     "too-few-operations",
+];
+
+/// The rules that fail if a node gets no requests.
+const SERVICE_RULES: [&str; 6] = [
+    table::RUN_FINISHED,
+    table::RECOVERED,
+    table::PROGRESS,
+    table::WORKED_UNDER_FAULTS,
+    table::OBJECTS_ANSWERED,
+    table::FINAL_READS,
 ];
 
 /// The measurements and options of a run.
@@ -175,6 +186,9 @@ impl Run<'_> {
     fn advise(&self, rule: &str) -> Option<AdviceRow> {
         let own_limit = causes::open_files(self).or_else(|| causes::unsent_requests(self));
         if let Some(advice) = own_limit.or_else(|| faults::failed_restart(self)) {
+            return Some(advice);
+        }
+        if let Some(advice) = causes::unanswered_console(self).filter(|_| SERVICE_RULES.contains(&rule)) {
             return Some(advice);
         }
         match rule {

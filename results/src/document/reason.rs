@@ -313,7 +313,8 @@ fn stall_advice(stall: &steps::StallNote) -> String {
     let mut advice =
         "If the system may take longer to recover, raise failover_ms in its descriptor.".to_owned();
     if stall.lag.is_some() {
-        advice += " A member has to catch up without an election, and to keep printing the lines of [[node.agreement]].";
+        advice += " A member has to catch up without an election, and to keep printing the lines of [[node.agreement]]. If \
+                   followers need not catch up by design, add may_lag = true there; their lines are still compared.";
     } else if !stall.silent.is_empty() {
         advice += " If it needs more nodes by design, set tolerated_failures; 0 means that it needs all. Nodes without a vote, \
                    such as learners, need a role with votes = false.";

@@ -12,7 +12,7 @@ use checker::{AnyModel, Capability};
 use history::{Cause, History, Operation, Outcome};
 
 /// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
-const CONDITIONAL: [&str; 2] = ["cas", "release"];
+pub const CONDITIONAL: [&str; 2] = ["cas", "release"];
 
 /// A kind of operation.
 #[derive(Clone, Debug, Default)]
@@ -80,16 +80,17 @@ pub fn is_answered(history: &History, number: usize, is_conditional: &[bool]) ->
     let operation = &history.operations[number];
     match operation.outcome {
         Outcome::Ok => true,
-        // A request that reached no node has not tested its condition.
-        Outcome::Fail => {
-            is_conditional[usize::from(operation.f)]
-                && !matches!(
-                    history.cause(number as u32),
-                    Some(Cause::NoConnection | Cause::NotSent | Cause::TimedOut)
-                )
-        }
+        Outcome::Fail => is_conditional[usize::from(operation.f)] && is_refusal(history.cause(number as u32)),
         Outcome::Info => false,
     }
+}
+
+/// Whether a failure came from a node. A request that reached no node has not tested its condition.
+pub fn is_refusal(cause: Option<Cause>) -> bool {
+    !matches!(
+        cause,
+        Some(Cause::NoConnection | Cause::NotSent | Cause::TimedOut)
+    )
 }
 
 /// For each function, whether a failure counts as a valid response.

@@ -11,25 +11,32 @@
 //! Otherwise the span is set aside.
 //!
 //! Read next: `spans` for how the spans with a connected majority are found; `attempts` for the operations
-//! that count.
+//! that count; `live` for how a run avoids spans that prove nothing, and `late` for the failovers that it then sees.
 
 mod allowance;
 mod gaps;
+mod late;
+mod live;
 mod silence;
 mod spans;
 
 pub use allowance::Allowance;
+pub use live::LiveProgress;
 
 use super::attempts::{Attempt, Kind};
-use super::intervals::{lasted_ns, merged};
+use super::intervals::{contains, fully_active_ns, lasted_ns, merged};
 use crate::{SetAside, table};
 use allowance::Source;
 use history::History;
 use history::text::{names, seconds, visible};
 use history::timeline::FaultSpan;
+use late::LateFailover;
 use spans::{Span, spans};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+
+/// The longest time for which a run keeps its faults until a system without `failover_ms` serves.
+pub const FAILOVER_WAIT_NS: u64 = 30_000_000_000;
 
 /// A span of at least this length is judged individually.
 const LONG_SPAN_NS: u64 = 2_000_000_000;
@@ -165,11 +172,18 @@ impl Progress {
         if history.setup.rounds {
             return progress;
         }
-        progress.judge_spans(history, faults, main_ns, kinds);
+        let mut late = Vec::new();
+        if progress.allowance.may_be_late {
+            late = LateFailover::in_spans(&spans(history, faults, main_ns, 0), kinds);
+        }
+        progress.judge_spans(history, faults, main_ns, kinds, &late);
         // Histories of other tools do not record whether the nodes were up.
         if history.header.is_some() {
-            progress.judge_gaps(history, faults, main_ns, kinds);
+            late.extend(progress.judge_gaps(history, faults, main_ns, kinds));
         }
+        // A failover within the measured time is not late.
+        late.retain(|it| it.to_ns - it.from_ns > progress.failover_ns());
+        progress.set_aside.extend(late::set_aside(&late));
         progress.stalls.sort_by_key(|stall| Reverse(stall.lasted_ns));
         progress
     }
@@ -179,7 +193,15 @@ impl Progress {
     }
 
     /// Looks for spans under faults without any success.
-    fn judge_spans(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
+    fn judge_spans(
+        &mut self,
+        history: &History,
+        faults: &[FaultSpan],
+        main_ns: (u64, u64),
+        kinds: &[Kind],
+        late: &[LateFailover],
+    ) {
+        let is_explained = |span: &Span| late.iter().any(|it| it.explains(span));
         let all_spans = spans(history, faults, main_ns, self.failover_ns());
         let mut spans = all_spans.clone();
         spans.retain(|span| span.lasted_ns() >= SHORT_SPAN_NS);
@@ -195,7 +217,7 @@ impl Progress {
             for (spans, tried) in judge(&kind.attempts, &spans, &in_long_span) {
                 let is_stall = match spans {
                     _ if tried.has_success => false,
-                    [span] => self.allowance.is_exceeded_by(span.lasted_ns()),
+                    [span] => self.allowance.is_exceeded_by(span.lasted_ns()) && !is_explained(span),
                     // In a short span, a slow operation may have been about to succeed.
                     _ if tried.has_late_success => false,
                     _ => match self.allowance.source {
@@ -222,11 +244,22 @@ impl Progress {
         // One fault silences all kinds of operation, and perhaps several majorities.
         excused.sort_by_key(|(span, _)| span.start_ns);
         excused.dedup_by(|(next, _), (kept, _)| next.start_ns < kept.end_ns);
+        let lasting = faults
+            .iter()
+            .filter(|it| live::needs_failover(&it.fault, &history.nodes));
+        let lasting = Vec::from_iter(lasting.filter_map(fully_active_ns));
+        let has_long_test = lasting
+            .iter()
+            .any(|(from_ns, to_ns)| to_ns.saturating_sub(*from_ns) >= LONG_SPAN_NS);
         for (span, function) in excused {
             let is_known = |stall: &Stall| stall.from_ns < span.end_ns && span.start_ns < stall.to_ns;
-            if !self.stalls.iter().any(is_known) {
-                self.set_aside.push(self.excuse(history, span, function));
+            if self.stalls.iter().any(is_known) {
+                continue;
             }
+            // No run can settle a silence under other faults, so that is a doubt only if nothing else tests failovers.
+            let is_open = !has_long_test || lasting.iter().any(|it| contains(*it, span.end_ns - 1));
+            self.set_aside
+                .push(self.excuse(history, span, function, is_explained(span), is_open));
         }
     }
 
@@ -251,26 +284,52 @@ impl Progress {
     }
 
     /// The entry for a long span without a success that a failover may explain.
-    fn excuse(&self, history: &History, span: &Span, function: &str) -> SetAside {
+    fn excuse(
+        &self,
+        history: &History,
+        span: &Span,
+        function: &str,
+        is_explained: bool,
+        is_open: bool,
+    ) -> SetAside {
         let majority = span.names(&history.nodes);
+        let reason = if is_explained {
+            "but another failover of these nodes took about as long".to_owned()
+        } else {
+            format!("which is within {}", self.allowance.describe())
+        };
         let text = format!(
-            "no {} succeeded through {} from {:.1} to {:.1} s, which is within {}",
+            "no {} succeeded through {} from {:.1} to {:.1} s, {reason}",
             visible(function, 40),
             names(&majority),
             seconds(span.start_ns),
             seconds(span.end_ns),
-            self.allowance.describe()
         );
-        let excuse = match self.allowance.source {
-            Source::Measured => table::SHORT_FAULT,
-            _ => table::SHORT_STALL,
+        let is_doubt = is_open && !is_explained && !matches!(self.allowance.source, Source::Measured);
+        let excuse = if is_doubt {
+            table::SHORT_STALL
+        } else {
+            table::SHORT_FAULT
         };
         SetAside::new(excuse, text).at(history.nodes.iter().filter(|node| !majority.contains(node)))
     }
 
-    /// Looks for long periods without a success in the whole main phase.
-    fn judge_gaps(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
-        let (judged, stalls, unproven) = gaps::find(history, faults, main_ns, self.failover_ns(), kinds);
+    /// Looks for long periods without a success in the whole main phase. Returns those that are late failovers.
+    fn judge_gaps(
+        &mut self,
+        history: &History,
+        faults: &[FaultSpan],
+        main_ns: (u64, u64),
+        kinds: &[Kind],
+    ) -> Vec<LateFailover> {
+        let (judged, mut stalls, unproven) = gaps::find(history, faults, main_ns, self.failover_ns(), kinds);
+        let mut late = Vec::new();
+        if self.allowance.may_be_late {
+            stalls.retain(|gap| {
+                let failover = gaps::late_failover(history, faults, main_ns, self.failover_ns(), kinds, gap);
+                failover.map(|it| late.push(it)).is_none()
+            });
+        }
         self.judged_throughout = judged;
         self.set_aside
             .extend(unproven.filter(|_| stalls.is_empty() && self.stalls.is_empty()));
@@ -281,6 +340,7 @@ impl Progress {
                 self.stalls.push(stall);
             }
         }
+        late
     }
 }
 

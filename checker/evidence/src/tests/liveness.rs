@@ -208,3 +208,76 @@ fn a_slow_disk_excuses_an_exit_but_no_invalid_memory_access() {
         );
     }
 }
+
+/// n1 is down in each of these intervals, and the other nodes stop serving for the first `stops_ms` of each.
+fn with_outages(run: Run, outages: &[(u64, u64)], stops_ms: u64) -> (Vec<Rule>, Vec<SetAside>) {
+    let kill = |run: Run, (from_ms, to_ms): &(u64, u64)| run.fault(&fault("kill", 1), *from_ms, *to_ms);
+    let run = outages.iter().fold(run.every(100), kill);
+    judge(&run.history(|ms, node, _| {
+        let outage = outages
+            .iter()
+            .find(|(from_ms, to_ms)| (*from_ms..*to_ms).contains(&ms));
+        let is_down = outage.is_some_and(|(from_ms, _)| node == 1 || ms - from_ms < stops_ms);
+        if is_down { "fail" } else { "ok" }
+    }))
+}
+
+#[test]
+fn a_late_failover_is_shown_with_its_time_unless_the_descriptor_limits_it() {
+    for (stops_ms, time) in [(3_000, "3.0 s"), (12_000, "12.0 s")] {
+        let outage = [(1_000, 1_300 + stops_ms)];
+        let (rules, entries) = with_outages(Run::new(3), &outage, stops_ms);
+        assert!(rules.iter().all(|it| it.ok), "{rules:?}");
+        assert_eq!((entries.len(), &*entries[0].excuse), (1, table::LATE_FAILOVER));
+        assert!(entries[0].text.contains(time), "{entries:?}");
+    }
+    let has_stall = |(rules, _): (Vec<Rule>, _)| rules.iter().any(|it| it.failure == Some(Failure::Stall));
+    assert!(has_stall(with_outages(
+        Run::new(3).with_failover(3_000),
+        &[(1_000, 13_300)],
+        12_000
+    )));
+    assert!(has_stall(with_outages(Run::new(3), &[(1_000, 13_300)], u64::MAX)));
+}
+
+#[test]
+fn a_slow_failover_explains_shorter_faults_of_the_same_node_but_a_quick_one_does_not() {
+    let outages = [(1_000, 3_400), (4_000, 6_400), (7_000, 9_400), (10_000, 14_000)];
+    let (rules, entries) = with_outages(Run::new(3), &outages, 3_000);
+    assert!(
+        rules.iter().all(|it| it.ok) && set_aside::doubts(&entries) == 0,
+        "{entries:?}"
+    );
+    for (last_node, last_stop_ms) in [(1, 500), (2, 3_000)] {
+        let kill = |run: Run, (from_ms, to_ms): &(u64, u64)| run.fault(&fault("kill", 1), *from_ms, *to_ms);
+        let run = outages[..3].iter().fold(Run::new(3).every(100), kill);
+        let silences = [&outages[..3], &[(10_000, 10_000 + last_stop_ms)]].concat();
+        let is_down = |ms| {
+            silences
+                .iter()
+                .any(|(from_ms, to_ms)| (*from_ms..*to_ms).contains(&ms))
+        };
+        let run = run.fault(&fault("kill", last_node), 10_000, 14_000);
+        let (rules, _) = judge(&run.history(|ms, _, _| if is_down(ms) { "fail" } else { "ok" }));
+        assert!(
+            rules.iter().any(|it| it.rule == table::NO_RECURRING_DOUBT),
+            "{rules:?}"
+        );
+    }
+}
+
+#[test]
+fn a_silence_long_after_a_fault_has_begun_is_no_failover() {
+    let run = Run::new(3).every(100).fault(&fault("kill", 1), 1_000, 19_000);
+    let (rules, _) = judge(&run.history(|ms, _, _| {
+        if (9_000..16_000).contains(&ms) {
+            "fail"
+        } else {
+            "ok"
+        }
+    }));
+    assert!(
+        rules.iter().any(|it| it.failure == Some(Failure::Stall)),
+        "{rules:?}"
+    );
+}

@@ -14,7 +14,7 @@ use evidence::agreement;
 use evidence::coverage::Coverage;
 use evidence::crashes;
 use history::{History, Note, Phase, StopReason, timeline};
-use nemesis::Journal;
+use nemesis::{FailoverWait, Journal};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,6 +33,8 @@ const WEAKER_MODEL_LIMITS: checker::Limits = checker::Limits {
 pub struct ViolationMonitor {
     pub history: PathBuf,
     pub model: AnyModel,
+    /// No stall is final while the run waits for a failover.
+    pub failover_wait: Option<Arc<FailoverWait>>,
     /// Records why the run stopped.
     pub recorder: Arc<Recorder>,
     /// Becomes true at the first violation.
@@ -47,7 +49,7 @@ pub struct ViolationMonitor {
 impl ViolationMonitor {
     /// Waits for the first violation or stall and stops the run.
     pub async fn run(self) {
-        let finding = match first_finding(self.history, self.model).await {
+        let finding = match first_finding(self.history, self.model, self.failover_wait).await {
             Ok(finding) => finding,
             // If the cause persists, the check at the end of the run reports it as an error.
             Err(error) => {
@@ -88,18 +90,19 @@ struct Finding {
 }
 
 /// Checks the growing file until there is a finding, possibly forever.
-async fn first_finding(file: PathBuf, model: AnyModel) -> Result<Finding> {
+async fn first_finding(file: PathBuf, model: AnyModel, wait: Option<Arc<FailoverWait>>) -> Result<Finding> {
     let mut pause = PAUSE_MIN;
     loop {
         tokio::time::sleep(pause).await;
         let file = file.clone();
+        let may_yet_serve = wait.as_ref().is_some_and(|it| it.is_waiting());
         let (finding, duration) = tokio::task::spawn_blocking(move || {
             let start = Instant::now();
             (check(&file, model), start.elapsed())
         })
         .await
         .context("cannot check the history so far")?;
-        if let Some(finding) = finding? {
+        if let Some(finding) = finding?.filter(|it| it.code.is_some() || !may_yet_serve) {
             return Ok(finding);
         }
         pause = pause_after(duration);
@@ -199,11 +202,11 @@ mod tests {
     #[tokio::test]
     async fn a_violation_is_found_and_a_missing_file_is_an_error() {
         let whole = file(&format!("{SO_FAR}{TWO_DECISIONS}\n"));
-        let finding = first_finding(whole.path().to_owned(), Model::Decree.any()).await;
+        let finding = first_finding(whole.path().to_owned(), Model::Decree.any(), None).await;
         assert!(finding.is_ok(), "{finding:?}");
         let gone = whole.path().to_owned();
         drop(whole);
-        assert!(first_finding(gone, Model::Decree.any()).await.is_err());
+        assert!(first_finding(gone, Model::Decree.any(), None).await.is_err());
     }
 
     #[test]

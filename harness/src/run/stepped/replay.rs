@@ -284,8 +284,16 @@ impl SteppedRounds<'_> {
                 ),
                 None => recorder.note_extension(UNRELIABLE_NOTE, &format!("{passed}, but even {record}")),
             }
-        } else if count > 1 {
-            best.trace.comparison = Some(format!("{} {passed}.", best.replayed.comparison()));
+        } else {
+            let count = if count > 1 {
+                format!(" {passed}.")
+            } else {
+                String::new()
+            };
+            best.trace.comparison = Some(format!(
+                "{}{count} The file's reliability was never measured, so it can pass although its bug is still there.",
+                best.replayed.comparison()
+            ));
         }
         Ok(stored::save_trace(&best.trace, self.plan, self.directory)?)
     }

@@ -1,7 +1,9 @@
 //! Performs steps on real nodes. `start` begins a round, `operate` has the steps of the operator, `saves` holds calls on
-//! files, `record` adds a step to the trace, and `known` passes findings that the search already has.
+//! files, `record` adds a step to the trace, `known` passes findings that the search already has, and
+//! `excused` sets aside what the steps themselves have caused.
 //! The stepper has no policy: a [`RoundSetup`] has all decisions about a round.
 
+mod excused;
 mod known;
 mod operate;
 mod overdue;
@@ -24,6 +26,7 @@ use crate::recorder::Recorder;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::Cluster;
 use cluster::network::{HoldEvents, MessageId};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use steps::{
     Action, Crash, Fate, MemberStep, Message, Operation, Options, ProgressCheck, Request, SavePlace, Saves,
@@ -58,6 +61,10 @@ pub struct ClusterStepper<'a> {
     pub rebuilds: bool,
     /// When the clocks last jumped in the confirmation of a stall.
     last_jump: Option<Instant>,
+    /// The number of step files for checks that needed a jump.
+    jump_files: usize,
+    /// The nodes that have exited during a held save, and are still down.
+    given_up: BTreeSet<usize>,
     setup: RoundSetup,
     round: PlayedRound,
     round_start: Instant,
@@ -92,6 +99,8 @@ impl<'a> ClusterStepper<'a> {
             start_time: Duration::ZERO,
             rebuilds: false,
             last_jump: None,
+            jump_files: 0,
+            given_up: BTreeSet::new(),
             setup: RoundSetup::default(),
             round: PlayedRound::default(),
             round_start: Instant::now(),
@@ -126,7 +135,8 @@ impl<'a> ClusterStepper<'a> {
             self.end_round();
             if self.round.has_begun {
                 self.oracle.record_lines(&self.trace);
-                self.round.exception_steps = self.exceptions.record(self.recorder());
+                let files = self.exceptions.record(self.recorder());
+                self.round.exception_steps.extend(files);
             }
             result
         });
@@ -252,6 +262,7 @@ impl<'a> ClusterStepper<'a> {
         ) = (false, None, None);
         self.trace.disagreement = None;
         self.round.similar.clear();
+        self.given_up.clear();
         self.attempt(|stepper| stepper.begin(watches_saves))
     }
 
@@ -412,6 +423,7 @@ impl<'a> ClusterStepper<'a> {
 
     fn restart(&mut self, node: usize) -> Stepped {
         self.exceptions.unchecked.remove(&node);
+        self.given_up.remove(&node);
         self.oracle.forget_positions(node);
         let is_retired = self.trace.allows(MemberStep::Join, node) || self.trace.has_finished(node);
         if is_retired || self.nodes.runs_only_to_propose(node) && !self.has_proposed(node) {
@@ -515,6 +527,14 @@ impl Stepper for ClusterStepper<'_> {
 
     fn has_passed_exit(&self) -> bool {
         self.passed_crashes().next().is_some()
+    }
+
+    fn has_given_up(&self, node: usize) -> bool {
+        self.given_up.contains(&node)
+    }
+
+    fn note_service_after_jump(&mut self) {
+        self.keep_service_after_jump();
     }
 
     fn note_known_stall(&mut self, check: &ProgressCheck) {

@@ -10,10 +10,13 @@ use crate::run::timed::operator;
 use crate::run::timed::rounds::Rounds;
 use crate::run::timed::subscribers::Subscribers;
 use anyhow::Result;
+use evidence::coverage::FAILOVER_WAIT_NS;
 use history::Phase;
-use nemesis::Execution;
+use nemesis::{Execution, FailoverWait};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::Instant;
 
 impl Testbed {
     /// Runs the main phase: clients work while faults are injected and healed. Returns the executed schedule,
@@ -21,8 +24,14 @@ impl Testbed {
     pub async fn run_load_and_faults(&mut self, plan: &Plan, timed: &TimedPart) -> Result<Execution> {
         let duration = timed.duration;
         self.enter(Phase::Run, Some(duration));
+        let limit = Duration::from_nanos(FAILOVER_WAIT_NS);
+        let wait = FailoverWait::new(&timed.schedule, self.recorder.clone(), limit);
+        if wait.is_some() {
+            let measured = plan.system.failover.map_or(Duration::ZERO, |it| it.0);
+            self.recorder.follow_progress(measured)?;
+        }
         if plan.config.fail_fast {
-            self.fail_fast_task = Some(tokio::spawn(self.violation_monitor(plan).run()));
+            self.fail_fast_task = Some(tokio::spawn(self.violation_monitor(plan, wait.clone()).run()));
         }
         self.tasks.push(tokio::spawn(dead_start::monitor(
             dead_start::grace_period(plan),
@@ -40,7 +49,7 @@ impl Testbed {
                 .run_rounds(plan, duration)
                 .await
                 .map(|()| Execution::as_planned(&plan.schedule)),
-            Mode::Keys | Mode::SingleObject => Ok(self.run_without_rounds(plan, timed).await),
+            Mode::Keys | Mode::SingleObject => Ok(self.run_without_rounds(plan, timed, wait).await),
         }
     }
 
@@ -68,8 +77,13 @@ impl Testbed {
         self.controls.stop.send_replace(true);
     }
 
-    async fn run_without_rounds(&mut self, plan: &Plan, timed: &TimedPart) -> Execution {
-        let start = tokio::time::Instant::now();
+    async fn run_without_rounds(
+        &mut self,
+        plan: &Plan,
+        timed: &TimedPart,
+        wait: Option<Arc<FailoverWait>>,
+    ) -> Execution {
+        let start = Instant::now();
         match Subscribers::start(plan, &self.cluster, &self.client_spec) {
             Ok(subscribers) => self.subscribers = Some(subscribers),
             Err(error) => tracing::error!("cannot start the subscribers: {error:#}"),
@@ -80,9 +94,11 @@ impl Testbed {
             let (schedule, cluster) = (timed.schedule.clone(), Arc::clone(&self.cluster));
             let (journal, clients) = (Arc::clone(&self.recorder), Arc::clone(&fault_controls));
             let heal = self.controls.heal.subscribe();
-            async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await }
+            let wait = wait.clone();
+            async move { nemesis::execute(&schedule, cluster, journal, clients, start, wait, heal).await }
         });
-        self.run_load(plan, fault_controls, start + timed.duration).await;
+        let (end, stop) = self.end_of_load(start + timed.duration, wait);
+        self.run_load(plan, fault_controls, end, stop).await;
         self.end_main_phase();
         faults.await.unwrap_or_else(|error| {
             tracing::error!("the nemesis failed: {error}");
@@ -90,8 +106,30 @@ impl Testbed {
         })
     }
 
-    fn violation_monitor(&self, plan: &Plan) -> ViolationMonitor {
+    /// The latest end of the load, and a signal that can end it earlier. Waits for failovers move the planned end.
+    fn end_of_load(
+        &mut self,
+        planned: Instant,
+        wait: Option<Arc<FailoverWait>>,
+    ) -> (Instant, watch::Receiver<bool>) {
+        let mut stop = self.controls.stop.subscribe();
+        let Some(wait) = wait else {
+            return (planned, stop);
+        };
+        let (latest, (ends, has_ended)) = (wait.latest_end(planned), watch::channel(false));
+        self.tasks.push(tokio::spawn(async move {
+            tokio::select! {
+                _ = stop.wait_for(|stop| *stop) => {}
+                () = wait.until_end(planned) => {}
+            }
+            ends.send_replace(true);
+        }));
+        (latest, has_ended)
+    }
+
+    fn violation_monitor(&self, plan: &Plan, failover_wait: Option<Arc<FailoverWait>>) -> ViolationMonitor {
         ViolationMonitor {
+            failover_wait,
             history: self.history.clone(),
             model: plan.kind.model,
             recorder: Arc::clone(&self.recorder),
@@ -102,7 +140,13 @@ impl Testbed {
         }
     }
 
-    async fn run_load(&mut self, plan: &Plan, fault_controls: Arc<FaultControls>, end: tokio::time::Instant) {
+    async fn run_load(
+        &mut self,
+        plan: &Plan,
+        fault_controls: Arc<FaultControls>,
+        end: Instant,
+        stop: watch::Receiver<bool>,
+    ) {
         let pacer = Pacer::new(
             plan.seed,
             plan.config.rate,
@@ -120,7 +164,7 @@ impl Testbed {
         });
         let load = Load {
             pacer: Arc::clone(&pacer),
-            stop: self.controls.stop.subscribe(),
+            stop,
             paused: self.controls.paused.subscribe(),
             fault_controls,
             hold: plan.config.hold,

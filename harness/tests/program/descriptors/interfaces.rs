@@ -77,6 +77,28 @@ fn late_and_extra_lines_of_a_terminal_cause_no_violation() {
 }
 
 #[test]
+fn requests_that_wait_behind_an_unanswered_one_prove_no_stall() {
+    let cases = [
+        ("echo no majority", "its line `no majority`"),
+        (":", "it printed nothing"),
+    ];
+    two_at_a_time(cases, |(response, reason)| {
+        let place = Place::new();
+        let script = STORE.replace(
+            "do case",
+            &format!("do [ $((n += 1)) = 20 ] && {{ {response}; continue; }}; case"),
+        );
+        let path = shell_system(&place, &script, STORE_REQUESTS);
+        let options = "--nemesis none --node-count 1 --concurrency 2 --op-limit 30 --client-timeout 1s --recovery-time 100ms";
+        let text = place.expect_words(2, &format!("test {path} {options} --set bug=: --seed 1"));
+        assert!(
+            text.contains(" UNKNOWN ") && !text.contains("STALL") && text.contains(reason),
+            "{text}"
+        );
+    });
+}
+
+#[test]
 fn a_proposal_without_a_result_hides_no_value_that_was_never_proposed() {
     let place = Place::new();
     let script = r#"while read value; do : ${first:=$value}; echo "decided ${settings.bug}"; done"#;

@@ -208,6 +208,7 @@ fn a_member_that_stops_applying_entries_is_a_stall_unless_it_has_printed_nothing
         text.contains("STALL") && text.contains("printed no position after 2"),
         "{text}"
     );
+    assert!(text.contains("add may_lag = true"), "{text}");
     assert_eq!(place.results()["steps"]["progress_check"]["lag"]["node"], "n3");
     assert!(place.schema("results").is_valid(&place.results()));
     assert!(place.read("report.html").contains("stays at position 2"));
@@ -215,6 +216,11 @@ fn a_member_that_stops_applying_entries_is_a_stall_unless_it_has_printed_nothing
     let saved = saved_steps(&place);
     place.expect(0, &format!("{} {saved}", test(fixed_program())));
     place.expect(0, &format!("{} {schedule}", test(stops_at(0))));
+
+    let may_lag = descriptor.replace("log = ", "may_lag = true\nlog = ");
+    let lagging = printing(&place, stops_at(2), PRINT, &may_lag);
+    place.expect(0, &format!("{lagging} {schedule}"));
+    assert!(place.read("results.json").contains("the nodes agreed in"));
 }
 
 #[test]
@@ -235,4 +241,5 @@ fn the_second_round_finds_a_follower_that_lags_after_its_restart() {
 
     let text = place.expect_words(2, &test(format!("{prelude}{lagging}")));
     assert!(text.contains("printed no position after 1"), "{text}");
+    assert!(text.contains("reliability was not measured"), "{text}");
 }

@@ -103,6 +103,120 @@ fn a_stuck_leader_that_a_jump_of_the_clocks_would_depose_is_a_stall_but_a_long_l
 
 #[test]
 #[ignore = "needs namespaces, Python"]
+fn a_leader_that_is_elected_late_in_a_check_is_not_deposed_by_a_jump() {
+    let place = Place::new();
+    let refuses_while = |condition: &str| {
+        let refusal = REFUSAL.replace(':', &format!(" or {condition}:"));
+        let changes = [
+            ("(0.3, 0.6)", "(0.4 + 0.5 * NUMBER,) * 2"),
+            (
+                "if node.role == \"leader\":",
+                "if node.role == \"leader\" and time.monotonic() < node.deadline + 10:",
+            ),
+            (
+                "self.role = \"leader\"",
+                "self.role, self.since = \"leader\", time.monotonic()",
+            ),
+            (REFUSAL, &refusal),
+        ];
+        raft(&place, &changes) + &play(&place, &[&CHECK.replace("3000", "1000")])
+    };
+    let text = place.expect_words(2, &refuses_while("self.term == 1"));
+    assert!(text.contains("STALL No write succeeded"), "{text}");
+    let text = place.expect_words(0, &refuses_while("time.monotonic() < self.since + 25"));
+    assert!(
+        !text.contains("jump") && text.contains("reliability was never measured"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_check_that_needs_a_jump_passes_and_keeps_its_steps() {
+    let place = Place::new();
+    // A node that has followed a leader backs off for a minute before it campaigns.
+    let backs_off = (
+        "self.become_follower()\n            self.reset_election_timer()",
+        "self.become_follower()\n            self.deadline = time.monotonic() + 60",
+    );
+    let test = raft(&place, &[backs_off]);
+    let steps = [
+        ELECTION,
+        r#"{"do": "fill", "nodes": ["n1", "n2", "n3"], "key": 1, "count": 1}"#,
+        &CHECK.replace("n1", "n3"),
+    ];
+    let remark = "passed a liveness check only after a jump";
+    let text = place.expect_words(0, &format!("{test}{}", play(&place, &steps)));
+    assert!(text.contains(remark), "{text}");
+    let pauses = (
+        "self.role, self.term, self.voted_for, self.votes =",
+        "if self.term and not hasattr(self, 'slept'):\n            self.slept, self.deadline = True, time.monotonic() + 45\n            return\n        self.role, self.term, self.voted_for, self.votes =",
+    );
+    let test = raft(&place, &[pauses]);
+    let search = "--steps only --nemesis partition --round-limit 4 --time-limit 10m --jobs 1 --seed 1";
+    let text = place.expect_words(0, &format!("{test} {search} --unknown pass-weak"));
+    let file = text
+        .split(' ')
+        .find(|it| it.starts_with("after-jump-"))
+        .expect(&text);
+    let steps = place.write("kept.json", &place.read(file));
+    let text = place.expect_words(0, &format!("{test} --schedule {steps}"));
+    assert!(text.contains(remark), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn an_exit_because_of_a_held_save_is_set_aside_unless_it_shows_a_bug() {
+    let place = Place::new();
+    let with_watchdog = |start: &str, end: &str| {
+        let (start, end) = (
+            format!("{start}\n        with open(\"state.new\""),
+            format!("os.close(directory)\n        {end}"),
+        );
+        raft(
+            &place,
+            &[
+                ("import json", "import json, signal"),
+                ("with open(\"state.new\"", &start),
+                ("os.close(directory)", &end),
+            ],
+        )
+    };
+    let timer = |action: &str| {
+        let start = format!("import threading; t = threading.Timer(1, lambda: {action}); t.start()");
+        with_watchdog(&start, "t.cancel(); t.join()")
+    };
+    let hold = r#"{"do": "hold", "node": "n3", "call": "sync", "file": "state.new"}, {"do": "deliver", "from": "n1", "to": "n3"}"#;
+    let wait = r#"{"do": "wait", "node": "n3", "limit_ms": 1500}"#;
+    let complete = r#"{"do": "complete", "node": "n3"}"#;
+    let steps = |more: &[&str]| play(&place, &[&[ELECTION, hold], more].concat());
+    let remark = "n3 exited while a stepped round delayed it in syncing state.new: exit status 1";
+
+    let check = CHECK.replace("n2", "n3");
+    let text = place.expect_words(
+        0,
+        &(timer("os._exit(1)") + &steps(&[wait, CHECK, &check]) + " --unknown pass-weak"),
+    );
+    assert!(text.contains(remark), "{text}");
+    let measures = with_watchdog("start = time.monotonic()", "assert time.monotonic() < start + 1");
+    let text = place.expect_words(0, &(measures + &steps(&[wait, complete, CHECK])));
+    assert!(text.contains(remark), "{text}");
+
+    let text = place.expect_words(
+        1,
+        &(timer("os.kill(os.getpid(), signal.SIGSEGV)") + &steps(&[wait])),
+    );
+    assert!(text.contains("segmentation fault"), "{text}");
+    let always = with_watchdog("pass", "assert NUMBER != 3 or not self.term");
+    assert!(
+        place
+            .expect_words(2, &(always + &steps(&[complete])))
+            .contains("CRASH")
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
 fn a_stall_after_a_restart_has_advice_for_replicas_that_recover_from_their_peers() {
     let place = Place::new();
     let test = raft(

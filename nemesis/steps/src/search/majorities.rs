@@ -111,7 +111,7 @@ impl Quorums {
             && (self.must_reconnect || !stepper.trace().resets().any(is_within))
             && !nodes
                 .iter()
-                .any(|&node| has_lost_state(node, stepper) || stepper.trace().has_finished(node))
+                .any(|&node| has_lost_state(node, stepper) || has_ended(node, stepper))
             && progress::has_enough_members(stepper, nodes)
     }
 }
@@ -121,9 +121,11 @@ fn has_lost_state(node: usize, stepper: &dyn Stepper) -> bool {
 }
 
 fn may_abstain(node: usize, stepper: &dyn Stepper) -> bool {
-    has_lost_state(node, stepper)
-        || stepper.trace().may_be_no_member(node)
-        || stepper.trace().has_finished(node)
+    has_lost_state(node, stepper) || stepper.trace().may_be_no_member(node) || has_ended(node, stepper)
+}
+
+fn has_ended(node: usize, stepper: &dyn Stepper) -> bool {
+    stepper.trace().has_finished(node) || stepper.has_given_up(node)
 }
 
 impl Merge for Majorities {

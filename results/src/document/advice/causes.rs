@@ -5,6 +5,7 @@ use super::suggestion::{Response, is_not_leader};
 use super::{AdviceRow, Run};
 use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
+use evidence::notes::ConsoleNote;
 pub use history::Cause;
 use history::{History, Operation, Outcome};
 use rustc_hash::FxHashMap;
@@ -260,6 +261,30 @@ pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
     let fewer = fewer.map_or(String::new(), |flag| format!(", or {flag}"));
     let remedy = format!("a higher limit on open files (`ulimit -n`){fewer}");
     Some(AdviceRow::new("open-files", "", remedy))
+}
+
+/// Advice for a node that got no more requests on its stdin, because one request had no response.
+pub fn unanswered_console(run: &Run<'_>) -> Option<AdviceRow> {
+    let request = ConsoleNote::unanswered(run.history)?;
+    let (reason, remedy) = match request.line {
+        Some(line) => (
+            format!(
+                "no rule matches its line `{}`",
+                visible(&run.results.redaction.apply(&line), 160)
+            ),
+            "a rule in `answers` if that line is a response, with the outcome `info` unless the request certainly had no effect",
+        ),
+        None => (
+            "it printed nothing after an earlier request".to_owned(),
+            "one line of output for every request, also for a failed one",
+        ),
+    };
+    let finding = format!(
+        "The harness sent {} no further requests, because {reason}.",
+        visible(&request.node, 40)
+    );
+    let remedy = format!("{remedy}; otherwise the node hangs, and its log in nodes/ of the run may show why");
+    Some(AdviceRow::new("unanswered-console", finding, remedy))
 }
 
 /// Advice for a run in which most errors are requests that the harness could not send.

@@ -14,6 +14,8 @@ const ASSUMED_NS: u64 = 3_500_000_000;
 #[derive(Clone, Debug, Default)]
 pub struct Allowance {
     pub(super) source: Source,
+    /// Whether a failover that takes longer is no stall, because the descriptor promises no time.
+    pub(super) may_be_late: bool,
     failover_ns: u64,
     timeout_ns: u64,
 }
@@ -45,6 +47,7 @@ impl Allowance {
         };
         Allowance {
             source,
+            may_be_late: has_leader && history.header.as_ref().is_some_and(|it| it.failover_ns.is_none()),
             failover_ns,
             timeout_ns: client_timeout_ns(history).max(IN_LONG_SPAN.lead_ns),
         }

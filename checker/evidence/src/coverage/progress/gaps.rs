@@ -8,8 +8,9 @@
 //! A gap can last until the final operations, because clients still read and update while the nodes recover.
 
 use super::super::attempts::{Attempt, Kind};
+use super::late::LateFailover;
 use super::spans::{Span, steady_spans};
-use super::{Stall, client_timeout_ns};
+use super::{FAILOVER_WAIT_NS, Stall, client_timeout_ns};
 use crate::{SetAside, table};
 use history::text::{count, seconds, visible};
 use history::timeline::{FaultSpan, phases};
@@ -41,9 +42,7 @@ pub fn find(
     failover_ns: u64,
     kinds: &[Kind],
 ) -> (usize, Vec<Stall>, Option<SetAside>) {
-    let limit_ns = failover_ns
-        .max(FAILOVER_NS_MIN)
-        .saturating_add(BEYOND_FAILOVER_NS);
+    let limit_ns = limit_ns(failover_ns);
     let within_ns = (main_ns.0, final_ns(history, main_ns));
     let search = Search {
         history,
@@ -83,6 +82,48 @@ pub fn find(
         SetAside::new(table::UNPROVEN_GAP, text)
     });
     (if unproven.is_none() { judged } else { 0 }, gaps, unproven)
+}
+
+/// The failover that a gap is, if the gap began soon after a change of the faults, and ended before the next change.
+pub fn late_failover(
+    history: &History,
+    faults: &[FaultSpan],
+    main_ns: (u64, u64),
+    failover_ns: u64,
+    kinds: &[Kind],
+    gap: &Stall,
+) -> Option<LateFailover> {
+    let spans = steady_spans(
+        history,
+        faults,
+        (main_ns.0, final_ns(history, main_ns)),
+        gap.lasted_ns,
+    );
+    // A leader with a lease goes on serving for a while.
+    let span = spans.into_iter().find(|span| {
+        let first_ns = span.start_ns..=span.start_ns.saturating_add(FAILOVER_NS_MIN);
+        span.start_ns > main_ns.0 && first_ns.contains(&gap.from_ns)
+    })?;
+    let kinds = kinds
+        .iter()
+        .filter(|kind| [ANY, &kind.name].contains(&&*gap.function));
+    let successes = kinds.flat_map(|kind| begun_in(&kind.attempts, &span));
+    let successes =
+        successes.filter(|it| it.is_answered && it.end_ns >= gap.to_ns && span.contains_node(it.node));
+    let to_ns = successes.map(|it| it.end_ns).min()?;
+    let longest_ns = limit_ns(failover_ns).saturating_add(FAILOVER_WAIT_NS);
+    (to_ns <= span.end_ns && to_ns - span.start_ns <= longest_ns).then_some(LateFailover {
+        majority: span,
+        from_ns: gap.from_ns,
+        to_ns,
+    })
+}
+
+/// The length of the shortest gap.
+fn limit_ns(failover_ns: u64) -> u64 {
+    failover_ns
+        .max(FAILOVER_NS_MIN)
+        .saturating_add(BEYOND_FAILOVER_NS)
 }
 
 fn all(kinds: &[Kind]) -> Kind {

@@ -31,11 +31,7 @@ pub fn under_every_fault(
         &kind.attempts[before(from_ns)..before(to_ns.max(from_ns))]
     };
     let has_success = |span: &Span| {
-        let is_success = |it: &Attempt| {
-            it.is_answered
-                && it.end_ns <= span.end_ns
-                && (span.contains_node(it.node) || span.may_be_primary(it.node))
-        };
+        let is_success = |it: &Attempt| it.is_answered && it.end_ns <= span.end_ns && span.may_serve(it.node);
         begun(span.start_ns.saturating_add(SETTLED_NS), span.end_ns)
             .iter()
             .any(is_success)

@@ -58,6 +58,16 @@ impl Span {
         usize::from(node) < NODES_MAX && self.possible_primaries & bit(node.into()) != 0
     }
 
+    /// Whether a success through this node is progress of the majority.
+    pub fn may_serve(&self, node: u16) -> bool {
+        self.contains_node(node) || self.may_be_primary(node)
+    }
+
+    /// Whether the majority consists of the same nodes as another span's, or of fewer.
+    pub fn is_part_of(&self, other: &Span) -> bool {
+        is_subset(self.majority, other.majority)
+    }
+
     /// Names of the nodes in the majority.
     pub fn names(&self, nodes: &[String]) -> Vec<String> {
         let members = nodes

@@ -126,6 +126,7 @@ impl ClusterStepper<'_> {
                 .calls
                 .iter()
                 .any(|call| call.is_ok() && self.options.is_update(call));
+        self.excuse_exits_in_saves();
         self.oracle
             .judge(self.setup.rules, &mut self.trace, &self.nodes.errors)?;
         self.pass_known_crash();

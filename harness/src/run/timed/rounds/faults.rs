@@ -42,7 +42,16 @@ impl WaveFaults {
             };
             let (cluster, journal, stop) = (Arc::clone(cluster), Arc::clone(&journal), stop.subscribe());
             tokio::spawn(async move {
-                nemesis::execute(&schedule, cluster, journal, Arc::new(()), Instant::now(), stop).await
+                nemesis::execute(
+                    &schedule,
+                    cluster,
+                    journal,
+                    Arc::new(()),
+                    Instant::now(),
+                    None,
+                    stop,
+                )
+                .await
             })
         };
         // Restarts run first, because other faults could keep the nodes from becoming ready.

@@ -53,17 +53,6 @@ pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> V
             remedy,
         ));
     }
-    if progress.late > 0 {
-        let reason = format!(
-            "{} of {} liveness checks passed only after a jump of the clocks",
-            progress.late, progress.passed
-        );
-        rules.push(Coverage::untested(
-            "timely progress",
-            &reason,
-            "set `failover_ms` to the longest lease or back-off",
-        ));
-    }
     if 2 * progress.unproven_lags > progress.convergences {
         let reason = format!(
             "too few nodes printed their positions in {} of {} checks of convergence",

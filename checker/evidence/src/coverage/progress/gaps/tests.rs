@@ -73,7 +73,7 @@ fn the_declared_failover_time_is_not_a_stall() {
 #[test]
 fn every_fault_restarts_the_failover_time() {
     let kill = json!({"kind": "kill", "nodes": ["n1"]});
-    let run = Run::new(3).fault(&kill, 1_000, 8_000);
+    let run = Run::new(3).with_failover(1_000).fault(&kill, 1_000, 8_000);
     let sentence = stall_message(&run, no_writes(8_000, 15_000)).unwrap();
     assert!(
         sentence.starts_with("no write succeeded from 8.0 to 15.0 s, "),

@@ -1,0 +1,81 @@
+//! Sets aside what the stepper itself may have caused or cured: an exit during a held save, and a stall that ends with a jump
+//! of the clocks.
+
+use super::ClusterStepper;
+use crate::run::stepped::round::Purpose;
+use evidence::{SetAside, crashes, table};
+use history::exit::{ExitRecord, NodeExit};
+use history::text::{listed, visible};
+use steps::{Action, HeldCall, Script};
+
+/// No watchdog objects to a shorter save.
+const SLOW_SAVE_MS: u64 = 100;
+/// The steps of further checks that needed a jump are not kept.
+const JUMP_FILES_MAX: usize = 3;
+
+impl ClusterStepper<'_> {
+    /// Takes the exits that a slow disk would excuse away from the oracle. Those nodes stay down until a step restarts them.
+    pub(super) fn excuse_exits_in_saves(&mut self) {
+        let recorder = self.recorder();
+        for exit in recorder.take_exits() {
+            let ending = NodeExit::parse(exit.status.as_deref().unwrap_or_default()).ending;
+            let Some((node, held)) = self.outlasted_save(&exit).filter(|_| !crashes::is_bug(&ending)) else {
+                recorder.note_exit(exit);
+                continue;
+            };
+            let (call, how) = (visible(&held.call.phrase(), 160), crashes::describe(&ending));
+            let text = format!(
+                "{} exited while a stepped round delayed it in {call}: {how}",
+                exit.node
+            );
+            let entry = SetAside::new(table::DISK_EXIT, text).at([exit.node]);
+            recorder.note_extension(SetAside::NOTE, &entry.about(format!("held save, {how}")));
+            self.given_up.insert(node);
+        }
+    }
+
+    /// The node of an exit and its held call, if only the passing of time can have caused the exit in the last step.
+    fn outlasted_save(&self, exit: &ExitRecord) -> Option<(usize, &HeldCall)> {
+        let (trace, step) = (&self.trace, self.trace.steps.len() - 1);
+        let node = trace.nodes.iter().position(|name| *name == exit.node)?;
+        let mut holds = trace.holds.iter();
+        let hold = holds.rfind(|it| it.node == node && it.ended.is_none_or(|end| end == step))?;
+        let held = hold.held.as_ref()?;
+        let is_wait = |step: usize| matches!(trace.steps[step].action, Action::Wait { .. });
+        // A program may also measure its save once that has ended.
+        let was_only_slow = || {
+            let mut meanwhile = held.step + 1..step;
+            let lasted_ms: u64 = meanwhile.clone().map(|it| trace.steps[it].elapsed_ms).sum();
+            lasted_ms >= SLOW_SAVE_MS && meanwhile.all(|it| is_wait(it) || trace.actor(it) != Some(node))
+        };
+        let is_excused =
+            is_wait(step) || trace.steps[step].action == Action::Complete { node } && was_only_slow();
+        is_excused.then_some((node, held))
+    }
+
+    /// Records the running progress check, and keeps the steps that have led to it.
+    pub(super) fn keep_service_after_jump(&mut self) {
+        let Some(check) = &self.trace.progress_check else {
+            return;
+        };
+        let nodes = Vec::from_iter(check.nodes.iter().map(|&node| self.trace.nodes[node].clone()));
+        let mut text = format!(
+            "{} passed a liveness check only after a jump of the clocks, which ends a back-off but can also cure a stall",
+            listed(&nodes, "and")
+        );
+        if let Purpose::Search(round) = self.setup.purpose
+            && self.jump_files < JUMP_FILES_MAX
+        {
+            let (file, mut script) = (
+                format!("after-jump-{round}.json"),
+                Script::from_trace(&self.trace),
+            );
+            script.workload.clone_from(&self.plan.config.workload);
+            text += &format!("; {file} has the steps");
+            self.round.exception_steps.push((file, script.to_json()));
+            self.jump_files += 1;
+        }
+        let entry = SetAside::new(table::SERVED_AFTER_JUMP, text);
+        self.recorder().note_extension(SetAside::NOTE, &entry);
+    }
+}
