@@ -40,7 +40,6 @@ impl Results {
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];
         let all = [
-            self.losses_sentence(),
             self.stepped_sentence(),
             self.lost_memory_sentence(),
             self.shared_file_sentence(),

@@ -148,6 +148,7 @@ fn of_finding(
                     && other.rule != finding.code
                     && !other.rule.starts_with("stepped-")
             };
+            let failed = unhealed_first(checked, failed);
             let timed = failed.iter().filter(is_timed).take(TIMED_FAILURES_MAX);
             detail.extend(timed.map(|other| format!("Under timed faults, {}.", other.value)));
         }
@@ -179,16 +180,22 @@ fn of_machine_limit(results: &Results) -> ReasonGiven {
     ReasonGiven::new("evidence", MACHINE_LIMIT_NOTE, &sentence, detail.collect())
 }
 
-/// The code is the first failed rule, whatever has caused that failure.
-fn of_missing_evidence(checked: Checked<'_>, failed: &[&Rule]) -> ReasonGiven {
-    let (first, mut failed) = (failed[0], failed.to_vec());
-    let unhealed = unhealed_sentence(checked.history, checked.coverage);
-    if unhealed.is_some() {
+/// If a node has stayed down, moves the rule that says so before the rules whose failure that explains.
+fn unhealed_first<'r>(checked: Checked<'_>, failed: &[&'r Rule]) -> Vec<&'r Rule> {
+    let mut failed = failed.to_vec();
+    if unhealed_sentence(checked.history, checked.coverage).is_some() {
         failed.sort_by_key(|rule| {
             let is_cause = BEFORE_UNHEALED.contains(&rule.rule.as_str());
             (!is_cause, !is_cause && rule.rule != evidence::FAULTS_CONFIRMED)
         });
     }
+    failed
+}
+
+/// The code is the first failed rule, whatever has caused that failure.
+fn of_missing_evidence(checked: Checked<'_>, failed: &[&Rule]) -> ReasonGiven {
+    let (first, failed) = (failed[0], unhealed_first(checked, failed));
+    let unhealed = unhealed_sentence(checked.history, checked.coverage);
     let mut detail = Vec::from_iter(failed.iter().map(|rule| rule.sentence()));
     detail.push(format!("No violation was found in {}.", operations(checked)));
     let is_limit = first.rule == CHECKER_FINISHED;

@@ -112,8 +112,8 @@ impl Results {
         Some(line(&format!("{node} {event} ({program}{ending}){message}")))
     }
 
-    /// Other nodes may have crashed earlier, before the steps began.
-    fn stepped_crash(&self) -> Option<(&Trace, &CrashRow)> {
+    /// The steps, and the crash that they end in. Other nodes may have crashed earlier, before the steps began.
+    pub fn stepped_crash(&self) -> Option<(&Trace, &CrashRow)> {
         let trace = self.steps.as_ref().filter(|trace| !trace.is_violation)?;
         let node = &trace.nodes[trace.exit.as_ref()?.node];
         Some((trace, self.crashes.iter().find(|row| row.node == *node)?))

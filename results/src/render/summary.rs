@@ -302,7 +302,11 @@ pub fn notes(results: &Results) -> Block<'_> {
     let mut notes = match results.verdict {
         Outcome::Error => Vec::new(),
         Outcome::Valid => results.conditions(),
-        Outcome::Invalid | Outcome::Unknown => results.circumstances(),
+        Outcome::Invalid | Outcome::Unknown => results
+            .losses_sentence()
+            .into_iter()
+            .chain(results.circumstances())
+            .collect(),
     };
     // Only the file of another program lacks the exits of nodes. The rules of evidence are about runs.
     let is_foreign =

@@ -222,7 +222,7 @@ fn values_that_differ_from_the_headline_are_pointed_out() {
     let mut trace = Round::decided_twice(Wire::Text);
     assert!(!documents(&trace).block.contains("other values"));
     // These calls alone are legal, so the headline has to come from the history.
-    trace.calls[1].outcome = Outcome::Info;
+    (trace.calls[1].argument, trace.calls[1].outcome) = (Some(43.into()), Outcome::Info);
     let Documents { block, page, .. } = documents(&trace);
     assert!(
         block.contains("other values") && page.contains("other values"),

@@ -156,12 +156,18 @@ fn violations(results: &Results) -> Vec<ViolationKind> {
 /// Lists the crashes in a run, deduplicated by signature.
 fn crashes(results: &Results) -> Vec<ViolationKind> {
     let mut kinds: Vec<ViolationKind> = Vec::new();
+    let stepped = results
+        .conclusion
+        .finding(FindingKind::Crash)
+        .filter(|it| it.is_stepped)
+        .zip(results.stepped_crash());
     for crash in &results.crashes {
         let signature = Some(line(&crash.signature));
+        let finding = stepped.filter(|(_, (_, row))| row.signature == crash.signature);
         if kinds.iter().all(|known| known.signature != signature) {
             kinds.push(ViolationKind {
                 code: evidence::crashes::CODE.to_owned(),
-                sentence: line(&crash.sentence),
+                sentence: line(finding.map_or(&crash.sentence, |(finding, _)| &finding.sentence)),
                 signature,
                 ..ViolationKind::default()
             });

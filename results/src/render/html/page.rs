@@ -249,31 +249,25 @@ impl Page<'_> {
                 .filter(|it| Some(it) != in_scope.as_ref())
                 .collect();
         }
-        let rule = self.violations.first().and_then(|view| view.layout.rule.clone());
-        let mut above = vec![
-            Some(results.reason.sentence.clone()),
-            rule,
-            results.losses_sentence(),
-        ];
-        above.extend(
-            evidence::failed_rules(results)
-                .into_iter()
-                .map(|rule| Some(visible(&rule.sentence(), 600))),
-        );
-        let details = results
-            .reason
-            .detail
-            .iter()
-            .map(|sentence| visible(sentence, 600));
+        let details = match results.ground() {
+            // The page lists the failed rules, which precede the last detail.
+            Ground::MissingEvidence => Vec::from_iter(results.reason.detail.last()),
+            // The counterexample has the violated rule.
+            Ground::Finding(_) | Ground::Evidence | Ground::Error => {
+                let details = results.reason.detail.iter();
+                details
+                    .filter(|it| self.violations.is_empty() || checker::expected_rule(it).is_none())
+                    .collect()
+            }
+        };
+        let details = details.into_iter().map(|sentence| visible(sentence, 600));
         let all = details.chain(results.circumstances());
         let all = all.chain(
             results
                 .search_summary()
                 .map(|summary| format!("The search played {summary}.")),
         );
-        let all = all.chain(results.coverage_sentences());
-        all.filter(|sentence| !above.iter().flatten().any(|it| it == sentence))
-            .collect()
+        all.chain(results.coverage_sentences()).collect()
     }
 
     /// The circumstances that a page with a [`Scope`] shows further down.

@@ -101,8 +101,8 @@ fn assert_outputs(run: &str, (old, new): (&str, &str), expected: &Expected<'_>) 
                 (expected.code, *sentence)
             );
         }
-        FindingKind::Crash => assert_eq!(kinds, [0, 1, 0]),
-        FindingKind::Stall => assert_eq!(kinds, [0, 0, 1]),
+        FindingKind::Crash => assert_eq!((kinds, &*row.crashes[0].sentence), ([0, 1, 0], *sentence)),
+        FindingKind::Stall => assert_eq!((kinds, &*row.stall.unwrap().sentence), ([0, 0, 1], *sentence)),
     }
     [page, read("counterexample.jsonl"), read("counterexample.svg")]
 }
