@@ -12,6 +12,7 @@ mod time_order;
 mod times;
 
 use crate::error::{Problem, ReadError, printable};
+use crate::events::rows::log::Log;
 use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::unused::UnusedFields;
 use crate::time::Clock;
@@ -72,6 +73,8 @@ pub struct Parsed {
     pub has_records: bool,
     /// See [`Clock::is_informal`].
     pub has_informal_times: bool,
+    /// The rows of a file that was read as the log of a decree. The history is then empty.
+    pub log: Option<Box<Log>>,
 }
 
 impl Parsed {
@@ -459,6 +462,7 @@ impl Builder {
             is_edn: false,
             has_records: false,
             has_informal_times: self.clock.is_informal(),
+            log: None,
             history: self.history,
             unused: self.unused,
         })

@@ -5,6 +5,7 @@
 //! fields of one role. [`unused`] collects the fields that get no role. Read next: [`crate::events`].
 
 pub mod columns;
+pub mod decree;
 pub mod mapping;
 pub mod outcomes;
 pub mod row;
@@ -15,6 +16,7 @@ use crate::error::printable;
 use crate::time::Unit;
 use crate::{Cause, EventType, functions};
 use mapping::{Mapping, map_option};
+use outcomes::Failure;
 use serde_json::Value as Json;
 use std::borrow::Cow;
 use vocabulary::{Certainty, Role};
@@ -102,9 +104,8 @@ impl<'a> Fields<'a> {
         for role in [Role::Process, Role::Type, Role::Function, Role::Key, Role::Node] {
             self.by_role[role as usize] = self.get(role).or_else(|| self.take_alias(role, &[], mapping));
         }
+        let kind = mapping.event_type(self.name(Role::Type));
         if self.get(Role::Value).is_none() {
-            let name = self.get(Role::Type).unwrap_or_default();
-            let kind = mapping.event_type(name.trim_matches(['"', ':']));
             // An object may have the key among its members, and the text of a failure may say that the
             // outcome is unknown.
             let doubtful: &[char] = if kind == Some(EventType::Fail) {
@@ -124,6 +125,9 @@ impl<'a> Fields<'a> {
             let value = side.or(self.take_alias(Role::Value, &[], mapping));
             self.set(Role::Value, value);
         }
+        if mapping.is_for_decree && self.second_value.is_none() {
+            self.adopt_decree_value(kind, mapping);
+        }
         // The lines give the order of events anyway, so the first of several times will do.
         let is_time = |other: &Other<'_>| matches!(other.suggested, Some((Role::Time, _)));
         if let (None, Some(time)) = (
@@ -134,6 +138,23 @@ impl<'a> Fields<'a> {
             self.by_role[Role::Time as usize] = Some(time.content);
         }
         self.others.retain(|other| !is_time(other));
+    }
+
+    /// The content of a field, without the quotes of JSON or the colon of EDN.
+    fn name(&self, role: Role) -> &'a str {
+        self.get(role).unwrap_or_default().trim_matches(['"', ':'])
+    }
+
+    /// Takes the value of a decree's event from a field such as `proposed` or `decided`.
+    fn adopt_decree_value(&mut self, kind: Option<EventType>, mapping: &Mapping) {
+        let Some(kind) = kind else { return };
+        let others = self.others.iter().enumerate();
+        let free = others.filter(|(_, it)| !mapping.mentions(&it.name));
+        let free = free.map(|(index, it)| (index, &*it.name, it.content));
+        let function = mapping.function(self.name(Role::Function));
+        if let Some(index) = decree::event_value(free, function, kind, self.non_null(Role::Value)) {
+            self.by_role[Role::Value as usize] = Some(self.others.remove(index).content);
+        }
     }
 
     /// Removes the field with the most certain name for a role. `None` if two names are equally certain, or
@@ -259,15 +280,21 @@ impl<'a> Fields<'a> {
         let value = || self.value(EventType::Ok).map_or(Some(Json::Null), parse);
         let mut all = others.chain(previous).filter(|(name, _)| !mapping.mentions(name));
         let problem = all.find_map(|(name, content)| {
-            second_result(mapping.function(f), name, || parse(content).zip(value()))
+            second_result(mapping, mapping.function(f), name, || parse(content).zip(value()))
         });
         problem.map_or(Ok(()), Err)
     }
 }
 
 /// `parse` returns the contents of the field and of `value`.
-fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, Json)>) -> Option<String> {
-    let is_result = vocabulary::is_result(name);
+fn second_result(
+    mapping: &Mapping,
+    f: &str,
+    name: &str,
+    parse: impl FnOnce() -> Option<(Json, Json)>,
+) -> Option<String> {
+    let is_decision = mapping.is_for_decree && decree::side(name) == Some(Role::Output);
+    let is_result = is_decision || vocabulary::is_result(name);
     let is_status = vocabulary::lookup(name) == Some((Role::Type, Certainty::Alias));
     // A read may use a false success flag to report that it found nothing.
     let is_flag = outcomes::is_success_word(name) && !functions::retrieves(f);
@@ -275,8 +302,11 @@ fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, Json
         return None;
     }
     let (content, value) = parse()?;
-    let is_failure =
-        |word: &str| ["fail", "failed", "error", "timeout"].contains(&word.to_lowercase().as_str());
+    if is_decision && (content.is_object() || decree::is_flag(&content.to_string(), Some(&value.to_string())))
+    {
+        return None;
+    }
+    let is_failure = |word: &str| matches!(Failure::of_word(word), Some(Failure::Timeout | Failure::Error));
     let (name, f) = (printable(name), printable(f));
     let remedy = if is_result
         && !content.is_null()

@@ -4,6 +4,8 @@
 //! names the option that selects one. Files that this project wrote are read unchanged. [`crate::read`] has
 //! the file formats.
 
+mod source;
+
 pub use crate::fields::outcomes::is_applied;
 pub use crate::meaning::readings::Reading;
 pub use crate::meaning::types::Types;
@@ -16,8 +18,9 @@ use crate::fields::vocabulary::{Role, is_synonym};
 use crate::meaning::keys::Pairs;
 use crate::meaning::readings::Candidates;
 use crate::meaning::{decree, keys, results, types};
-use crate::{History, Independent, Outcome, ReadError, SourceLines, order, read, time};
-use std::path::{Path, PathBuf};
+use crate::{History, Independent, Outcome, ReadError, SourceLines, order, time};
+use source::{Found, Source};
+use std::path::Path;
 
 /// Old name of [`sorted_by_time`].
 ///
@@ -41,13 +44,15 @@ pub struct Imported {
     pub lines: SourceLines,
     /// The other ways to read the file.
     pub alternatives: Alternatives,
+    /// Whether the file is the log of a decree, with lines for proposals and decisions. All its operations overlap.
+    pub is_log: bool,
     decree: decree::Stated,
 }
 
 impl Imported {
     /// Adapts the results of a decree's operations to the model, in which every proposal returns the decision.
     /// Proposals may return an acknowledgement or nothing instead. `is_valid` checks one reading of the history.
-    /// A file that this project wrote stays unchanged.
+    /// A file that this project wrote stays unchanged, apart from [`Import::reads_may_lag`].
     ///
     /// # Errors
     /// When the verdict depends on the meaning of a result. The message names the options.
@@ -57,6 +62,8 @@ impl Imported {
             self.remarks
                 .extend(remarks.map_err(|error| self.lines.correct(error))?);
         }
+        self.remarks
+            .extend(decree::lag::apply(&mut self.history, self.decree, &is_valid));
         Ok(())
     }
 }
@@ -67,12 +74,6 @@ pub struct Alternatives {
     candidates: Candidates,
     import: Import,
     source: Option<Source>,
-}
-
-#[derive(Debug)]
-enum Source {
-    File(PathBuf),
-    Pipe(Vec<u8>),
 }
 
 impl Alternatives {
@@ -95,11 +96,7 @@ impl Alternatives {
         if reading.splits_pairs {
             import.options.independent = Independent::Yes;
         }
-        let parsed = match self.source.as_ref()? {
-            Source::File(path) => read::parse_file(path, &import, false).map(|(parsed, _)| parsed),
-            Source::Pipe(bytes) => read::parse_bytes(bytes, &import),
-        }
-        .ok()?;
+        let parsed = self.source.as_ref()?.read_again(&import)?;
         // A field whose operations overlap is not the client, unless its name says so.
         let is_no_client = |path| parsed.unused.has_overlapping_records && !is_synonym(Role::Process, path);
         let has_success = parsed
@@ -120,14 +117,26 @@ impl Import {
     /// # Errors
     /// See [`ReadError`].
     pub fn read(&self, path: &Path) -> Result<Imported, ReadError> {
-        let mut import = self.clone();
+        let Found {
+            import,
+            parsed,
+            source,
+        } = source::read(path, self)?;
+        import.finish(parsed, source)
+    }
+
+    /// The settings for one attempt to read a file.
+    fn for_file(&self, is_for_decree: bool) -> Import {
+        let mut import = Import {
+            mapping: self.mapping.for_file(),
+            is_for_decree,
+            ..self.clone()
+        };
         import.mapping.has_own_model = self.has_own_model;
-        if self.is_for_decree {
+        if is_for_decree {
             import.mapping.add_decree_names();
         }
-        let (parsed, copy) = read::parse_file(path, &import, !path.is_file())?;
-        let file = path.is_file().then(|| Source::File(path.to_owned()));
-        import.finish(parsed, copy.map(Source::Pipe).or(file))
+        import
     }
 
     fn finish(&self, parsed: Parsed, source: Option<Source>) -> Result<Imported, ReadError> {
@@ -135,17 +144,23 @@ impl Import {
         let pairs = self.pairs(&history, parsed.has_split_pairs, parsed.is_edn);
         let pairs = pairs.map_err(|error| history.setup.lines.correct(error))?;
         let may_have_pairs = pairs == Pairs::Possible;
+        let mut candidates = Candidates::new(&unused, &history, &self.mapping, may_have_pairs);
+        if self.is_for_decree && !parsed.has_records && !self.mapping.is_for_log && source.is_some() {
+            candidates.add_event_index(&history);
+        }
         let alternatives = Alternatives {
-            candidates: Candidates::new(&unused, &history, &self.mapping, may_have_pairs),
+            source: source.filter(|_| !candidates.is_empty()),
+            candidates,
             import: self.clone(),
-            source: source.filter(|_| !unused.by_path.is_empty() || may_have_pairs),
         };
-        let decree = decree::Stated::new(&history, &self.mapping);
+        let decree = decree::Stated::new(&history, self);
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
             if parsed.is_edn && self.has_own_model {
                 types::restore_big_integers(&mut history);
             }
+            decree::refuse_unclear_function(&history, &self.mapping)
+                .map_err(|error| history.setup.lines.correct(error))?;
             let remark = self.adjust(&mut history, pairs);
             remarks.extend(remark.map_err(|error| history.setup.lines.correct(error))?);
             if parsed.has_informal_times {
@@ -154,8 +169,10 @@ impl Import {
                 }
                 time::count_from_first_minute(&mut history);
             }
+            remarks.extend(self.mapping.unmatched_remark());
         }
         Ok(Imported {
+            is_log: self.mapping.is_for_log,
             lines: history.setup.lines.clone(),
             history,
             remarks,
@@ -186,7 +203,7 @@ impl Import {
         if pairs == Pairs::Certain {
             keys::split(history)?;
         }
-        if !self.mapping.is_empty() {
+        if !self.mapping.is_empty() || self.is_for_decree {
             history.rename_functions(|f| self.mapping.function(f).to_owned());
         }
         drain::expand(history);

@@ -59,7 +59,7 @@ pub fn read_file(path: &Path) -> Result<History, ReadError> {
 /// # Errors
 /// See [`ReadError`].
 pub fn read_file_as(path: &Path, options: ReadOptions) -> Result<History, ReadError> {
-    parse_file(path, &Import::with_options(options), false).map(|(parsed, _)| parsed.into_history())
+    parse_file(path, &Import::with_options(options)).map(Parsed::into_history)
 }
 
 /// Reads a history from memory. Never panics on any input.
@@ -78,25 +78,26 @@ pub fn read_bytes_as(bytes: &[u8], options: ReadOptions) -> Result<History, Read
     parse_bytes(bytes, &Import::with_options(options)).map(Parsed::into_history)
 }
 
-/// Reads a file up to its operations. With `keeps_copy`, also returns the content unless it is very long.
-pub(crate) fn parse_file(
+/// Reads a file up to its operations.
+pub(crate) fn parse_file(path: &Path, import: &Import) -> Result<Parsed, ReadError> {
+    parse_chunks(path, &mut Chunks::open(path)?, import)
+}
+
+/// Like [`parse_file`], for a file whose first chunk has been read.
+pub(crate) fn parse_chunks(
     path: &Path,
+    chunks: &mut Chunks<'_>,
     import: &Import,
-    keeps_copy: bool,
-) -> Result<(Parsed, Option<Vec<u8>>), ReadError> {
-    let mut chunks = Chunks::open(path)?;
-    if keeps_copy {
-        chunks.start_copy();
-    }
+) -> Result<Parsed, ReadError> {
     let shape = detect(chunks.bytes(), import)?;
     if matches!(shape, Shape::JsonLines)
         && let Some(parsed) = parallel::read(path, chunks.size(), &import.mapping)
     {
-        return Ok((parsed, None));
+        return Ok(parsed);
     }
     let mut reader = shape.reader(chunks.bytes(), chunks.size() as usize, import);
     let rest = chunks.feed(|bytes| reader.feed(bytes))?;
-    Ok((reader.finish(rest)?, chunks.into_copy()))
+    reader.finish(rest)
 }
 
 /// Like [`parse_file`], from memory.
@@ -145,6 +146,10 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
             let format = format()?;
             if let Some(table) = Table::detect(head, format == Format::JsonLines, &mut is_known) {
                 return Ok(Shape::Table(table));
+            }
+            // The log of a decree may have as few as two columns.
+            if import.mapping.is_for_log && format == Format::JsonLines && !head.contains(&b'{') {
+                return Ok(Shape::Table(Table::assume(head, is_known)));
             }
             // A log line such as `[INFO] started` begins like EDN.
             if format == Format::Edn && json_objects::is_log(head) {

@@ -89,10 +89,17 @@ fn is_within(number: u64, (least, most): (u64, u64)) -> bool {
 /// The form of all timestamps in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scale {
-    Numbers { unit: Unit, range: (u64, u64) },
+    Numbers {
+        unit: Unit,
+        range: (u64, u64),
+    },
     Dates,
     LocalDates,
-    TimesOfDay { has_zone: bool },
+    TimesOfDay {
+        has_zone: bool,
+    },
+    /// Each time has its unit, as in `398.411ms`.
+    Durations,
 }
 
 impl Scale {
@@ -119,7 +126,7 @@ impl Scale {
     pub fn unit_ns(self) -> u64 {
         match self {
             Scale::Numbers { unit, .. } => unit.nanoseconds(),
-            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } => 1,
+            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } | Scale::Durations => 1,
         }
     }
 
@@ -142,6 +149,8 @@ enum Timestamp {
     /// A positive number in normal form, and whether it was written as a decimal.
     Number(String, bool),
     Calendar(Moment),
+    /// The nanoseconds of a time with a unit.
+    Duration(u64),
 }
 
 impl Timestamp {
@@ -156,8 +165,28 @@ impl Timestamp {
                 Timestamp::Number(number, unsigned.contains(['.', 'e', 'E']))
             });
         }
-        calendar::parse(text, order).map(Timestamp::Calendar)
+        let duration = parse_duration(text).map(Timestamp::Duration);
+        duration.or_else(|| calendar::parse(text, order).map(Timestamp::Calendar))
     }
+}
+
+/// Splits a time such as `398.411ms` into its number and its unit.
+pub fn split_unit(text: &str) -> Option<(&str, Unit)> {
+    let number = text.trim_end_matches(char::is_alphabetic);
+    Some((number.trim(), Unit::from_name(&text[number.len()..])?))
+}
+
+/// Parses a time as Go and Rust print a duration: `398.411ms` or `1m2.5s`.
+fn parse_duration(text: &str) -> Option<u64> {
+    let (number, unit) = split_unit(text.trim_start_matches('+'))?;
+    let (minutes, number) = number.split_once('m').unwrap_or(("0", number));
+    let is_plain = number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    let time_ns = scaled(number, unit).filter(|_| is_plain && !number.is_empty())?;
+    let minutes_ns = minutes
+        .parse::<u64>()
+        .ok()?
+        .checked_mul(60 * Unit::Seconds.nanoseconds())?;
+    minutes_ns.checked_add(time_ns)
 }
 
 /// The integer part of a positive number in normal form.
@@ -261,7 +290,7 @@ impl Clock {
     pub fn unit(self) -> Option<Unit> {
         match self.scale? {
             Scale::Numbers { unit, .. } => Some(unit),
-            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } => None,
+            Scale::Dates | Scale::LocalDates | Scale::TimesOfDay { .. } | Scale::Durations => None,
         }
     }
 
@@ -305,6 +334,7 @@ impl Clock {
                 Some(Scale::TimesOfDay { has_zone: *has_zone })
             }
             Timestamp::Calendar(Moment::Ambiguous) => None,
+            Timestamp::Duration(_) => Some(Scale::Durations),
             Timestamp::Number(..) if named.is_some() => named.map(Scale::of_unit),
             Timestamp::Number(number, true) if self.is_undecided() => {
                 let whole = whole_part(number).ok_or_else(|| invalid(text))?;
@@ -325,7 +355,9 @@ impl Clock {
         }
         let nanoseconds = match (&timestamp, self.scale) {
             _ if shown.is_some() && shown != self.scale => None,
-            (Timestamp::Calendar(Moment::Date(nanoseconds, _)), _) => Some(*nanoseconds),
+            (Timestamp::Calendar(Moment::Date(nanoseconds, _)) | Timestamp::Duration(nanoseconds), _) => {
+                Some(*nanoseconds)
+            }
             (Timestamp::Calendar(Moment::TimeOfDay(time_ns, _)), _) => self.place_time_of_day(*time_ns),
             (Timestamp::Number(number, _), None) => Some(number.parse().map_err(|_| invalid(text))?),
             (Timestamp::Number(number, _), Some(Scale::Numbers { unit, range })) => whole_part(number)
@@ -492,6 +524,18 @@ mod tests {
         ] {
             let refused = read_all(&texts).unwrap_err();
             assert!(refused.contains("--map time=UNIT"), "{texts:?}: {refused}");
+        }
+    }
+
+    #[test]
+    fn each_time_may_have_its_own_unit() {
+        let times = read_all(&["0s", "12.5µs", "398.411ms", "1.2 s", "1m2.5s"]);
+        assert_eq!(
+            times,
+            Ok(vec![0, 12_500, 398_411_000, 1_200_000_000, 62_500_000_000])
+        );
+        for texts in [["5", "6ms"], ["6ms", "7"], ["6ms", "ms"], ["6ms", "7kg"]] {
+            assert!(read_all(&texts).is_err(), "{texts:?}");
         }
     }
 

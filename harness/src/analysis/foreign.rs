@@ -89,16 +89,19 @@ fn check_foreign(
             // As in Jepsen, unless its test has `:negative-balances? true`.
             imported.history.promises.overdraft = Some(false);
         }
-        verdict::check(imported, None, settings, Writer::Gone, watch)
+        let is_log = imported.is_log;
+        let mut run = verdict::check(imported, None, settings, Writer::Gone, watch)?;
+        if is_log {
+            decrees::describe_log(&mut run);
+        }
+        Ok(run)
     };
     let alternatives = std::mem::take(&mut imported.alternatives);
-    let mut run = check_reading(imported, settings, watch)?;
+    let run = check_reading(imported, settings, watch)?;
     model_choice::refuse_undeclared_overdraft(&run)?;
-    let remark = readings::compare(&alternatives, &run.analysis, settings, |imported, settings| {
-        Ok(check_reading(imported, settings, &Watch::default())?.analysis)
+    let mut run = readings::compare(&alternatives, run, settings, &|imported, settings| {
+        check_reading(imported, settings, &Watch::default())
     })?;
-    run.results.remarks.extend(remark.clone());
-    run.reading_remarks.extend(remark);
     run.results.files.clear();
     Ok(run)
 }
@@ -107,5 +110,10 @@ fn read_for_model(path: &Path, import: &Import, settings: &CheckSettings) -> Res
     let mut import = import.clone();
     import.has_own_model = settings.model().is_some_and(model_program::is_custom);
     import.is_for_decree = settings.model() == Some(Model::Decree.any());
-    read_history(path, &import)
+    let imported = read_history(path, &import)?;
+    let has_proposals = settings.model().is_none() && imported.history.function("propose").is_some();
+    if import.reads_may_lag && !import.is_for_decree && !has_proposals {
+        bail!("--reads-may-lag is for decrees; see --model, or --consistency for registers with stale reads");
+    }
+    Ok(imported)
 }

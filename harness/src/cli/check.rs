@@ -54,7 +54,7 @@ pub struct CheckOptions {
 
     /// Check decrees while reading the file, for histories larger than memory, without evidence
     /// rules. After a violation, the file is read again for the proof
-    #[arg(long, conflicts_with_all = NOT_WITH_STREAM, conflicts_with = "skip_other_lines")]
+    #[arg(long, conflicts_with_all = NOT_WITH_STREAM, conflicts_with_all = ["skip_other_lines", "reads_may_lag"])]
     pub stream: bool,
 
     /// The model, the guarantees of the system, and the limits.

@@ -27,6 +27,10 @@ pub struct InputOptions {
     #[arg(long)]
     pub skip_other_lines: bool,
 
+    /// Allow a read of a decree to return nothing after the decision, as reads_may_lag does in a descriptor
+    #[arg(long)]
+    pub reads_may_lag: bool,
+
     /// How to read numbers in quotes ("7"), and two spellings in CSV (1.1, 1.10) [default: an error if the choice matters]
     #[arg(long, value_name = "HOW")]
     pub coerce: Option<Coerce>,
@@ -103,6 +107,7 @@ impl InputOptions {
             InputFormat::JepsenLog => Some(history::Syntax::JepsenLog),
         };
         import.skips_other_lines = self.skip_other_lines;
+        import.reads_may_lag = self.reads_may_lag;
         import.options.independent = match self.independent {
             IndependentKeys::Auto => history::Independent::Auto,
             IndependentKeys::Yes => history::Independent::Yes,

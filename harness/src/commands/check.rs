@@ -14,7 +14,7 @@ use crate::ui::ci;
 use crate::ui::events::{Event, Events};
 use crate::ui::heartbeat::with_heartbeat;
 use crate::ui::progress::check_line;
-use anyhow::Result;
+use anyhow::{Result, bail};
 use checker::Watch;
 use evidence::Writer;
 use history::Import;
@@ -100,6 +100,9 @@ fn analyse(options: &CheckOptions, what: &str, watch: &Watch) -> Result<RunAnaly
     let (file, run) = find_history(what, &store)?;
     let import = match run {
         None => options.input.import()?,
+        Some(_) if options.input.reads_may_lag => {
+            bail!("--reads-may-lag is for history files; a run takes reads_may_lag from its descriptor")
+        }
         Some(_) => Import::default(),
     };
     let settings = &options.settings.to_settings();

@@ -2,6 +2,8 @@
 
 mod bug_reports;
 mod consistency;
+mod decree_fields;
+mod decree_logs;
 mod decrees;
 mod documents;
 mod earlier;

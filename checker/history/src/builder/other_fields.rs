@@ -3,6 +3,7 @@
 use super::Builder;
 use crate::error::printable;
 use crate::fields::Fields;
+use crate::fields::decree::Purpose;
 use crate::fields::unused::Line;
 use crate::fields::vocabulary::Role;
 use crate::syntax::json::Member;
@@ -23,7 +24,13 @@ impl Builder {
 
     pub fn find_node_synonym(&mut self, fields: &Fields<'_>) {
         if self.node_synonym.is_none() && fields.non_null(Role::Node).is_none() {
-            self.node_synonym = fields.synonym(Role::Node).map(printable);
+            self.node_synonym = {
+                let is_instance = |name| self.mapping.is_for_decree && Purpose::of(name) == Purpose::Instance;
+                fields
+                    .synonym(Role::Node)
+                    .filter(|name| !is_instance(name))
+                    .map(printable)
+            };
         }
     }
 

@@ -2,11 +2,14 @@
 //! fields, and logs with other lines.
 //!
 //! `layout` decides whether a row is an event, a record, or neither. `events` and `records` choose the fields of
-//! each event for the [`Decoder`], so all rules for standard events apply to these files too.
+//! each event for the [`Decoder`], so all rules for standard events apply to these files too. [`log`] reads a decree
+//! whose lines are neither.
 
 mod advice;
+mod decree;
 mod events;
 pub mod layout;
+pub mod log;
 mod outcome;
 mod records;
 pub mod times;
@@ -22,6 +25,7 @@ use crate::syntax::json::Members;
 use crate::{Mapping, TornTail};
 use events::Events;
 use layout::Layout;
+use log::Log;
 use records::Records;
 use times::Notation;
 
@@ -44,6 +48,8 @@ pub struct Rows<'m> {
     skipped: Skipped,
     /// The error for a file that consists of other lines only.
     first_other_line: Option<ReadError>,
+    /// Collects all rows, if the file is read as the log of a decree.
+    log: Option<Log>,
 }
 
 impl<'m> Rows<'m> {
@@ -58,12 +64,14 @@ impl<'m> Rows<'m> {
             decoder: Decoder::new(Builder::new(0, mapping)),
             skipped: Skipped::default(),
             first_other_line: None,
+            log: mapping.is_for_log.then(Log::default),
         }
     }
 
     /// Whether a row is an event or a record.
     pub fn accepts(&self, row: &Row<'_>) -> bool {
         match self.layout {
+            _ if self.log.is_some() => true,
             Some(layout) => layout.includes(row, self.columns.mapping),
             None => Layout::detect(row, self.columns.mapping).is_some(),
         }
@@ -82,12 +90,19 @@ impl<'m> Rows<'m> {
     /// Reads a row that begins on `line`.
     pub fn row(&mut self, mut row: Row<'_>, line: usize) -> Result<(), ReadError> {
         let mapping = self.columns.mapping;
+        if let Some(log) = &mut self.log {
+            log.add(row, line, mapping);
+            return Ok(());
+        }
         let index = &mut self.decoder.builder.row;
         *index = Some(index.map_or(0, |last| last.saturating_add(1)));
         let is_skipped = |role| row.text(role).is_some_and(|name| mapping.skips(&name));
         if is_skipped(Role::Function) || is_skipped(Role::Type) {
             self.skipped.add(line);
             return Ok(());
+        }
+        if mapping.is_for_decree && self.layout != Some(Layout::Events) {
+            decree::add_function(&mut row, &mut self.columns);
         }
         if self.layout.is_none() {
             self.layout = Layout::detect(&row, mapping);
@@ -121,10 +136,17 @@ impl<'m> Rows<'m> {
     /// Skips or refuses a line that is neither an event nor a record.
     pub fn other_line(&mut self, line: usize, problem: impl FnOnce() -> Problem) -> Result<(), ReadError> {
         if !self.skips_other_lines {
-            return Err(problem().with_skip_advice().at(line));
+            let error = || problem().with_skip_advice().at(line);
+            return match &mut self.log {
+                Some(log) => {
+                    log.first_other_line.get_or_insert_with(error);
+                    Ok(())
+                }
+                None => Err(error()),
+            };
         }
         self.skipped.add(line);
-        if self.first_other_line.is_none() {
+        if self.first_other_line.is_none() && self.log.is_none() {
             let problem = format!(
                 "{}; no other line is an event either. Name the fields with --map: an event needs `process`, `type` \
                  and `f`, and the record of a whole operation needs `f`, `start` and `end`",
@@ -156,6 +178,7 @@ impl<'m> Rows<'m> {
             self.records.finish(&mut parsed, self.columns.mapping)?;
         }
         parsed.history.remarks.extend(self.skipped.remark());
+        parsed.log = self.log.map(Box::new);
         Ok(parsed)
     }
 }

@@ -1,5 +1,6 @@
 //! Flattens the fields of a row, and gives each its role: from `--map`, or else from its name.
 
+use super::decree;
 use super::mapping::{Mapping, function_and_role};
 use super::outcomes::is_success_word;
 use super::row::{Column, Field, RANK_BY_NAME, RANK_FOR_FUNCTION, RANK_MAPPED, Row};
@@ -184,6 +185,8 @@ fn describe(path: &str, mapping: &Mapping) -> Column {
     // `--map error=none` and `--map time=none` ignore the role, whatever the name of its field.
     let is_ignored =
         |role: Role| matches!(role, Role::Error | Role::Time) && mapping.field(role.name()) == "none";
+    // In the table of a decree, an `index` may be the instance.
+    let by_name = by_name.filter(|(role, _)| *role != Role::Index || !mapping.is_for_decree);
     let by_name = by_name.map(|(role, rank)| {
         if is_ignored(role) {
             (Role::Ignored, RANK_MAPPED)
@@ -191,6 +194,7 @@ fn describe(path: &str, mapping: &Mapping) -> Column {
             (role, RANK_BY_NAME + rank)
         }
     });
+    mapping.note_match(path);
     let targets = || mapping.pairs().filter(|(theirs, _)| *theirs == path);
     let mapped = targets().find_map(|(_, ours)| Role::from_name(ours));
     let by_option = mapped.map(|role| (role, RANK_MAPPED));
@@ -207,6 +211,7 @@ fn describe(path: &str, mapping: &Mapping) -> Column {
         "status" if vocabulary::normalized(name).ends_with("code") => Some(Role::Type),
         // OpenTelemetry describes the process and the library in every span.
         "resource" | "instrumentationlibrary" | "instrumentationscope" | "events" if rest.is_some() => None,
+        _ if mapping.is_for_decree => vocabulary::guess(name).or_else(|| decree::side(name)),
         _ => vocabulary::guess(name),
     };
     Column {

@@ -1,10 +1,13 @@
 //! Renames fields, event types and functions of other programs' files.
 
+use super::decree;
 use super::vocabulary::{self, Role};
 use crate::subscription::WATCH;
 use crate::syntax::json::{self, Member};
 use crate::time::{DateOrder, Unit};
 use crate::{EventType, Outcome};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// The type of the events that a subscription receives.
 const WATCH_EVENT: &str = "event";
@@ -31,12 +34,41 @@ pub const ANY_CONTENT: &str = "*";
 /// same for one result of a function. `time=dmy` and `time=mdy` say whether dates begin with the day or the month.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mapping {
-    pairs: Vec<(String, String)>,
+    pairs: Vec<Pair>,
     /// Whether the names of functions mean nothing to the reader; see [`crate::Import::has_own_model`].
     pub(crate) has_own_model: bool,
     /// See [`crate::Import::is_for_decree`].
     pub(crate) is_for_decree: bool,
+    /// Whether the file is read as the log of a decree, whose lines are neither events nor records.
+    pub(crate) is_for_log: bool,
 }
+
+#[derive(Clone, Debug)]
+struct Pair {
+    theirs: String,
+    ours: String,
+    /// The option as the user has written it.
+    option: String,
+    /// Whether the file has the name. All readers of one file share the flag.
+    is_matched: Arc<AtomicBool>,
+}
+
+impl Pair {
+    #[inline]
+    fn note_match(&self) {
+        if !self.is_matched.load(Relaxed) {
+            self.is_matched.store(true, Relaxed);
+        }
+    }
+}
+
+impl PartialEq for Pair {
+    fn eq(&self, other: &Pair) -> bool {
+        (&self.theirs, &self.ours) == (&other.theirs, &other.ours)
+    }
+}
+
+impl Eq for Pair {}
 
 impl Mapping {
     /// Reads the name `theirs` as `ours`.
@@ -44,35 +76,73 @@ impl Mapping {
     /// # Errors
     /// When `theirs` is renamed already, unless one of the new names is for one function only.
     pub fn add(&mut self, theirs: &str, ours: &str) -> Result<(), String> {
-        if let Some(previous) = self.get(theirs).filter(|_| function_and_role(ours).is_none()) {
+        if let Some(previous) = self.peek(theirs).filter(|_| function_and_role(ours).is_none()) {
             return Err(format!("`{theirs}` cannot be both `{previous}` and `{ours}`"));
         }
         let field = theirs.rsplit_once(':').map_or(theirs, |(field, _)| field);
         let is_outcome = field != theirs && EventType::from_name(ours).is_some();
-        if is_outcome && self.get(field) == Some("none")
+        if is_outcome && self.peek(field) == Some("none")
             || ours == "none" && self.outcomes(theirs).next().is_some()
         {
             return Err(format!("`{field}` cannot be both ignored and the outcome"));
         }
         if !self.pairs().any(|pair| pair == (theirs, ours)) {
-            self.pairs.push((theirs.to_owned(), ours.to_owned()));
+            self.pairs.push(Pair {
+                theirs: theirs.to_owned(),
+                ours: ours.to_owned(),
+                option: map_option(theirs, ours),
+                is_matched: Arc::default(),
+            });
         }
         Ok(())
     }
 
-    /// Adds the functions of a write-once register and of a learner, unless an option gives them another meaning.
+    /// A copy for reading one file, in which no option has matched yet.
+    pub(crate) fn for_file(&self) -> Mapping {
+        let mut mapping = self.clone();
+        for pair in &mut mapping.pairs {
+            pair.is_matched = Arc::default();
+        }
+        mapping
+    }
+
+    /// Adds the names of [`decree`]. An option for a function such as `learn` then applies to `read`.
     pub(crate) fn add_decree_names(&mut self) {
         self.is_for_decree = true;
-        for (names, ours) in [
-            (&["write", "put", "set"][..], "propose"),
-            (&["get", "learn"], "read"),
-        ] {
-            for theirs in names {
-                if self.get(theirs).is_none() {
-                    self.pairs.push(((*theirs).to_owned(), ours.to_owned()));
-                }
+        let names = self.for_file();
+        for pair in &mut self.pairs {
+            if let Some((function, role)) = function_and_role(&pair.ours) {
+                pair.ours = format!("{}.{}", names.function(function), role.name());
+            } else if let Some((function, part)) = pair.theirs.split_once('.')
+                && ["result", "absent", "argument"].contains(&part.split(':').next().unwrap_or(part))
+                && Role::from_name(&pair.ours).is_none_or(|role| role == Role::Ignored)
+            {
+                pair.theirs = format!("{}.{part}", names.function(function));
             }
         }
+    }
+
+    /// Records that the file has a name.
+    pub(crate) fn note_match(&self, theirs: &str) {
+        let pairs = self.pairs.iter().filter(|pair| pair.theirs == theirs);
+        pairs.for_each(Pair::note_match);
+    }
+
+    /// A warning about the options that have matched nothing in the file.
+    pub(crate) fn unmatched_remark(&self) -> Option<String> {
+        let is_notation = |it: &Pair| {
+            Unit::from_name(&it.ours).is_some()
+                || it.theirs == "time" && (it.ours == "none" || DateOrder::from_name(&it.ours).is_some())
+        };
+        let unmatched = self
+            .pairs
+            .iter()
+            .filter(|it| !it.is_matched.load(Relaxed) && !is_notation(it));
+        let options = Vec::from_iter(unmatched.map(|it| &it.option));
+        (!options.is_empty()).then(|| {
+            let options = crate::text::listed(&options, "and");
+            format!("Warning: nothing in the file matches {options}; check the spelling.")
+        })
     }
 
     /// Whether nothing is renamed.
@@ -80,33 +150,45 @@ impl Mapping {
         self.pairs.is_empty()
     }
 
+    fn pair(&self, theirs: &str) -> Option<&Pair> {
+        let mut pairs = self.pairs.iter();
+        pairs.find(|pair| pair.theirs == theirs && function_and_role(&pair.ours).is_none())
+    }
+
+    /// The replacement of a name that the file may not have.
+    fn peek(&self, theirs: &str) -> Option<&str> {
+        self.pair(theirs).map(|pair| pair.ours.as_str())
+    }
+
+    /// The replacement of a name in the file.
     fn get(&self, theirs: &str) -> Option<&str> {
-        let pair = self
-            .pairs()
-            .find(|(name, ours)| *name == theirs && function_and_role(ours).is_none());
-        pair.map(|(_, ours)| ours)
+        let pair = self.pair(theirs)?;
+        pair.note_match();
+        Some(&pair.ours)
     }
 
     /// All pairs, in the order in which they were added.
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.pairs
             .iter()
-            .map(|(theirs, ours)| (theirs.as_str(), ours.as_str()))
+            .map(|pair| (pair.theirs.as_str(), pair.ours.as_str()))
     }
 
     /// Whether the lines of this function or event type are skipped.
     pub(crate) fn skips(&self, name: &str) -> bool {
-        let mut skipped = self.pairs().filter(|(_, ours)| *ours == SKIP);
-        skipped.any(|(theirs, _)| theirs.eq_ignore_ascii_case(name))
+        let mut pairs = self.pairs.iter();
+        let pair = pairs.find(|pair| pair.ours == SKIP && pair.theirs.eq_ignore_ascii_case(name));
+        pair.inspect(|pair| pair.note_match()).is_some()
     }
 
     /// Whether an option needs more than standard events have: skipped lines, nested fields, or other roles.
     pub(crate) fn needs_rows(&self) -> bool {
-        self.pairs().any(|(theirs, ours)| {
-            let is_nested = theirs.contains('.') && self.field(theirs) == ours && ours != "none";
-            let is_other_role = Role::from_name(ours).is_some_and(|role| role > Role::Ignored);
-            ours == SKIP || is_nested || is_other_role || function_and_role(ours).is_some()
-        })
+        self.is_for_log
+            || self.pairs().any(|(theirs, ours)| {
+                let is_nested = theirs.contains('.') && is_field(ours) && ours != "none";
+                let is_other_role = Role::from_name(ours).is_some_and(|role| role > Role::Ignored);
+                ours == SKIP || is_nested || is_other_role || function_and_role(ours).is_some()
+            })
     }
 
     /// The options `--map FIELD:CONTENT=OUTCOME` for a field, as contents and outcomes.
@@ -121,10 +203,11 @@ impl Mapping {
     /// The outcome that the options give to a completion with these fields. The least certain outcome counts.
     pub(crate) fn outcome(&self, fields: &[Member<'_>]) -> Option<Outcome> {
         let matching = fields.iter().flat_map(|(path, text)| {
-            self.outcomes(path).filter(|(content, _)| match *content {
+            let rules = self.outcomes(path).filter(|(content, _)| match *content {
                 ANY_CONTENT => !json::is_zero(text),
                 content => content == json::text(text),
-            })
+            });
+            rules.inspect(move |(content, _)| self.note_match(&format!("{path}:{content}")))
         });
         matching
             .map(|(_, outcome)| outcome)
@@ -138,30 +221,29 @@ impl Mapping {
 
     /// The unit from `--map duration=ms`.
     pub(crate) fn duration_unit(&self) -> Option<Unit> {
-        Unit::from_name(self.get("duration")?)
+        Unit::from_name(self.peek("duration")?)
     }
 
     /// Whether the mapping renames a standard field or event type, or renames some function to `watch`.
     pub(crate) fn renames_standard_names(&self) -> bool {
-        self.pairs.iter().any(|(theirs, ours)| {
+        self.pairs().any(|(theirs, ours)| {
             let is_type = |name: &str| EventType::from_name(name).is_some();
-            self.field(theirs) != theirs && is_field(theirs)
+            theirs != ours && is_field(ours) && is_field(theirs)
                 || is_type(theirs) && is_type(ours)
                 || ours == WATCH
         })
     }
 
     pub(crate) fn time_unit(&self) -> Option<Unit> {
-        let mut pairs = self.pairs.iter();
-        pairs.find_map(|(theirs, ours)| unit_of_time(theirs, ours))
+        self.pairs().find_map(|(theirs, ours)| unit_of_time(theirs, ours))
     }
 
     pub(crate) fn date_order(&self) -> Option<DateOrder> {
-        DateOrder::from_name(self.get("time")?)
+        DateOrder::from_name(self.peek("time")?)
     }
 
     pub(crate) fn ignores_time(&self) -> bool {
-        self.get("time") == Some("none")
+        self.peek("time") == Some("none")
     }
 
     pub(crate) fn field<'a>(&'a self, name: &'a str) -> &'a str {
@@ -185,6 +267,11 @@ impl Mapping {
         self.get(&format!("{function}.{part}"))
     }
 
+    /// The result that stands for an absent value, from `--map FUNCTION.absent=JSON`.
+    pub(crate) fn absent_marker(&self, function: &str) -> Option<&str> {
+        self.peek(&format!("{function}.absent"))
+    }
+
     /// The name under which the reader knows a function: its new name, or none for a model of the user.
     pub(crate) fn built_in<'a>(&'a self, name: &'a str) -> &'a str {
         if self.has_own_model {
@@ -196,13 +283,23 @@ impl Mapping {
 
     /// The new name of a function.
     pub fn function<'a>(&'a self, name: &'a str) -> &'a str {
+        let name = self.renamed(name).unwrap_or(name);
+        if self.is_for_decree {
+            decree::function(name)
+        } else {
+            name
+        }
+    }
+
+    /// The name that an option gives to a function.
+    pub(crate) fn renamed(&self, name: &str) -> Option<&str> {
         let is_function = |ours: &&str| {
             unit_of_time(name, ours).is_none()
                 && !is_field(ours)
                 && *ours != WATCH_EVENT
                 && EventType::from_name(ours).is_none()
         };
-        self.get(name).filter(is_function).unwrap_or(name)
+        self.get(name).filter(is_function)
     }
 }
 

@@ -22,6 +22,47 @@ const SUCCESS_WORDS: [&str; 13] = [
     "swapped",
 ];
 
+/// The ways in which an operation may not have succeeded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Failure {
+    Timeout,
+    /// The recorder does not know the outcome.
+    Unknown,
+    Error,
+    /// The cause of an error. Outside a result, such a word may mean anything.
+    Obstacle,
+    Refusal,
+}
+
+const FAILURE_WORDS: [(Failure, &str); 5] = [
+    (Failure::Timeout, "timeout timedout deadlineexceeded"),
+    (Failure::Unknown, "unknown indeterminate pending"),
+    (Failure::Error, "error err fail failed failure"),
+    (
+        Failure::Obstacle,
+        "timed deadline exception abort aborted crash crashed down unavailable unreachable busy retry quorum noquorum \
+         majority",
+    ),
+    (
+        Failure::Refusal,
+        "no not false rejected reject refused nack nak denied lost conflict preempted superseded",
+    ),
+];
+
+impl Failure {
+    /// Case, `_`, `-` and spaces make no difference.
+    pub fn of_word(word: &str) -> Option<Failure> {
+        let word = normalized(word);
+        let row = FAILURE_WORDS.iter().find(|(_, list)| is_listed(list, &word));
+        row.map(|(failure, _)| *failure)
+    }
+}
+
+/// Whether a word is in a list whose words are separated by spaces.
+pub fn is_listed(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
 /// Whether a word reports success, ignoring case: `OK`, `applied?`, `[applied]`, `write_ok`.
 pub fn is_success_word(word: &str) -> bool {
     let word = word.trim_matches(['+', '?', '[', ']']).to_ascii_lowercase();
@@ -53,20 +94,22 @@ pub fn likely_type(name: &str) -> Option<EventType> {
         "return" | "ret" | "response" | "end" | "complete" | "completed" | "completion" => {
             Some(EventType::Ok)
         }
-        "error" | "err" | "failed" | "failure" | "timeout" | "unknown" => Some(EventType::Info),
+        _ if is_failure_word(name) => Some(EventType::Info),
         _ => is_success_word(name).then_some(EventType::Ok),
     }
 }
 
 /// Whether a type says that the outcome is unknown.
 pub fn is_unknown_word(name: &str) -> bool {
-    let mut words = ["unknown", "timeout", "indeterminate", "pending"].into_iter();
-    words.any(|word| name.trim().eq_ignore_ascii_case(word))
+    matches!(Failure::of_word(name), Some(Failure::Timeout | Failure::Unknown))
 }
 
 /// Whether a type says that an operation did not succeed, or may not have succeeded.
 pub fn is_failure_word(name: &str) -> bool {
-    is_unknown_word(name) || name.eq_ignore_ascii_case("fail") || likely_type(name) == Some(EventType::Info)
+    matches!(
+        Failure::of_word(name),
+        Some(Failure::Timeout | Failure::Unknown | Failure::Error)
+    )
 }
 
 /// Whether a type is a status code of HTTP or of OpenTelemetry that reports success.

@@ -67,6 +67,11 @@ impl<'a> Field<'a> {
         json::is_zero(&self.json)
     }
 
+    /// Whether the field has no role, and no option names it.
+    pub fn is_free(&self) -> bool {
+        self.role.is_none() && self.column.option.is_none() && !self.column.is_mentioned
+    }
+
     /// The content of a string, or the JSON text of another value.
     pub fn text(&self) -> Cow<'_, str> {
         json::text(&self.json)
@@ -81,6 +86,20 @@ pub struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
+    /// A copy without the source, which can outlive the chunk of the file.
+    pub fn into_owned(self) -> Row<'static> {
+        let owned = |field: Field<'_>| Field {
+            json: Cow::Owned(field.json.into_owned()),
+            column: field.column,
+            role: field.role,
+            rank: field.rank,
+        };
+        Row {
+            source: b"",
+            fields: self.fields.into_iter().map(owned).collect(),
+        }
+    }
+
     pub fn all(&self, role: Role) -> impl Iterator<Item = &Field<'a>> {
         self.fields.iter().filter(move |field| field.role == Some(role))
     }

@@ -159,6 +159,8 @@ pub struct UnusedFields {
     pub records_without_client: usize,
     /// Whether the records of one client overlap in time.
     pub has_overlapping_records: bool,
+    /// The kinds of lines in the log of a decree that have a value, and were skipped because their meaning is unknown.
+    pub unknown_kinds: Vec<String>,
 }
 
 impl UnusedFields {

@@ -1,5 +1,8 @@
 //! The roles that a field can have, and the names that recorders use for them, in every syntax.
+//!
+//! [`super::decree`] adds the names of consensus programs.
 
+use super::outcomes::is_listed;
 use crate::time::Unit;
 use Certainty::{Alias, Likely, Possible, Standard};
 
@@ -92,13 +95,18 @@ pub enum Certainty {
     Possible,
 }
 
+/// The names of a result. Unlike a `response`, such a field is never a mere envelope.
+const RESULTS: &str = "output result results res ret return returned returnvalue retval";
+
 /// The role that a name stands for. Case, `_` and `-` make no difference.
 pub fn lookup(name: &str) -> Option<(Role, Certainty)> {
     Some(match normalized(name).as_str() {
         "process" | "processid" => (Role::Process, Standard),
         "client" | "clientid" => (Role::Process, Alias),
         "proc" | "procid" | "pid" | "worker" | "workerid" | "thread" | "threadid" | "session"
-        | "sessionid" | "actor" | "user" => (Role::Process, Likely),
+        | "sessionid" | "actor" | "user" | "proposer" | "proposerid" | "learner" | "learnerid" => {
+            (Role::Process, Likely)
+        }
         "type" => (Role::Type, Standard),
         "status" | "outcome" => (Role::Type, Alias),
         "kind" | "event" | "eventtype" | "phase" | "stage" => (Role::Type, Likely),
@@ -112,17 +120,14 @@ pub fn lookup(name: &str) -> Option<(Role, Certainty)> {
         "key" => (Role::Key, Standard),
         "k" | "register" | "object" | "resource" => (Role::Key, Likely),
         "value" => (Role::Value, Standard),
-        "val" | "v" | "ret" | "rv" | "return" | "returned" | "data" | "payload" => (Role::Value, Likely),
+        "val" | "v" | "rv" | "data" | "payload" => (Role::Value, Likely),
         "input" => (Role::Input, Standard),
         "in" | "arg" | "args" | "argument" | "arguments" => (Role::Input, Likely),
         "request" | "req" => (Role::Input, Possible),
         "output" => (Role::Output, Standard),
-        "out" | "response" | "resp" | "reply" | "answer" | "result" | "results" | "res" | "returnvalue" => {
-            (Role::Output, Likely)
-        }
-        "decision" | "decided" | "decidedvalue" | "chosen" | "chosenvalue" | "learned" => {
-            (Role::Output, Possible)
-        }
+        "out" | "response" | "resp" | "reply" | "answer" => (Role::Output, Likely),
+        other if is_listed(RESULTS, other) => (Role::Output, Likely),
+        "prev" | "previous" => (Role::Previous, Possible),
         "node" => (Role::Node, Standard),
         "nodename" | "nodeid" | "server" | "servername" | "serverid" | "replica" | "replicaid" | "host"
         | "hostname" | "endpoint" | "broker" | "instance" | "member" | "peer" | "target" | "address"
@@ -184,20 +189,7 @@ pub fn side(name: &str) -> Option<Role> {
 
 /// Whether a field holds a result even if its event also has a `value`.
 pub fn is_result(name: &str) -> bool {
-    matches!(
-        normalized(name).as_str(),
-        "result"
-            | "results"
-            | "res"
-            | "output"
-            | "ret"
-            | "return"
-            | "returned"
-            | "returnvalue"
-            | "retval"
-            | "prev"
-            | "previous"
-    )
+    is_listed(RESULTS, &normalized(name)) || guess(name) == Some(Role::Previous)
 }
 
 /// The role of a name such as `Call`, `end_ns` or `startTimeUnixNano`.
@@ -208,7 +200,9 @@ fn of_interval(name: &str) -> Option<Role> {
         ["time", "timestamp", "ts", "at", "unix"].contains(&word.as_str()) || Unit::from_name(word).is_some()
     };
     let role = match first.strip_suffix("time").unwrap_or(first) {
-        "call" | "start" | "started" | "begin" | "invoke" | "invoked" | "invocation" => Role::Start,
+        "call" | "called" | "start" | "started" | "begin" | "invoke" | "invoked" | "invocation" => {
+            Role::Start
+        }
         "return" | "returned" | "ret" | "end" | "ended" | "finish" | "finished" | "complete"
         | "completed" | "completion" => Role::End,
         "duration" | "latency" => Role::Duration,

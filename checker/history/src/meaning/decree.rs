@@ -4,17 +4,21 @@
 //! value or an outcome. The history is first checked with the reading that claims least. A violation in that reading
 //! is a violation in all. Otherwise the file is refused if a plausible reading has a violation.
 //!
-//! Read next: `words` for the vocabulary, `proposals` for the meanings of a proposal's result.
+//! Read next: `words` for the vocabulary, `proposals` for the meanings of a proposal's result, `wrapped` for results
+//! such as `CHOSEN 7`, `lag` for learners that have not heard of the decision.
 
+pub mod lag;
 pub mod proposals;
 pub mod words;
+mod wrapped;
 
 use crate::error::printable;
+use crate::fields::decree;
 use crate::fields::mapping::{Mapping, map_option};
 use crate::functions::PROPOSE;
 use crate::syntax::json;
 use crate::text::{listed, visible};
-use crate::{History, Operation, Outcome, ReadError, Value, functions};
+use crate::{History, Import, Operation, Outcome, ReadError, Value, functions};
 use indexmap::IndexMap;
 use proposals::Meaning;
 use rustc_hash::FxHashSet;
@@ -31,17 +35,43 @@ pub struct Stated {
     has_literal_reads: bool,
     /// Whether the file calls its proposals writes. The success of a write suggests that its value was stored.
     has_writes: bool,
+    reads_may_lag: bool,
 }
 
 impl Stated {
     /// `history` still has the names of the file.
-    pub fn new(history: &History, mapping: &Mapping) -> Stated {
+    pub fn new(history: &History, import: &Import) -> Stated {
+        let mapping = &import.mapping;
         Stated {
+            reads_may_lag: import.reads_may_lag,
             has_proposal_meaning: mapping.meaning(PROPOSE, "result").is_some(),
             has_literal_reads: mapping.meaning("read", "result") == Some(Meaning::Decision.name()),
             has_writes: (history.functions.iter()).any(|f| functions::canonical(f) == "write"),
         }
     }
+}
+
+/// Refuses a file whose only function has a name such as `decide`, which may also be the name of the proposals.
+pub fn refuse_unclear_function(history: &History, mapping: &Mapping) -> Result<(), ReadError> {
+    let has_proposals = || history.functions.iter().any(|f| mapping.function(f) == PROPOSE);
+    if !mapping.is_for_decree || mapping.is_for_log || has_proposals() {
+        return Ok(());
+    }
+    let is_unclear =
+        |f: &&String| mapping.renamed(f).is_none() && decree::Kind::of(f) == decree::Kind::Decision;
+    let (Some(f), Some(first)) = (
+        history.functions.iter().find(is_unclear),
+        history.operations.first(),
+    ) else {
+        return Ok(());
+    };
+    let problem = format!(
+        "no operation is a proposal; pass {} if `{}` proposes a value, or {} if it only returns the decision",
+        map_option(f, PROPOSE),
+        printable(f),
+        map_option(f, "read")
+    );
+    Err(ReadError::at(first.invoke as usize + 1, problem))
 }
 
 /// A result that no client proposed, and that may be no value.
@@ -60,6 +90,23 @@ type Doubts = IndexMap<(u8, Value), Doubt>;
 /// # Errors
 /// When the verdict depends on a meaning that no option has stated.
 pub fn interpret(
+    history: &mut History,
+    stated: Stated,
+    is_valid: &dyn Fn(&History) -> bool,
+) -> Result<Vec<String>, ReadError> {
+    let is_valid = |history: &History| {
+        if stated.reads_may_lag {
+            is_valid(&lag::excused(history))
+        } else {
+            is_valid(history)
+        }
+    };
+    let mut remarks = wrapped::unwrap(history, stated, &is_valid)?;
+    remarks.extend(interpret_results(history, stated, &is_valid)?);
+    Ok(remarks)
+}
+
+fn interpret_results(
     history: &mut History,
     stated: Stated,
     is_valid: &dyn Fn(&History) -> bool,
@@ -129,10 +176,13 @@ fn other_reading(
     } else {
         return None;
     };
-    let mut other = (!is_valid(history)).then(|| history.clone())?;
+    // Without a read that shows the decision, nothing would be left to check.
+    let is_read = |it: &Operation| history.function_name(it) != PROPOSE && !it.output.is_null();
+    let is_checked = meaning != Meaning::Done || history.operations.iter().any(is_read);
+    let mut other = (is_checked && !is_valid(history)).then(|| history.clone())?;
     (proposals::apply(&mut other, meaning).is_ok() && is_valid(&other)).then(|| {
         format!(
-            "The result of a proposal counts as the decision. If it {condition}, pass {}.",
+            "The result of a proposal counts as the decision. If it {condition}, pass {}; the history is then valid.",
             option(meaning)
         )
     })
@@ -172,7 +222,12 @@ fn find_doubts(
     let mut remark = None;
     for operation in completed() {
         let is_proposal = Some(operation.f) == propose;
-        let is_clear = if is_proposal {
+        // Without proposals, a log cannot show that a value is unusual.
+        let is_own_value =
+            history.setup.own_values && Word::of(&history.values.to_json(operation.output)).is_none();
+        let is_clear = if is_own_value {
+            true
+        } else if is_proposal {
             stated.has_proposal_meaning
                 || has_only_words
                 || proposed.contains(&operation.output) && !are_flags
@@ -234,11 +289,19 @@ fn choose_meaning(
             option(Meaning::Applied)
         ));
     }
+    let lag = if !is_valid_if_done && is_valid(&lag::excused(history)) {
+        format!(
+            "\n  {}  if learners may lag, so that a read may miss the decision",
+            lag::OPTION
+        )
+    } else {
+        String::new()
+    };
     let problem = format!(
         "the proposals do not return the decision, and the verdict depends on what their success means; choose one:\n  \
          {}  if the proposal's own value was chosen: the history is invalid\n  \
          {}  if some value was chosen: the history is {}\n  \
-         {}  if the proposal has only begun: no violation",
+         {}  if the proposal has only begun: no violation{lag}",
         option(Meaning::Applied),
         option(Meaning::Done),
         if is_valid_if_done { "valid" } else { "invalid" },
@@ -321,18 +384,7 @@ fn refuse_doubts(history: &History, doubts: &Doubts, proposed: &FxHashSet<Value>
             option(Meaning::Applied)
         );
     }
-    let quotes_value = |operation: &Operation| {
-        let text = history.values.json(operation.output);
-        let mut words = text.split(|it: char| !it.is_alphanumeric());
-        words.any(|word| {
-            proposed
-                .iter()
-                .any(|it| history.values.json(*it).trim_matches('"') == word)
-        })
-    };
-    if of_proposals().any(quotes_value) {
-        choices += "\n  record only the value  if the result contains the decision";
-    } else if !has_decisions && of_proposals().next().is_some() {
+    if !has_decisions && of_proposals().next().is_some() {
         choices += &format!(
             "\n  {}  if it only says that some value was chosen",
             option(Meaning::Done)

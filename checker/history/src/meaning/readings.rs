@@ -6,6 +6,7 @@
 
 use super::decree::proposals;
 use super::decree::words::Word;
+use crate::fields::decree::{self, Purpose};
 use crate::fields::mapping::{ANY_CONTENT, Mapping, map_option};
 use crate::fields::outcomes::{self, is_failure_word, is_unknown_word, likely_type};
 use crate::fields::unused::{FieldStatistics, Occurrences, UnusedFields};
@@ -25,15 +26,48 @@ pub struct Reading {
     pairs: Vec<(String, String)>,
     /// Whether the values are `[key, value]` pairs.
     pub(crate) splits_pairs: bool,
+    plausibility: Plausibility,
 }
+
+/// How much speaks for a reading, apart from its verdict.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Plausibility {
+    #[default]
+    Remote,
+    /// The contents of the field are typical of the role.
+    Plausible,
+    /// The name of the field is typical too.
+    Likely,
+}
+
+/// The role of a key in a decree. A user who takes a ballot for it would hide two decisions.
+const INSTANCE: &str = "number of an independent instance of consensus, and not of a ballot or a proposer";
+/// The roles of a kind of lines in a log.
+const DECISIONS: &str = "kind of the lines with a decided value";
+const PROPOSALS: &str = "kind of the lines with a proposed value";
 
 impl Reading {
     fn new(path: &str, role: &'static str, theirs: &str, ours: &str) -> Reading {
         Reading {
             roles: vec![(path.to_owned(), role)],
             pairs: vec![(theirs.to_owned(), ours.to_owned())],
-            splits_pairs: false,
+            ..Reading::default()
         }
+    }
+
+    fn with(self, plausibility: Plausibility) -> Reading {
+        Reading { plausibility, ..self }
+    }
+
+    /// Whether the contents of the fields are typical of their roles, so that a counterexample should hold in this
+    /// reading too.
+    pub fn is_plausible(&self) -> bool {
+        self.plausibility >= Plausibility::Plausible
+    }
+
+    /// Whether the names of the fields also speak for this reading, as `slot` does for the key of a decree.
+    pub fn is_likely(&self) -> bool {
+        self.plausibility == Plausibility::Likely
     }
 
     fn of_outcome(path: &str, content: &str, outcome: Outcome) -> Reading {
@@ -43,6 +77,12 @@ impl Reading {
     fn joined<'a>(parts: impl IntoIterator<Item = &'a Reading>) -> Reading {
         let mut joined = Reading::default();
         for part in parts {
+            let is_first = joined.pairs.is_empty();
+            joined.plausibility = if is_first {
+                part.plausibility
+            } else {
+                Plausibility::Remote
+            };
             joined.roles.extend_from_slice(&part.roles);
             joined.pairs.extend_from_slice(&part.pairs);
         }
@@ -62,7 +102,16 @@ impl Reading {
         let independent = self.splits_pairs.then(|| "--independent no".to_owned());
         self.roles
             .iter()
-            .map(|(path, _)| map_option(path, "none"))
+            .map(|(name, role)| {
+                map_option(
+                    name,
+                    if [DECISIONS, PROPOSALS].contains(role) {
+                        "skip"
+                    } else {
+                        "none"
+                    },
+                )
+            })
             .chain(independent)
     }
 
@@ -98,8 +147,12 @@ impl Reading {
 /// The readings of single fields.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates {
-    /// Each with whether the field looks like a key, as opposed to an identifier or a measurement.
-    keys: Vec<(Reading, bool)>,
+    /// A key that is not plausible looks like an identifier or a measurement.
+    keys: Vec<Reading>,
+    /// The `index` of events is the key. The readers ignore that field, so the file may not even have it.
+    event_index: Option<Reading>,
+    /// The lines of an unknown kind are proposals or decisions.
+    kinds: Vec<Reading>,
     clients: Vec<Reading>,
     /// Some completed operations have an unknown outcome.
     unknown: Vec<Reading>,
@@ -141,6 +194,16 @@ impl Candidates {
             may_have_pairs,
             ..Candidates::default()
         };
+        for kind in unused.unknown_kinds.iter().filter(|kind| !kind.contains('=')) {
+            candidates
+                .kinds
+                .push(Reading::new(kind, PROPOSALS, kind, PROPOSE));
+            if likely_type(kind) != Some(EventType::Invoke) {
+                candidates
+                    .kinds
+                    .push(Reading::new(kind, DECISIONS, kind, "decide"));
+            }
+        }
         if unused.by_path.is_empty() {
             return candidates;
         }
@@ -159,29 +222,58 @@ impl Candidates {
                 is_synonym(Role::Process, name(path)) || vocabulary::unit(name(path)).is_some();
             let has_others = keys.distinct() > 1 || without_key < history.operations.len();
             // Most lines without a key have the field. The others may be operations on no object.
-            if has_others && 2 * keys.lines > without_key && !is_client_or_time {
-                let is_repeated = keys.lines - keys.distinct() >= keys.lines / 3;
-                let is_typical = is_repeated
-                    && [Role::Node, Role::Type]
-                        .iter()
-                        .all(|role| !is_synonym(*role, name(path)));
-                candidates
-                    .keys
-                    .push((Reading::new(path, "key", path, "key"), is_typical));
-            }
+            let is_common = 2 * keys.lines > without_key;
+            let is_repeated = keys.lines - keys.distinct() >= keys.lines / 3;
+            let purpose = mapping.is_for_decree.then(|| Purpose::of(name(path)));
+            let plausibility = match purpose {
+                _ if !has_others || is_client_or_time => None,
+                Some(Purpose::Instance) => (keys.lines > 0).then_some(Plausibility::Likely),
+                Some(Purpose::Label | Purpose::Time) => None,
+                // An identifier would give each decision an instance to itself.
+                Some(Purpose::Counter | Purpose::Unknown) => {
+                    let is_key = keys.distinct() < keys.lines && 3 * keys.lines > without_key;
+                    is_key.then_some(if is_repeated {
+                        Plausibility::Plausible
+                    } else {
+                        Plausibility::Remote
+                    })
+                }
+                None if !is_common => None,
+                None if is_repeated
+                    && !is_synonym(Role::Node, name(path))
+                    && !is_synonym(Role::Type, name(path)) =>
+                {
+                    Some(Plausibility::Plausible)
+                }
+                None => Some(Plausibility::Remote),
+            };
+            let key = Reading::new(path, purpose.map_or("key", |_| INSTANCE), path, "key");
+            candidates.keys.extend(plausibility.map(|it| key.with(it)));
             if 2 * clients.lines > unused.records_without_client && clients.distinct() < clients.lines {
                 candidates
                     .clients
                     .push(Reading::new(path, "client", path, "process"));
             }
             if !is_client_or_time {
-                widest.extend(candidates.add_outcomes(path, field, &successes));
+                widest.extend(candidates.add_outcomes(path, field, &successes, purpose));
             }
         }
         if widest.len() > 1 {
             candidates.unknown.push(Reading::joined(&widest));
         }
         candidates
+    }
+
+    /// Adds the reading for a decree whose events may have their instance in `index`.
+    pub fn add_event_index(&mut self, history: &History) {
+        if history.header.is_none() && history.keys.iter().all(|key| key.is_null()) {
+            self.event_index =
+                Some(Reading::new("index", INSTANCE, "index", "key").with(Plausibility::Plausible));
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.readings(true).chain(self.readings(false)).next().is_none()
     }
 
     /// Adds the fields in which a proposal has a proposed value or reports its victory, unless proposals have results.
@@ -201,7 +293,7 @@ impl Candidates {
         for (path, field) in &unused.by_path {
             let words = field.words.iter();
             let mut words = words.filter(|(_, content)| content.functions.iter().any(|f| is_propose(f)));
-            let is_output = vocabulary::guess(name(path)) == Some(Role::Output);
+            let is_output = vocabulary::guess(name(path)).or(decree::side(name(path))) == Some(Role::Output);
             let mut reading = Reading::new(path, "result of a proposal", path, "propose.output");
             if words.clone().any(|(text, _)| proposed.contains(text)) || is_output && field.has_free_text {
                 self.results.push(reading);
@@ -223,11 +315,17 @@ impl Candidates {
         path: &str,
         field: &FieldStatistics,
         successes: &Successes<'_>,
+        purpose: Option<Purpose>,
     ) -> Option<Reading> {
+        let is_for_decree = purpose.is_some();
+        // A ballot or an ID says nothing about an outcome, and would only select the read that violates.
+        let is_label =
+            purpose.is_some_and(|it| it != Purpose::Unknown) && !is_synonym(Role::Type, name(path));
         // 0 is a success as an exit code, a failure as a flag, and most often just a number.
         let is_success_code = |text: &String| outcomes::is_success_code(text) && text != "0";
         let is_type = |text: &String| likely_type(text).is_some() || is_success_code(text) || text == "false";
         let has_types = field.words.keys().any(is_type);
+        let has_phrases = field.words.is_empty() || field.words.keys().any(|text| text.contains(' '));
         let in_successes = || field.words.values().filter(|content| content.ok > 0);
         let is_identifier = !has_types
             && !field.words.contains_key("0")
@@ -241,13 +339,25 @@ impl Candidates {
             let is_success = likely_type(text) == Some(EventType::Ok) || is_success_code(text);
             let doubts_failure = content.is_in_failure && content.ok == 0 && !content.is_in_invocation;
             let doubts_success = !is_identifier && successes.allow_failure(content);
-            let is_possible = !is_success && !field.has_free_text && (doubts_failure || doubts_success);
-            let is_stated =
-                is_failure_word(text) && content.ok > 0 || is_unknown_word(text) && content.is_in_failure;
+            // A phrase may be the text of an error.
+            let is_possible = !is_success
+                && (!is_label || text.contains(' '))
+                && !field.has_free_text
+                && (doubts_failure || doubts_success);
+            // A proposal that was not accepted may return its own value.
+            let is_refusal = text == "false" && name(path).eq_ignore_ascii_case("accepted") && is_for_decree;
+            let is_stated = (is_failure_word(text) || is_refusal) && content.ok > 0
+                || is_unknown_word(text) && content.is_in_failure;
             if !is_possible && !is_stated {
                 continue;
             }
-            self.unknown.push(Reading::of_outcome(path, text, Outcome::Info));
+            let plausibility = if is_stated {
+                Plausibility::Plausible
+            } else {
+                Plausibility::Remote
+            };
+            self.unknown
+                .push(Reading::of_outcome(path, text, Outcome::Info).with(plausibility));
             together.append(content);
             // Any content could doubt a success, but only a field that also confirms successes could deny it.
             let has_opposite =
@@ -260,7 +370,7 @@ impl Candidates {
         if self.unknown.len() > first + 1 && !successes.are_covered_by(&together) {
             self.unknown.push(Reading::joined(&self.unknown[first..]));
         }
-        if field.has_free_text && successes.allow_failure(&field.any) {
+        if field.has_free_text && (!is_label || has_phrases) && successes.allow_failure(&field.any) {
             self.unknown
                 .push(Reading::of_outcome(path, ANY_CONTENT, Outcome::Info));
         }
@@ -270,11 +380,8 @@ impl Candidates {
     /// The readings that could change a verdict, those with the fewest assumptions first.
     pub fn readings(&self, is_valid: bool) -> impl Iterator<Item = Reading> {
         // Nearly every history is invalid if each operation has a separate object.
-        let keys = self
-            .keys
-            .iter()
-            .filter(move |(_, is_typical)| *is_typical || !is_valid);
-        let keys = keys.map(|(reading, _)| reading);
+        let keys = self.keys.iter().filter(move |it| it.is_plausible() || !is_valid);
+        let keys = keys.chain(self.event_index.iter().filter(move |_| !is_valid));
         let outcomes = if is_valid { &self.failed } else { &self.unknown };
         let roles: [Vec<&Reading>; 3] = [
             keys.collect(),
@@ -305,7 +412,11 @@ impl Candidates {
                 readings
             });
         let results = self.results.iter().filter(move |_| is_valid).cloned();
-        pairs.into_iter().chain(results).chain(of_fields)
+        pairs
+            .into_iter()
+            .chain(results)
+            .chain(of_fields)
+            .chain(self.kinds.iter().cloned())
     }
 }
 

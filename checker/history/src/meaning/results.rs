@@ -81,6 +81,9 @@ fn apply_outcomes(history: &mut History, mapping: &Mapping) {
         }
         let result = history.values.json(operation.output);
         let rule = rules.iter().find(|(content, _)| *content == json::text(&result));
+        if let Some((content, _)) = rule {
+            mapping.note_match(&format!("{}:{content}", paths[usize::from(operation.f)]));
+        }
         match rule.map(|(_, outcome)| *outcome) {
             Some(Outcome::Info) => history.set_unknown(number as u32, "unknown according to --map"),
             Some(outcome) => {

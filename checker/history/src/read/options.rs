@@ -42,8 +42,12 @@ pub struct Import {
     /// they were recorded, and a file that needs a guess is refused.
     pub has_own_model: bool,
     /// Whether the history is known to be of a decree. The functions of a write-once register then mean `propose` and
-    /// `read`, and a field such as `result` is the result.
+    /// `read`, a field such as `result` is the result, and the file may be a log of proposals and decisions. A file with
+    /// the function `propose` is read like this anyway.
     pub is_for_decree: bool,
+    /// Whether a read of a decree may return nothing after the decision, because its learner has not heard of it yet.
+    /// [`Imported::interpret_decrees`](crate::Imported::interpret_decrees) applies this.
+    pub reads_may_lag: bool,
 }
 
 impl Import {

@@ -9,7 +9,7 @@ use crate::events::rows::layout::Layout;
 use crate::fields::columns::Columns;
 use crate::fields::vocabulary::Role;
 use crate::syntax::chunks::CHUNK_BYTES;
-use crate::syntax::json::{Member, first_object};
+use crate::syntax::json::{Member, elements, first_object};
 use crate::syntax::python;
 use crate::text::listed;
 use std::borrow::Cow;
@@ -43,6 +43,10 @@ impl Reader for WholeFile<'_> {
             return json_shape(&json, import).read(&json, import);
         };
         let [(name, list)] = &wrapper.lists[..] else {
+            if import.mapping.is_for_log {
+                let text = joined(&json, &wrapper.lists);
+                return json_shape(&text, import).read(&text, import);
+            }
             let problem = format!(
                 "{} each have operations; if they are one history, join them with jq '.[] | arrays[]'",
                 names(&wrapper.lists)
@@ -85,11 +89,30 @@ impl<'a> Wrapper<'a> {
                 .strip_prefix('[')
                 .map(|rest| first_object(rest.as_bytes()));
             first.and_then(Result::ok).is_some_and(|(members, _)| {
-                Layout::detect(&columns.row(&members, json, true), &import.mapping).is_some()
+                import.mapping.is_for_log
+                    || Layout::detect(&columns.row(&members, json, true), &import.mapping).is_some()
             })
         });
         (!lists.is_empty()).then_some(Wrapper { lists, others })
     }
+}
+
+/// The objects of all lists, each on its line in `json`. A further field has the name of its list, such as `decisions`.
+fn joined(json: &[u8], lists: &[Member<'_>]) -> Vec<u8> {
+    let (mut text, mut end) = (Vec::new(), 0);
+    for (name, list) in lists {
+        for element in elements(list) {
+            let members = element.strip_prefix('{');
+            let Some(members) = members.filter(|it| it.trim_start() != "}") else {
+                continue;
+            };
+            let start = element.as_ptr().addr() - json.as_ptr().addr();
+            text.extend(json[end..start].iter().filter(|byte| **byte == b'\n'));
+            end = start + element.len();
+            text.extend(format!("{{\"list\":{},{members}", serde_json::Value::from(&**name)).bytes());
+        }
+    }
+    text
 }
 
 fn names(members: &[Member<'_>]) -> String {

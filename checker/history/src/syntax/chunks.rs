@@ -83,6 +83,15 @@ impl<'p> Chunks<'p> {
         self.copy = Some(self.bytes().to_vec());
     }
 
+    /// Reads the rest of the file into the copy, after its reader has stopped at an error.
+    pub fn complete_copy(&mut self) {
+        while self.copy.is_some() && !self.ended {
+            if self.advance(self.buffer.len()).is_err() {
+                self.copy = None;
+            }
+        }
+    }
+
     /// `None` if no copy was started, or the copy grew too long.
     pub fn into_copy(self) -> Option<Vec<u8>> {
         self.copy

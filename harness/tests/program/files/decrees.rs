@@ -3,9 +3,17 @@
 
 use crate::place::Place;
 
-const VALID: i32 = 0;
-const INVALID: i32 = 1;
-const REFUSED: i32 = 255;
+pub const VALID: i32 = 0;
+pub const INVALID: i32 = 1;
+pub const REFUSED: i32 = 255;
+
+/// Checks a file whose lines are separated by `; `, and returns the output as one line.
+#[track_caller]
+pub fn check(code: i32, lines: &str, options: &str) -> String {
+    let place = Place::new();
+    let file = place.write("history", &(lines.replace("; ", "\n") + "\n"));
+    place.expect_words(code, &format!("check {file} --model single-decree {options}"))
+}
 
 /// Writes a table of operations that follow each other. Each is `function argument result`, where `_` is an empty cell.
 fn file(place: &Place, operations: &str) -> String {
@@ -44,12 +52,6 @@ fn a_result_that_may_repeat_the_argument_or_be_a_flag_names_its_option() {
             applied,
             VALID,
             "",
-        ),
-        (
-            "propose 7 CHOSEN:7; propose 8 CHOSEN:8",
-            "",
-            REFUSED,
-            "record only the value",
         ),
     ]);
 }
@@ -278,4 +280,76 @@ fn events_with_equal_times_of_day_overlap_unless_the_lines_count() {
     assert!(place.expect_words(VALID, &check).contains("pass --order lines"));
     let text = place.expect_words(INVALID, &format!("{check} --order lines"));
     assert!(text.contains(" 1.000 – 2.000 s"), "{text}");
+}
+
+#[test]
+fn a_result_may_contain_the_decision() {
+    let twice = "decided twice: first as 7, then as 8";
+    assert_cases(&[
+        (
+            "propose 7 CHOSEN:7; propose 8 CHOSEN:7; read _ CHOSEN:7",
+            "",
+            VALID,
+            "counts as the value 7",
+        ),
+        ("propose 7 CHOSEN:7; propose 8 CHOSEN:8", "", INVALID, twice),
+        ("propose 7 CHOSEN:9", "", INVALID, "decided as 9, which no client"),
+        ("propose 7 CHOSEN:7; propose 8 NACK:8", "", REFUSED, "NACK:8=info"),
+        (r#"propose 7 "[1,7]"; propose 8 "[2,7]""#, "", VALID, "2 ok"),
+        (r#"propose 7 "[1,7]"; propose 8 "[2,8]""#, "", INVALID, twice),
+        (
+            r#"propose 1 "[1,1]"; propose 2 "[2,1]""#,
+            "",
+            REFUSED,
+            "record only the value",
+        ),
+        (r#"propose a "(1,'a')"; propose b "(2,'a')""#, "", VALID, "2 ok"),
+        (
+            "propose 7 decided=7:ballot=8; propose 8 ballot=9:decided=7",
+            "",
+            VALID,
+            "2 ok",
+        ),
+        ("propose 7 OK:7; propose 8 OK:8; read _ 7", "", REFUSED, "=done"),
+        (
+            "propose 7 OK:7; propose 8 OK:8",
+            "--map propose.result=decision",
+            INVALID,
+            twice,
+        ),
+        (
+            "propose a a; propose b 2:a",
+            "",
+            INVALID,
+            "no client had proposed",
+        ),
+    ]);
+}
+
+#[test]
+fn learners_may_lag_only_with_the_option_and_never_differ() {
+    let option = "--reads-may-lag";
+    let lagging = "propose 7 7; learn _ _; learn _ 7";
+    let different = "propose 7 7; propose 8 7; learn _ _; learn _ 8";
+    assert_cases(&[
+        (lagging, "", INVALID, "pass --reads-may-lag"),
+        (lagging, option, VALID, "excuses 1 read"),
+        (lagging, "--map learn.result:null=info", VALID, "1 unknown"),
+        (different, option, INVALID, "decided twice"),
+        ("propose 7 7; read _ NOTHING", "", INVALID, option),
+        ("propose 7 OK; read _ _; read _ 7", "", REFUSED, option),
+        (
+            "propose 7 OK; read _ _; read _ 7",
+            option,
+            VALID,
+            "excuses 1 read",
+        ),
+    ]);
+    let place = Place::new();
+    let command = format!("check {}", file(&place, different));
+    assert!(!place.expect_words(INVALID, &command).contains(option));
+    let command = format!("check {} --model register {option}", file(&place, "write 1 _"));
+    assert!(place.expect_words(REFUSED, &command).contains("is for decrees"));
+    let forgetful = "client,op,value,result,start,end; 1,propose,7,7,1,2; 2,read,,7,3,4; 2,read,,,5,6";
+    assert!(check(VALID, forgetful, option).contains("may have lost its state"));
 }

@@ -37,7 +37,8 @@ pub fn missing(row: &Row<'_>, role: Role) -> Problem {
     let candidate = row
         .candidate(role)
         .or_else(|| row.others().find(has_name))
-        .or_else(|| row.fields.iter().find(holds_function));
+        .or_else(|| row.fields.iter().find(holds_function))
+        .or_else(|| row.non_null(Role::Node).filter(|_| role == Role::Process));
     if let Some(field) = candidate {
         return other_name(field, name);
     }
@@ -129,9 +130,10 @@ pub fn refuse_conflicts(row: &Row<'_>, further: &[Role]) -> Result<(), Problem> 
         let Some(other) = row.all(*role).find(differs) else {
             continue;
         };
-        let result = [chosen, other]
-            .into_iter()
-            .find(|field| vocabulary::side(&field.column.name).is_some());
+        let sides = [chosen, other].into_iter();
+        let sides = sides.filter(|field| vocabulary::side(&field.column.name).is_some());
+        // Of `returned` and `ret`, the result looks less like a time.
+        let result = sides.min_by_key(|field| field.text().bytes().filter(u8::is_ascii_digit).count());
         let remedy = match result.filter(|_| *role == Role::End) {
             Some(result) => format!(
                 "pass {} if `{}` is the result, or",

@@ -1,7 +1,7 @@
 //! Translates rows that are single events: invocations and completions.
 
 use super::times::Notation;
-use super::{advice, outcome};
+use super::{advice, decree, outcome};
 use crate::error::Problem;
 use crate::events::{Decoder, notes};
 use crate::fields::Fields;
@@ -54,6 +54,9 @@ impl Events {
         let function = mapping.function(&name);
         columns.specialize(row, function);
         let kind = outcome::stated_type(row, mapping)?.ok_or_else(|| advice::missing_type(row, mapping))?;
+        if mapping.is_for_decree {
+            decree::adopt_event_value(row, function, kind);
+        }
         advice::refuse_conflicts(row, &[])?;
         advice::refuse_unused(row, function, is_invocation, kind, mapping)?;
         let value = row.get(if is_invocation { Role::Input } else { Role::Output });

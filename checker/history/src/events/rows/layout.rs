@@ -58,6 +58,8 @@ impl Layout {
                 has_process && has_function
                     || is_note(row)
                     || (may_have(Role::Process) || has_function) && has_type_anywhere()
+                    // The nodes of a decree often record their own calls.
+                    || mapping.is_for_decree && row.has(Role::Node) && may_have(Role::Function) && has_type_anywhere()
                     || may_have(Role::Process)
                         && may_have(Role::Type)
                         && may_have(Role::Function)

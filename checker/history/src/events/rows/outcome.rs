@@ -13,7 +13,7 @@ use crate::{EventType, Mapping, functions};
 /// boolean is a name too.
 pub fn function(row: &Row<'_>, mapping: &Mapping) -> Option<String> {
     let name = row.text(Role::Function).filter(|name| !name.is_empty())?;
-    if mapping.function(&name) == name && !mapping.has_own_model {
+    if mapping.renamed(&name).is_none() && !mapping.has_own_model {
         Some(name.trim().to_lowercase())
     } else {
         Some(name.into_owned())
@@ -75,29 +75,6 @@ pub fn stated_type(row: &Row<'_>, mapping: &Mapping) -> Result<Option<EventType>
 pub fn found_nothing(row: &Row<'_>, function: &str, mapping: &Mapping) -> bool {
     (mapping.has_own_model || functions::retrieves(function))
         && row.non_null(Role::Found).is_some_and(Field::is_zero)
-}
-
-/// Makes the only field with a name such as `result` the output of a decree's record. That is no guess, because
-/// `meaning::decree` tells values from outcomes. A read keeps its `value`, beside which the field is a status.
-pub fn adopt_result(row: &mut Row<'_>, function: &str) {
-    let is_result = |field: &&mut Field<'_>| {
-        let column = &field.column;
-        field.role.is_none()
-            && column.guess == Some(Role::Output)
-            && !column.is_nested
-            && column.option.is_none()
-            && !column.is_mentioned
-    };
-    let is_read = functions::is_read(function);
-    let has_value_field = row.get(Role::Value).is_some();
-    if row.get(Role::Output).is_some() || is_read && row.has(Role::Value) {
-        return;
-    }
-    if let [field] = &mut Vec::from_iter(row.fields.iter_mut().filter(is_result))[..]
-        && !(is_read && has_value_field && is_success_word(&field.text()))
-    {
-        field.role = Some(Role::Output);
-    }
 }
 
 /// The fields that every event of a row has.

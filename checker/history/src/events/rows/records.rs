@@ -9,7 +9,7 @@ mod export;
 mod sides;
 
 use super::times::{self, Notation, Times};
-use super::{advice, outcome};
+use super::{advice, decree, outcome};
 use crate::builder::{Builder, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::events::{Decoder, needs_result};
@@ -42,6 +42,8 @@ pub struct Records {
     has_nested_outputs: bool,
     /// The number of records whose outcome is unknown because they have an error or no return time.
     inferred_unknown: usize,
+    /// The indices of a decree's reads that have a value, but no return time. They last until the end of the history.
+    open_reads: Vec<usize>,
 }
 
 /// Whether a field occurs in the records that need it. A single record may omit an empty value, as Go's
@@ -82,7 +84,14 @@ impl Records {
         decoder: &mut Decoder,
     ) -> Result<(), Problem> {
         let mapping = columns.mapping;
-        let name = outcome::function(row, mapping).ok_or_else(|| advice::missing(row, Role::Function))?;
+        let name = outcome::function(row, mapping).ok_or_else(|| {
+            let mut problem = advice::missing(row, Role::Function);
+            if mapping.is_for_decree {
+                problem.text +=
+                    "; if the records are proposals, name their result with --map FIELD=output instead";
+            }
+            problem
+        })?;
         let function = mapping.function(&name);
         let is_nemesis = row.text(Role::Process).as_deref() == Some("nemesis");
         if is_nemesis && !mapping.has_own_model && functions::find(function).is_none() {
@@ -90,7 +99,7 @@ impl Records {
         }
         columns.specialize(row, function);
         if mapping.is_for_decree {
-            outcome::adopt_result(row, function);
+            decree::adopt_sides(row, function);
         }
         advice::refuse_conflicts(row, &[Role::Start, Role::End])?;
         let stated = outcome::stated_type(row, mapping)?;
@@ -111,7 +120,14 @@ impl Records {
             ))
         })?;
         let end = times::end(row, stated.is_some_and(|kind| kind != EventType::Info));
+        let is_open_read = stated.is_none_or(|kind| kind == EventType::Ok)
+            && outcome::error(row).is_none()
+            && decree::is_decision(row, function, mapping);
         let kind = match stated {
+            _ if is_open_read => {
+                self.open_reads.push(decoder.builder.history.operations.len());
+                EventType::Ok
+            }
             Some(kind) if end.is_some() || kind == EventType::Info => kind,
             None if end.is_some() && outcome::error(row).is_none() => EventType::Ok,
             _ => {
@@ -204,6 +220,10 @@ impl Records {
         self.outputs.check()?;
         if self.has_nested_outputs {
             remove_zero_results(&mut parsed.history, mapping);
+        }
+        let last_ns = parsed.history.end_ns();
+        for index in &self.open_reads {
+            parsed.history.operations[*index].end_ns = last_ns;
         }
         let positions = self.export.positions();
         let next_calls_ns = self.clients.assign(parsed, !positions.is_empty());

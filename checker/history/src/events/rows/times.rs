@@ -7,7 +7,7 @@ use crate::error::{Problem, printable};
 use crate::fields::outcomes::is_unknown_word;
 use crate::fields::row::{Field, Row};
 use crate::fields::vocabulary::Role;
-use crate::time::{Clock, Unit};
+use crate::time::{Clock, Unit, split_unit};
 use crate::{History, Mapping, Operation, functions};
 use std::borrow::Cow;
 
@@ -202,7 +202,8 @@ impl Times {
         let start_ns = read_time(start, text, unit, builder)?;
         let duration_ns = (amount * duration_unit.nanoseconds() as f64).round() as u64;
         (last(builder).start_ns, last(builder).end_ns) = (start_ns, start_ns.saturating_add(duration_ns));
-        let start_unit_ns = builder.clock.unit().map_or(SECOND_NS, Unit::nanoseconds);
+        let start_unit = split_unit(text).map(|(_, unit)| unit).or(builder.clock.unit());
+        let start_unit_ns = start_unit.map_or(SECOND_NS, Unit::nanoseconds);
         let resolutions_ns = [
             resolution_ns(text, start_unit_ns),
             resolution_ns(number, duration_unit.nanoseconds()),

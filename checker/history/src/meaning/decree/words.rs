@@ -1,16 +1,11 @@
 //! What a result of a decree's operation says, if it is no proposed value.
 
-use crate::fields::outcomes::{is_applied, is_success_word};
+use crate::fields::outcomes::{Failure, is_applied, is_listed, is_success_word};
 use crate::fields::vocabulary::{normalized, words};
 use serde_json::Value as Json;
 
 const ABSENT: &str = "none null nil na empty nothing undecided undefined unset unchosen bottom missing absent \
                       novalue nodecision notfound notset notdecided notchosen";
-const REFUSED: &str =
-    "no not false rejected reject refused nack nak denied lost conflict preempted superseded";
-const UNKNOWN: &str = "timeout timedout timed deadline unknown indeterminate pending error err exception fail \
-                       failed failure abort aborted crash crashed down unavailable unreachable busy retry quorum \
-                       noquorum majority";
 const WON: &str = "yes true won win winner chosen accepted decided";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,17 +43,21 @@ impl Word {
         }
     }
 
+    /// Whether the operation has, or may have, failed.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Word::Refused | Word::Unknown)
+    }
+
     pub fn of_text(text: &str) -> Option<Word> {
-        let is_in = |list: &str, word: &str| list.split(' ').any(|known| known == word);
         let words = words(text);
-        let has = |list: &str| words.iter().any(|word| is_in(list, word));
-        if words.is_empty() || text.is_ascii() && is_in(ABSENT, &normalized(text)) {
+        let failures = Vec::from_iter(words.iter().filter_map(|word| Failure::of_word(word)));
+        if words.is_empty() || text.is_ascii() && is_listed(ABSENT, &normalized(text)) {
             Some(Word::Absent)
-        } else if has(UNKNOWN) {
+        } else if failures.iter().any(|it| *it != Failure::Refusal) {
             Some(Word::Unknown)
-        } else if has(REFUSED) {
+        } else if !failures.is_empty() {
             Some(Word::Refused)
-        } else if is_in(WON, &words.join(" ")) {
+        } else if is_listed(WON, &words.join(" ")) {
             Some(Word::Won)
         } else {
             // A longer text, such as "OK 7", may contain the decision.

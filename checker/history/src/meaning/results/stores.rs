@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(super) fn replace_absent(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> {
     let values = &mut history.values;
     let marker = |f: &String| {
-        let text = mapping.meaning(f, "absent")?;
+        let text = mapping.absent_marker(f)?;
         // As with `--initial`, a bare word is a string.
         Some(values.parse(text).unwrap_or_else(|_| values.intern(&text.into())))
     };
@@ -20,13 +20,17 @@ pub(super) fn replace_absent(history: &mut History, mapping: &Mapping) -> Result
         let Some(marker) = markers[usize::from(operation.f)] else {
             continue;
         };
+        let function = &history.functions[usize::from(operation.f)];
+        let note_match = || mapping.note_match(&format!("{function}.absent"));
         if operation.outcome == Outcome::Ok && operation.output == marker {
+            note_match();
             operation.output = Value::NULL;
         }
         if Some(operation.f) == cas
             && let Some([old, new]) = history.values.elements(operation.input).as_deref()
             && *old == marker
         {
+            note_match();
             let pair = history
                 .values
                 .parse(&format!("[null,{}]", history.values.json(*new)));

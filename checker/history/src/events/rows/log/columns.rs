@@ -1,0 +1,108 @@
+//! Finds the fields of a log by their contents in all lines.
+
+use super::reports::{self, Report};
+use crate::Mapping;
+use crate::fields::decree::{Kind, Purpose};
+use crate::fields::row::{Field, RANK_MAPPED, Row};
+use crate::fields::vocabulary::Role;
+use indexmap::IndexMap;
+use rustc_hash::FxHashSet;
+
+/// Further fields are not compared as times.
+const TIME_FIELDS_MAX: usize = 16;
+
+/// What speaks for a field as the kind of the lines, the strongest reason first.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Merit {
+    is_mapped: bool,
+    has_both: bool,
+    has_either: bool,
+    is_no_status: bool,
+    has_decisions: bool,
+    has_proposals: bool,
+    has_name: bool,
+}
+
+/// The path of the field that says what a line reports, such as `event`.
+pub fn kind_path(rows: &[(Row<'static>, usize)], mapping: &Mapping) -> Option<String> {
+    let fields = || rows.iter().flat_map(|(row, _)| &row.fields);
+    let role = |field: &Field<'_>| field.role.or(field.column.guess);
+    let mut merits: IndexMap<&str, Merit> = IndexMap::new();
+    let mut seen = FxHashSet::default();
+    for field in fields().filter(|it| matches!(role(it), None | Some(Role::Function | Role::Type))) {
+        if field.is_null() || !seen.insert((&field.column.path, &field.json)) {
+            continue;
+        }
+        let merit = merits.entry(&field.column.path).or_default();
+        let kind = reports::kind(&field.text(), mapping);
+        merit.has_proposals |= kind == Kind::Proposal;
+        merit.has_decisions |= matches!(kind, Kind::Decision | Kind::Read);
+        merit.has_both = merit.has_proposals && merit.has_decisions;
+        merit.has_either = merit.has_proposals || merit.has_decisions;
+        merit.is_mapped = field.role == Some(Role::Function) && field.rank == RANK_MAPPED;
+        merit.is_no_status = !reports::is_status(field);
+        merit.has_name = role(field).is_some();
+    }
+    // A table with a column for the decision needs no kinds.
+    let has_results = fields().any(|field| role(field) == Some(Role::Output));
+    let is_enough = |it: &Merit| {
+        it.is_mapped
+            || it.has_proposals
+            || it.has_decisions && (it.is_no_status || !has_results)
+            || it.has_name && it.is_no_status && !has_results
+    };
+    let candidates = merits.into_iter().rev().filter(|(_, merit)| is_enough(merit));
+    candidates
+        .max_by_key(|(_, merit)| *merit)
+        .map(|(path, _)| path.to_owned())
+}
+
+/// Two fields that may be the times of a call and its return, with their first line. A log would ignore their order.
+pub fn interval(reports: &[Report]) -> Option<(&Field<'static>, &Field<'static>, usize)> {
+    let calls = Vec::from_iter(reports.iter().filter(|it| it.is_call()));
+    let first = calls.first()?;
+    let is_time = |field: &&Field<'_>| match field.role {
+        None => {
+            field.is_free() && matches!(Purpose::of(&field.column.name), Purpose::Time | Purpose::Unknown)
+        }
+        Some(role) => matches!(role, Role::Time | Role::Start | Role::End),
+    };
+    let fields = first
+        .row
+        .fields
+        .iter()
+        .filter(is_time)
+        .filter(|it| magnitude(it).is_some());
+    let fields = Vec::from_iter(fields.take(TIME_FIELDS_MAX));
+    let are_times = |start: &Field<'_>, end: &Field<'_>| {
+        let of_call = |call: &&Report| {
+            let [start, end] = [start, end].map(|field| magnitude(call.row.at(&field.column.path)?));
+            start.zip(end)
+        };
+        let intervals = Vec::from_iter(calls.iter().filter_map(of_call));
+        let last_start = intervals.iter().fold(0.0, |last, it| it.0.max(last));
+        let first_end = intervals.iter().fold(f64::MAX, |first, it| it.1.min(first));
+        let starts = FxHashSet::from_iter(intervals.iter().map(|(start, _)| start.to_bits()));
+        // Unlike counts, times rarely repeat, and the two have the same magnitude.
+        2 * starts.len() > intervals.len()
+            && intervals.iter().all(|(start, end)| start <= end)
+            && intervals.iter().any(|(start, end)| start < end)
+            && (first_end <= 2.0 * last_start
+                || Purpose::of(&start.column.name) == Purpose::of(&end.column.name))
+    };
+    let mut pairs = fields
+        .iter()
+        .flat_map(|start| fields.iter().map(move |end| (*start, *end)));
+    let (start, end) = pairs.find(|(start, end)| are_times(start, end))?;
+    Some((start, end, first.line))
+}
+
+/// The digits of a number, a time of day or a date, as one number.
+fn magnitude(field: &Field<'_>) -> Option<f64> {
+    let text = field.text();
+    let digits = String::from_iter(text.chars().filter(|it| it.is_ascii_digit() || *it == '.'));
+    digits
+        .parse()
+        .ok()
+        .filter(|_| text.starts_with(|first: char| first.is_ascii_digit()))
+}
