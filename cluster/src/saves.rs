@@ -1,7 +1,7 @@
 //! Watches how a node saves its state, and holds one sync or change of a file, as the network holds a message.
 //!
-//! A file belongs to a *save* if the node reads, syncs or renames it, or rewrites it after its start. So diagnostic logs and
-//! scratch files do not. Neither do the standard streams, locks, the caches of runtimes, and files without a name.
+//! The watcher reports the calls on all files, and which files the node reads or keeps. The search decides from that which
+//! files hold state. Only the standard streams, locks, the caches of runtimes, and files without a name are left out here.
 //!
 //! Read next: `tracer::saves` for the stops.
 
@@ -13,12 +13,12 @@ use crate::tracer::caller::{Caller, is_virtual};
 use crate::tracer::file_calls::{Effect, Name, Report, Request};
 use crate::tracer::saves::{self, Ruling, Use};
 use nix::libc;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-/// The most calls that are noted in one step, and the most paths in one round.
+/// The most calls that are noted in one step, and the most paths in one set.
 const CALLS_MAX: usize = 2000;
 const PATHS_MAX: usize = 100_000;
 
@@ -50,6 +50,23 @@ pub struct FileCall {
     pub path: PathBuf,
     /// The ID of the calling thread.
     pub thread: i32,
+    /// Whether the node has created the file since its start, or does so with this call.
+    pub is_new: bool,
+    /// Whether the caller is the main thread of a process that took part in the node's start.
+    pub is_on_main_thread: bool,
+    /// Whether the call syncs what another thread has written.
+    pub is_deferred_sync: bool,
+}
+
+/// What a node has done to files in one step.
+#[derive(Debug, Default)]
+pub struct StepFiles {
+    /// Empty for a start, which writes many files only once.
+    pub calls: Vec<FileCall>,
+    /// The files that the node has read, has tried to read, or may have read.
+    pub read: HashSet<PathBuf>,
+    /// The files that the node has synced or opened with `O_SYNC`, or has renamed or rewritten after its start.
+    pub kept: HashSet<PathBuf>,
 }
 
 /// A way of writing that the tracer cannot hold.
@@ -75,11 +92,18 @@ struct State {
     selector: Option<Selector>,
     /// The held call, and the earlier calls of its step.
     held: Option<(FileCall, Vec<FileCall>)>,
-    /// The calls of the current step, also on files that belong to no save.
-    calls: Vec<FileCall>,
-    saved: HashSet<PathBuf>,
-    /// The files that the current step has opened in order to replace their content.
-    rewritten: Vec<PathBuf>,
+    step: StepFiles,
+    /// The files that the current step has renamed, or opened in order to replace their content.
+    replaced: HashSet<PathBuf>,
+    /// The files that the node has created since its start, and not renamed or removed.
+    created: HashSet<PathBuf>,
+    /// The files with the name of a log that are open for reading too, until their first write.
+    readable_logs: HashSet<PathBuf>,
+    /// For each file, the thread of the last write since the last sync.
+    writers: HashMap<PathBuf, i32>,
+    /// The threads that have made calls in the current step, and whether each is the main thread of its process.
+    threads: HashMap<i32, bool>,
+    main_threads: HashSet<i32>,
     bypasses: Vec<Bypass>,
     is_suspended: bool,
 }
@@ -108,12 +132,9 @@ impl SaveWatcher {
         lock(&self.state).selector = Some(Box::new(selector));
     }
 
-    /// The held call, and the earlier calls of its step that belong to saves.
+    /// The held call, and the earlier calls of its step.
     pub fn held(&self) -> Option<(FileCall, Vec<FileCall>)> {
-        let state = lock(&self.state);
-        let (call, mut earlier) = state.held.clone()?;
-        earlier.retain(|it| state.saved.contains(&it.path));
-        Some((call, earlier))
+        lock(&self.state).held.clone()
     }
 
     /// Whether a call is held or awaited.
@@ -145,19 +166,22 @@ impl SaveWatcher {
         (state.selector, state.held, state.is_suspended) = (None, None, false);
     }
 
-    /// Returns the calls of the step that belong to saves. A start writes many files only once, so it returns none.
-    pub fn end_step(&self, is_start: bool) -> Vec<FileCall> {
+    /// Call this after each step, and after each start of the node.
+    pub fn end_step(&self, is_start: bool) -> StepFiles {
         let state = &mut *lock(&self.state);
-        let (mut calls, rewritten) = (
-            std::mem::take(&mut state.calls),
-            std::mem::take(&mut state.rewritten),
-        );
+        let mut step = std::mem::take(&mut state.step);
+        let replaced = std::mem::take(&mut state.replaced);
+        let threads = std::mem::take(&mut state.threads);
         if is_start {
-            return Vec::new();
+            step.calls.clear();
+            state.created.clear();
+            state.writers.clear();
+            let main_threads = threads.into_iter().filter(|(_, is_main)| *is_main);
+            state.main_threads.extend(main_threads.map(|(thread, _)| thread));
+        } else {
+            step.kept.extend(replaced);
         }
-        rewritten.iter().for_each(|path| state.note_saved(path));
-        calls.retain(|call| state.saved.contains(&call.path));
-        calls
+        step
     }
 
     /// The writes so far that cannot be held.
@@ -179,6 +203,9 @@ impl State {
         if self.is_suspended {
             return false;
         }
+        let thread = report.thread.id().as_raw();
+        let is_main = || report.thread.belongs_to(report.thread);
+        self.threads.entry(thread).or_insert_with(is_main);
         let examined = match saves::descriptor_use(report.number, &report.arguments) {
             Some((usage, descriptor)) => self.examine_use(caller, usage, descriptor),
             None => report
@@ -188,26 +215,47 @@ impl State {
         let Some((change, path)) = examined else {
             return false;
         };
-        if matches!(change, Change::Sync | Change::SyncDirectory | Change::Rename(_)) {
-            self.note_saved(&path);
+        let is_sync = matches!(change, Change::Sync | Change::SyncDirectory);
+        if is_sync {
+            note(&mut self.step.kept, &path);
         }
         let call = FileCall {
+            is_new: change == Change::Create || self.created.contains(&path),
+            is_on_main_thread: self.main_threads.contains(&thread),
+            is_deferred_sync: is_sync && self.writers.get(&path).is_some_and(|writer| *writer != thread),
             change,
             path,
-            thread: report.thread.id().as_raw(),
+            thread,
         };
         if self
             .selector
-            .take_if(|selects| selects(&call, &self.calls))
+            .take_if(|selects| selects(&call, &self.step.calls))
             .is_some()
         {
-            self.held = Some((call, self.calls.clone()));
+            self.held = Some((call, self.step.calls.clone()));
             return true;
         }
-        if self.calls.len() < CALLS_MAX {
-            self.calls.push(call);
-        }
+        self.record(call);
         false
+    }
+
+    /// Notes a call that proceeds.
+    fn record(&mut self, call: FileCall) {
+        match call.change {
+            Change::Create => note(&mut self.created, &call.path),
+            Change::Write if self.writers.len() < PATHS_MAX => {
+                self.writers.insert(call.path.clone(), call.thread);
+            }
+            Change::Sync => drop(self.writers.remove(&call.path)),
+            Change::Rename(_) | Change::Remove => {
+                self.created.remove(&call.path);
+                self.writers.remove(&call.path);
+            }
+            Change::Write | Change::Truncate | Change::SyncDirectory => {}
+        }
+        if self.step.calls.len() < CALLS_MAX {
+            self.step.calls.push(call);
+        }
     }
 
     fn examine_use(&mut self, caller: &Caller, usage: Use, descriptor: i32) -> Option<(Change, PathBuf)> {
@@ -221,7 +269,14 @@ impl State {
             )
         };
         let bypass = match usage {
-            Use::Write => return Some((Change::Write, path()?)),
+            Use::Write => {
+                let path = path()?;
+                // The tracer does not stop at reads, but a read moves the position of its descriptor.
+                if self.readable_logs.remove(&path) && caller.position(descriptor).is_some_and(|it| it > 0) {
+                    note(&mut self.step.read, &path);
+                }
+                return Some((Change::Write, path));
+            }
             Use::Truncate => return Some((Change::Truncate, path()?)),
             Use::Sync => {
                 let (path, is_directory) = (path()?, caller.open_file(descriptor).ok()?.is_dir());
@@ -253,21 +308,27 @@ impl State {
         let (name, effect) = match request {
             Request::Rename(old, new) => {
                 let (old, new) = (stored_path(caller, old)?, stored_path(caller, new)?);
-                self.note_saved(&new);
+                note(&mut self.replaced, &old);
+                note(&mut self.replaced, &new);
                 return Some((Change::Rename(new), old));
             }
             _ => request.names().pop()?,
         };
         let path = stored_path(caller, name)?;
-        // Loggers in Go open their files for reading too.
-        let may_read =
-            effect.opens_with(libc::O_RDWR) && !effect.opens_with(libc::O_EXCL) && !is_log_name(&path);
-        if effect == Effect::Read || may_read {
-            self.note_saved(&path);
+        let may_read = effect.opens_with(libc::O_RDWR) && !effect.opens_with(libc::O_EXCL);
+        if may_read && is_log_name(&path) {
+            // Loggers in Go open their files for reading too.
+            note(&mut self.readable_logs, &path);
+        } else if may_read || effect == Effect::Read {
+            note(&mut self.step.read, &path);
+        }
+        // `O_SYNC` includes this flag.
+        if effect.opens_with(libc::O_DSYNC) {
+            note(&mut self.step.kept, &path);
         }
         let truncates = effect.opens_with(libc::O_TRUNC) || number == sys::truncate;
-        if truncates && !is_log_name(&path) && self.rewritten.len() < CALLS_MAX {
-            self.rewritten.push(path.clone());
+        if truncates && !is_log_name(&path) {
+            note(&mut self.replaced, &path);
         }
         let exists = || Some(caller.root().ok()?.metadata(&path).is_some());
         let change = match effect {
@@ -278,11 +339,11 @@ impl State {
         };
         Some((change, path))
     }
+}
 
-    fn note_saved(&mut self, path: &Path) {
-        if self.saved.len() < PATHS_MAX {
-            self.saved.insert(path.to_owned());
-        }
+fn note(paths: &mut HashSet<PathBuf>, path: &Path) {
+    if paths.len() < PATHS_MAX {
+        paths.insert(path.to_owned());
     }
 }
 

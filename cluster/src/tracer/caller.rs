@@ -155,6 +155,13 @@ impl Caller {
         self.0.join(format!("fd/{descriptor}")).metadata()
     }
 
+    /// The offset of a descriptor in its file, in bytes.
+    pub fn position(&self, descriptor: i32) -> Option<u64> {
+        let info = fs::read_to_string(self.0.join(format!("fdinfo/{descriptor}"))).ok()?;
+        let position = info.lines().find_map(|line| line.strip_prefix("pos:"))?;
+        position.trim().parse().ok()
+    }
+
     /// The executable of the process.
     pub fn program(&self) -> Option<PathBuf> {
         fs::read_link(self.0.join("exe")).ok()

@@ -102,6 +102,7 @@ requirements! {
     ETCD: "etcd", Command(&["sh", "-c", "command -v etcd && command -v etcdctl"]), Debian("etcd-server etcd-client");
     H2: "H2", File("/usr/share/java/h2.jar"), Debian("libh2-java");
     GRPC: "grpcio", File("/usr/lib/python3/dist-packages/grpc"), Debian("python3-grpcio");
+    LEVELDB: "LevelDB", File("/usr/include/leveldb/c.h"), Debian("libleveldb-dev");
     LMDB: "LMDB", File("/usr/lib/python3/dist-packages/lmdb"), Debian("python3-lmdb");
     MARIADB: "MariaDB", Function(|| exist(&["/usr/sbin/mariadbd", "/usr/lib/galera/libgalera_smm.so"])),
         Debian("mariadb-server galera-4");

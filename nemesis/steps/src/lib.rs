@@ -18,6 +18,7 @@ mod progress;
 mod recovery;
 mod reigns;
 mod replay;
+mod saves;
 mod script;
 mod search;
 mod shrink;
@@ -29,6 +30,7 @@ pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
 pub use reigns::{Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay, replay_with_longer_waits};
+pub use saves::{Save, Saver, Saves, SeenCall};
 pub use script::{Demand, Script, ScriptError};
 pub use search::{
     Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
@@ -38,7 +40,7 @@ pub use shrink::{
     Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
     test_anomalies, victories,
 };
-pub use stepper::{Options, Quorums, RequestKind, Saves, Sighting, Stepper, Stopped, Store};
+pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
     Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome,
     Step, Trace,

@@ -168,12 +168,18 @@ impl Search {
     }
 
     fn play(&mut self, stepper: &mut impl Stepper, disturbs_saves: bool) -> Result<(), Stopped> {
-        if disturbs_saves {
+        if disturbs_saves || self.places.need_watching(stepper, &self.options) {
             stepper.begin_round_with_saves()?;
         } else {
             stepper.begin_round()?;
         }
         let played = self.play_begun_round(stepper, disturbs_saves);
+        match (&self.strategy, stepper.saves()) {
+            (Strategy::Decree(_), Some(saves)) => self.places.survey(saves, |it| Some(decree::occasion(it))),
+            // Only a round of saves knows the occasions of a log, and has observed them already.
+            (Strategy::Log(_), Some(saves)) => self.places.survey(saves, |_| None),
+            (_, None) => {}
+        }
         self.places.learn_from(stepper, disturbs_saves);
         played
     }

@@ -1,11 +1,10 @@
 //! The interface between the code that chooses steps and the nodes that perform them.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Value, json};
 
 use serde::{Deserialize, Serialize};
 
+use crate::saves::Saves;
 use crate::trace::{
     Action, Attempt, Call, KEYS_PER_ROUND, Operation, ProgressCheck, Request, SavePlace, Trace,
 };
@@ -113,26 +112,6 @@ pub(crate) fn complete_saves(stepper: &mut dyn Stepper) -> Result<(), Stopped> {
         }
     }
     Ok(())
-}
-
-/// How the nodes have saved in a round, apart from their starts.
-#[derive(Debug, Default)]
-pub struct Saves {
-    /// In the order of the steps.
-    pub sightings: Vec<Sighting>,
-    /// The ways of writing that cannot be held, such as `mmap of data.db`.
-    pub bypasses: BTreeSet<String>,
-}
-
-/// A node has passed a place of saving.
-#[derive(Debug)]
-pub struct Sighting {
-    /// The node.
-    pub node: usize,
-    /// The place.
-    pub place: SavePlace,
-    /// Whether the node had already changed a file in the same step.
-    pub follows_change: bool,
 }
 
 /// The stepper performs no more steps: the time is up, or a node cannot be stepped. The stepper knows the reason.

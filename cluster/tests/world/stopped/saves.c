@@ -1,5 +1,5 @@
 /* Saves in a second thread for the request "save". Responds to each request with the sizes of its two files, each plus one,
-   or 0 for a missing file. */
+   or 0 for a missing file. The request "append" writes to three logs. */
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -16,6 +16,21 @@ static void *save(void *unused) {
     return unused;
 }
 
+static void *sync_file(void *file) {
+    if (fsync((long)file)) _exit(1);
+    return NULL;
+}
+
+static void append(void) {
+    int flags = O_WRONLY | O_CREAT | O_APPEND;
+    long later = open("later.log", flags, 0600);
+    pthread_t thread;
+    dprintf(open("plain.log", flags, 0600), "a");
+    dprintf(open("direct.log", flags | O_SYNC, 0600), "b");
+    dprintf(later, "c");
+    pthread_create(&thread, NULL, sync_file, (void *)later);
+}
+
 static long size(const char *name) {
     struct stat status;
     return stat(name, &status) ? 0 : status.st_size + 1;
@@ -29,10 +44,11 @@ int main(int count, char **arguments) {
     if (bind(listener, (struct sockaddr *)&address, sizeof address) || listen(listener, 8)) return 1;
     dprintf(1, "listening\n");
     for (;;) {
-        char request[16];
+        char request[16] = "";
         pthread_t thread;
         int client = accept(listener, NULL, NULL);
         if (read(client, request, sizeof request) > 0 && request[0] == 's') pthread_create(&thread, NULL, save, NULL);
+        if (request[0] == 'a') append();
         dprintf(client, "%ld %ld\n", size("state.new"), size("state"));
         close(client);
     }

@@ -6,7 +6,10 @@ use crate::suite::tests;
 use cluster::Cluster;
 use cluster::saves::{Bypass, Change};
 
-tests![a_held_call_takes_effect_when_it_completes_and_never_after_a_kill];
+tests![
+    a_held_call_takes_effect_when_it_completes_and_never_after_a_kill,
+    a_step_reports_which_logs_are_synced_and_by_which_thread
+];
 
 /// The sizes of `state.new` and `state`.
 fn sizes(cluster: &Cluster) -> [Option<u64>; 2] {
@@ -37,6 +40,8 @@ fn a_held_call_takes_effect_when_it_completes_and_never_after_a_kill() {
             request(&cluster, "n1", "save");
             let (call, _) = watcher.held().expect(change);
             assert!(format!("{:?}", call.change).starts_with(change), "{call:?}");
+            assert!(!call.is_on_main_thread && !call.is_deferred_sync, "{call:?}");
+            assert_eq!(call.is_new, call.path.ends_with("state.new"), "{call:?}");
             assert_eq!(sizes(&cluster), expected, "{change}");
             watcher.complete();
             settle(&cluster);
@@ -50,6 +55,31 @@ fn a_held_call_takes_effect_when_it_completes_and_never_after_a_kill() {
         watcher.forget_process();
         start(&cluster, &clocks, 0).await;
         assert_eq!(sizes(&cluster), [Some(4), None]);
+        cluster.stop_all().await;
+    });
+}
+
+fn a_step_reports_which_logs_are_synced_and_by_which_thread() {
+    run(async |dir| {
+        let program = compile(dir, "cc -pthread saves.c -o $0");
+        let cluster = cluster(dir, 1, system(&[&program, "{data}"]));
+        let clocks = cluster.stop_clocks().unwrap();
+        let watcher = clocks.watch_saves(0).unwrap();
+        start(&cluster, &clocks, 0).await;
+        watcher.end_step(true);
+        request(&cluster, "n1", "append");
+        let step = watcher.end_step(false);
+        let is_kept = |name| step.kept.iter().any(|path| path.ends_with(name));
+        assert_eq!(
+            ["plain.log", "direct.log", "later.log"].map(is_kept),
+            [false, true, true]
+        );
+        let (sync, changes) = step.calls.split_last().unwrap();
+        assert!(sync.is_deferred_sync && !sync.is_on_main_thread, "{sync:?}");
+        assert!(
+            changes.len() == 6 && changes.iter().all(|it| it.is_on_main_thread),
+            "{changes:?}"
+        );
         cluster.stop_all().await;
     });
 }

@@ -3,7 +3,7 @@
 use crate::place::Place;
 use crate::stepped::logs::{changed, example, fixed_program, saved_steps};
 use serde_json::{Value, json};
-use test_support::{NAMESPACES, PYTHON, require};
+use test_support::{LEVELDB, NAMESPACES, PYTHON, require};
 
 const SEARCH: &str =
     "--steps only --nemesis partition,kill --network proxy --jobs 1 --seed 1 --time-limit 10m";
@@ -168,16 +168,116 @@ fn soak_a_node_that_cannot_start_again_does_not_hide_a_lost_write() {
     place.expect(0, &format!("{} {stored}", raft(&place, "renamed")));
 }
 
+/// Expects a violation within the rounds of a default run, after a kill at a moment.
+fn expect_early_violation(program: fn(&Place, &str) -> String, storage: &str, moment: &str) -> Place {
+    let place = Place::new();
+    let test = format!(
+        "{} {SEARCH} --round-limit 40 --no-shrink",
+        program(&place, storage)
+    );
+    let text = place.expect_words(1, &test);
+    assert!(text.contains(moment), "{storage}: {text}");
+    place
+}
+
 #[test]
 #[ignore = "needs Python"]
-fn soak_the_search_of_a_decree_finds_a_forgotten_vote() {
+fn a_vote_that_is_removed_before_its_replacement_is_found_early() {
     require(&[PYTHON]);
+    expect_early_violation(
+        paxos,
+        "removed",
+        "after removing state.json, before renaming state.new",
+    );
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_log_that_is_overwritten_in_place_is_found_early() {
+    require(&[PYTHON]);
+    expect_early_violation(
+        raft,
+        "forgetful",
+        "after truncating state.json, before writing it",
+    );
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn two_unsynced_appends_are_found_early() {
+    require(&[PYTHON]);
+    expect_early_violation(paxos, "log-puts", ".log, before writing it again");
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_step_file_holds_a_temporary_file_with_any_random_name() {
+    require(&[PYTHON]);
+    let place = expect_early_violation(
+        paxos,
+        "file-puts",
+        "accepted_ballot.json, before renaming accepted_value.",
+    );
+    let mut file: Value = serde_json::from_str(&place.read("steps.json")).unwrap();
+    let mut steps = file["steps"].as_array().unwrap().iter();
+    let hold = steps.find(|it| it["do"] == "hold").unwrap();
+    assert_eq!(
+        (&hold["file"], &hold["temporary"]),
+        (&json!("accepted_value.*.tmp"), &json!(true))
+    );
+    // The seed determines the names.
+    for seed in 1..=4 {
+        file["seed"] = json!(seed);
+        let steps = place.write("proof.json", &file.to_string());
+        let test = paxos(&place, "file-puts");
+        place.expect(
+            1,
+            &format!("{test} --network proxy --no-shrink --schedule {steps}"),
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs Python, LevelDB"]
+fn a_vote_in_one_batch_of_leveldb_is_valid_and_the_diagnostic_log_is_named() {
+    require(&[PYTHON, LEVELDB]);
     let place = Place::new();
-    let test = paxos(&place, "forgetful");
-    let text = place.expect_words(1, &format!("{test} {SEARCH} --round-limit 200 --no-shrink"));
-    assert!(
-        text.contains("after truncating state.json, before writing it"),
-        "{text}"
+    place.expect(
+        0,
+        &format!("{} {SEARCH} --round-limit 22", paxos(&place, "leveldb-batch")),
+    );
+    let results = place.results();
+    assert_eq!(
+        rule(&results, "ignored-file")["rule"],
+        "a crash between writes to debug.log"
+    );
+    assert_ne!(rule(&results, "interrupted-save")["rounds"]["exercised"], 0);
+}
+
+#[test]
+#[ignore = "needs Python, LevelDB"]
+fn soak_further_dangerous_saves_are_found_early() {
+    require(&[PYTHON, LEVELDB]);
+    expect_early_violation(
+        paxos,
+        "forgetful",
+        "after truncating state.json, before writing it",
+    );
+    expect_early_violation(
+        paxos,
+        "one-log-puts",
+        "after writing state.log, before writing it again",
+    );
+    expect_early_violation(paxos, "leveldb-puts", ".log, before writing it again");
+    expect_early_violation(
+        raft,
+        "removed",
+        "after removing state.json, before renaming state.new",
+    );
+    expect_early_violation(
+        raft,
+        "term-in-place",
+        "after truncating term.json, before writing it",
     );
 }
 
@@ -185,9 +285,20 @@ fn soak_the_search_of_a_decree_finds_a_forgotten_vote() {
 #[ignore = "needs Python"]
 fn soak_correct_saves_survive_the_search_and_its_coverage_names_a_mapping() {
     require(&[PYTHON]);
-    for storage in ["renamed", "checksummed", "sqlite", "sqlite-wal", "mapped"] {
+    for storage in [
+        "renamed",
+        "log-batch",
+        "checksummed",
+        "sqlite",
+        "sqlite-wal",
+        "mapped",
+    ] {
         let place = Place::new();
-        let program = if storage == "renamed" { paxos } else { raft };
+        let program = if matches!(storage, "renamed" | "log-batch") {
+            paxos
+        } else {
+            raft
+        };
         place.expect(
             0,
             &format!("{} {SEARCH} --round-limit 70", program(&place, storage)),

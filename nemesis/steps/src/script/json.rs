@@ -113,6 +113,8 @@ struct Line {
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    temporary: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     nth: Option<NonZeroUsize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     from: Option<String>,
@@ -388,6 +390,7 @@ impl Line {
             Instruction::Hold { node, place } => Line {
                 call: Some(place.call),
                 file: (!place.file.is_empty()).then_some(place.file),
+                temporary: place.is_temporary.then_some(true),
                 nth: NonZeroUsize::new(place.nth).filter(|it| it.get() > 1),
                 ..at(Verb::Hold, node)
             },
@@ -505,11 +508,12 @@ impl Line {
             let file = self.file.take().filter(|it| !it.is_empty() && !it.contains('/'));
             file.ok_or(r#"a hold needs the name of a "file", without its directory"#)?
         };
-        Ok(SavePlace::new(
-            call,
-            &file,
-            self.nth.take().map_or(1, NonZeroUsize::get),
-        ))
+        let nth = self.nth.take().map_or(1, NonZeroUsize::get);
+        Ok(if !file.is_empty() && self.temporary.take() == Some(true) {
+            SavePlace::temporary(call, &file, nth)
+        } else {
+            SavePlace::new(call, &file, nth)
+        })
     }
 
     /// Takes the fields that the verb uses out of the line.

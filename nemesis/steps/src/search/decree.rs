@@ -29,6 +29,7 @@ mod walk;
 
 pub(super) use conclusion::conclude;
 pub(super) use ledger::{Entry, Input, Meaning};
+pub(super) use saves::occasion;
 
 use rand_chacha::ChaCha8Rng;
 

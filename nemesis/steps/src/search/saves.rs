@@ -4,10 +4,15 @@
 //! Each protocol has its *occasions* for saving, such as a vote or a snapshot, and plays them in `decree::saves` and
 //! `log::saves`. This module notes which places the nodes pass on each occasion, and chooses the next *trial*: a place, and
 //! whether the node crashes there, gets further input there, or both.
+//!
+//! The first ordinary rounds watch the `files` too. If they show a `risk`, rounds of saves come early, beyond their share.
 
+mod files;
 mod place;
+mod risk;
+mod temporary;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -16,12 +21,23 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::{Coverage, SaveRounds};
 use super::merge::{Merge, merge_fields};
-use crate::stepper::{Options, Sighting, Stepper};
+use crate::saves::{Save, Saves};
+use crate::stepper::{Options, Stepper};
 use crate::trace::{Crash, SavePlace, Trace};
-use place::{Disturbance, Place};
+use files::{Files, Sighting};
+use place::{Disturbance, Place, Urgency};
 
-/// Names that look random can make any number of places.
+pub(crate) use risk::Risk;
+
 const PLACES_MAX: usize = 200;
+/// If more new files than this were seen only once, their names are random, and no hold could await them.
+const SINGLE_NAMES_MAX: usize = 8;
+/// The ordinary rounds that watch the files: at least, and at most while a restart could show that a file is read.
+const WATCHED_ROUNDS: [usize; 2] = [3, 12];
+/// One in this many rounds tries an urgent place.
+const ROUNDS_PER_URGENT_ROUND: usize = 3;
+/// These many rounds of saves explore nearly all occasions.
+const EXPLORING_ROUNDS: usize = 2;
 /// The part of the work for rounds of saves. It is larger once the short bugs have had their rounds, as long as some place
 /// is untried or lets its node go on.
 const SHARE: f64 = 0.1;
@@ -39,6 +55,10 @@ const START_WORK: usize = 20;
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 pub(crate) struct Places {
     known: Vec<Place>,
+    files: Files,
+    has_random_names: bool,
+    /// The rounds that have watched the files.
+    watched: usize,
     /// How often each occasion has been played only to see its saves.
     explored: BTreeMap<usize, usize>,
     /// Whether the nodes store anything.
@@ -57,6 +77,11 @@ pub(crate) struct Trial {
     pub(crate) place: SavePlace,
     /// An occasion on which a node has passed the place.
     pub(crate) occasion: usize,
+    /// All such occasions.
+    pub(crate) occasions: Vec<usize>,
+    pub(crate) risk: Option<Risk>,
+    /// For a crash that the round has to expose: the number of earlier such trials at the place.
+    pub(crate) exposure: Option<usize>,
     /// Whether the node gets further input while its call is held.
     pub(crate) has_input: bool,
     /// Without a crash, the call completes.
@@ -80,7 +105,34 @@ impl Places {
             SHARE
         };
         let expected = EXPECTED_WORK * work / rounds.max(1) as f64 * (1 + self.running) as f64;
-        self.has_files && options.uses("saves") && own_work + expected < share * work
+        let is_due = own_work + expected < share * work || self.has_urgent_place(options);
+        self.has_files && options.uses("saves") && is_due
+    }
+
+    fn has_urgent_place(&self, options: &Options) -> bool {
+        let [rounds, own_rounds] = self.rounds.map(|it| it + self.running);
+        self.urgencies(options.may_crash()).any(|(index, urgency)| {
+            (own_rounds < EXPLORING_ROUNDS || !self.known[index].occasions.is_empty())
+                && own_rounds < urgency.rounds_max
+                && rounds >= urgency.first_round + ROUNDS_PER_URGENT_ROUND * own_rounds
+        })
+    }
+
+    /// With the index of each place.
+    fn urgencies(&self, may_crash: bool) -> impl Iterator<Item = (usize, Urgency)> {
+        let mut places = self.known.iter();
+        let has_had_input = places.any(|it| it.attempts[Disturbance::Input as usize] > 0);
+        let places = self.known.iter().enumerate();
+        places.filter_map(move |(index, it)| Some((index, it.urgency(may_crash, has_had_input)?)))
+    }
+
+    /// Whether the next ordinary round should watch the files. The first round shows whether the nodes have any.
+    pub(super) fn need_watching(&self, stepper: &dyn Stepper, options: &Options) -> bool {
+        let awaits_restart = options.may_crash() && self.files.await_restart();
+        self.rounds[0] > 0
+            && self.watched < WATCHED_ROUNDS[usize::from(awaits_restart)]
+            && options.uses("saves")
+            && (self.has_files || stepper.can_hold_saves())
     }
 
     /// Counts a round of saves as running on another cluster.
@@ -101,15 +153,64 @@ impl Places {
         (occasion, earlier)
     }
 
-    /// Learns from the sightings of one occasion. `occasion_of` has the occasion from the view of each node that counts.
-    pub(crate) fn observe(&mut self, sightings: &[Sighting], occasion_of: impl Fn(usize) -> Option<usize>) {
-        for sighting in sightings {
-            if let Some(occasion) = occasion_of(sighting.node)
+    /// The places in the saves of the round, from the save with the index `first` on.
+    pub(crate) fn sightings<'a>(&mut self, saves: &'a Saves, first: usize) -> Vec<(&'a Save, Sighting)> {
+        self.files.learn(saves);
+        let sightings = |save| {
+            self.files
+                .sightings(save, saves)
+                .into_iter()
+                .map(move |it| (save, it))
+        };
+        saves.steps[first..].iter().flat_map(sightings).collect()
+    }
+
+    /// Learns from the saves of one occasion. `occasion_of` has the occasion from the view of each node that counts.
+    pub(crate) fn observe(
+        &mut self,
+        saves: &Saves,
+        first: usize,
+        occasion_of: impl Fn(&Save) -> Option<usize>,
+    ) {
+        for (save, sighting) in self.sightings(saves, first) {
+            if let Some(occasion) = occasion_of(save)
                 && let Some(place) = self.entry(&sighting.place)
             {
-                *place.occasions.entry(occasion).or_default() += 1;
-                place.follows_change |= sighting.follows_change;
+                place.note(&sighting, Some(occasion));
             }
+        }
+        self.forget_outdated_places();
+    }
+
+    /// Learns from all saves of a finished round. Without an occasion, only a place that may be urgent is worth knowing.
+    pub(super) fn survey(&mut self, saves: &Saves, occasion_of: impl Fn(&Save) -> Option<usize>) {
+        for (save, sighting) in self.sightings(saves, 0) {
+            let occasion = occasion_of(save);
+            if (occasion.is_some() || sighting.may_be_urgent())
+                && let Some(place) = self.entry(&sighting.place)
+            {
+                place.note(&sighting, occasion);
+            }
+        }
+        self.watched += 1;
+        self.forget_outdated_places();
+        self.forget_random_names();
+    }
+
+    fn forget_outdated_places(&mut self) {
+        self.known
+            .retain(|it| !self.files.is_outdated(&it.place, it.is_new));
+    }
+
+    /// Such names remain if a program never renames its files.
+    fn forget_random_names(&mut self) {
+        let recurs = |it: &&Place| !it.is_new || it.place.is_temporary || it.sightings() > 1;
+        let name = |it: &Place| it.place.file.clone();
+        let recurring = BTreeSet::from_iter(self.known.iter().filter(recurs).map(name));
+        let all = BTreeSet::from_iter(self.known.iter().map(name));
+        self.has_random_names |= all.len() - recurring.len() > SINGLE_NAMES_MAX;
+        if self.has_random_names {
+            self.known.retain(|it| recurring.contains(&it.place.file));
         }
     }
 
@@ -120,28 +221,28 @@ impl Places {
         self.known.iter_mut().find(|it| it.place == *place)
     }
 
-    /// Tries each place once, and then draws. Both prefer rare places. `None` if no place is known.
+    /// The next trial, or `None` if no place is known. If the round `can_expose` a crash, the urgent places come first.
     pub(crate) fn choose(
         &mut self,
         options: &Options,
         may_crash: bool,
+        can_expose: bool,
         rng: &mut ChaCha8Rng,
     ) -> Option<Trial> {
-        let (may_crash, known) = (may_crash && options.may_crash(), &self.known);
-        let most = known.iter().map(Place::sightings).max()?;
-        let weight = |&(index, disturbance): &(usize, Disturbance)| known[index].weight(disturbance, most);
-        let places = || known.iter().enumerate();
-        let untried = places().flat_map(|(index, it)| it.untried(may_crash).map(move |kind| (index, kind)));
-        let first = untried.max_by(|a, b| weight(a).total_cmp(&weight(b)));
-        // A program with many places must not keep the search from those that let a node go on.
-        let draws = known.iter().any(|it| it.is_background) && rng.random_bool(0.4);
-        let all = places().flat_map(|(index, _)| Disturbance::all(may_crash).map(move |kind| (index, kind)));
-        let (index, disturbance) = match first.filter(|_| !draws) {
-            Some(first) => first,
-            None => *Vec::from_iter(all).choose_weighted(rng, weight).ok()?,
+        let may_crash = may_crash && options.may_crash();
+        let most = self.known.iter().map(Place::sightings).max()?;
+        let urgent = self
+            .urgencies(may_crash)
+            .filter(|(index, _)| can_expose && !self.known[*index].occasions.is_empty())
+            .max_by(|a, b| a.1.weight.total_cmp(&b.1.weight));
+        let (index, disturbance) = match urgent {
+            Some((index, urgency)) => (index, urgency.disturbance),
+            None => self.draw(may_crash, most, rng)?,
         };
         let place = &mut self.known[index];
         place.attempts[disturbance as usize] += 1;
+        let exposure = (can_expose && disturbance == Disturbance::Crash).then_some(place.exposures);
+        place.exposures += usize::from(exposure.is_some());
         let has_input = disturbance == Disturbance::Input;
         let crashes = !has_input || may_crash && place.tolerates_late_crash() && rng.random_bool(0.25);
         let cuts_power = options.may_cut_power
@@ -149,6 +250,9 @@ impl Places {
         Some(Trial {
             place: place.place.clone(),
             occasion: place.draw_occasion(rng)?,
+            occasions: place.occasions.keys().copied().collect(),
+            risk: place.risk,
+            exposure,
             has_input,
             crash: crashes.then_some(if cuts_power {
                 Crash::PowerFailure
@@ -160,6 +264,26 @@ impl Places {
         })
     }
 
+    /// Tries each place once, and then draws. Both prefer risky places and rare places.
+    fn draw(&self, may_crash: bool, most: usize, rng: &mut ChaCha8Rng) -> Option<(usize, Disturbance)> {
+        let known = &self.known;
+        let weight = |&(index, disturbance): &(usize, Disturbance)| known[index].weight(disturbance, most);
+        let places = || {
+            known
+                .iter()
+                .enumerate()
+                .filter(|(_, it)| !it.occasions.is_empty())
+        };
+        let untried = places().flat_map(|(index, it)| it.untried(may_crash).map(move |kind| (index, kind)));
+        let first = untried.max_by(|a, b| weight(a).total_cmp(&weight(b)));
+        // A program with many places must not keep the search from those that let a node go on.
+        let draws = known.iter().any(|it| it.is_background) && rng.random_bool(0.4);
+        let all = places().flat_map(|(index, _)| Disturbance::all(may_crash).map(move |kind| (index, kind)));
+        first
+            .filter(|_| !draws)
+            .or_else(|| Vec::from_iter(all).choose_weighted(rng, weight).ok().copied())
+    }
+
     /// Call this after each round, also if the round was cut off.
     pub(super) fn learn_from(&mut self, stepper: &dyn Stepper, is_round_of_saves: bool) {
         let trace = stepper.trace();
@@ -169,7 +293,7 @@ impl Places {
             self.work[index] += work(trace);
         }
         for hold in trace.holds.iter().filter(|it| it.held.is_some()) {
-            if let Some(place) = self.entry(&hold.place) {
+            if let Some(place) = self.known.iter_mut().find(|it| it.place == hold.place) {
                 place.holds += 1;
                 place.is_background |= trace.has_gone_on(hold);
                 place.failed_restarts += usize::from(hold.prevents_restart);
@@ -192,6 +316,7 @@ impl Places {
             options,
             is_explored.then_some(self.known.len()),
             [Disturbance::Crash, Disturbance::Input].map(untried),
+            &self.files.ignored(),
         )
     }
 }
@@ -201,14 +326,10 @@ fn work(trace: &Trace) -> usize {
     trace.messages.len() + START_WORK * (trace.nodes.len() + restarts.count())
 }
 
-/// The sightings of the round so far.
-pub(crate) fn sightings(stepper: &dyn Stepper) -> &[Sighting] {
-    stepper.saves().map_or(&[], |saves| &saves.sightings)
-}
-
 impl Merge for Places {
     fn merge(&mut self, before: &Places, after: &Places) {
-        merge_fields!(self, before, after: explored, has_files, rounds, work, coverage; except known, running);
+        merge_fields!(self, before, after: files, has_random_names, watched, explored, has_files, rounds, work, coverage;
+            except known, running);
         for new in &after.known {
             let unknown = Place::new(new.place.clone());
             let old = before.known.iter().find(|it| it.place == new.place);
@@ -216,6 +337,8 @@ impl Merge for Places {
                 own.merge(old.unwrap_or(&unknown), new);
             }
         }
+        self.forget_outdated_places();
+        self.forget_random_names();
     }
 }
 

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Trace};
+use crate::saves::names::{matches_glob, pattern};
 
 /// What a call does to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +47,9 @@ pub struct SavePlace {
     pub file: String,
     /// The position among such calls within one step, from 1.
     pub nth: usize,
+    /// Whether each `*` in `file` matches any text, but only in files that the node has created since its start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_temporary: bool,
 }
 
 /// The wait for a call at a place, and that call.
@@ -120,7 +124,33 @@ impl SavePlace {
         } else {
             pattern(file)
         };
-        SavePlace { call, file, nth }
+        SavePlace {
+            call,
+            file,
+            nth,
+            is_temporary: false,
+        }
+    }
+
+    /// The same for temporary files whose names match a glob.
+    pub(crate) fn temporary(call: FileAction, glob: &str, nth: usize) -> SavePlace {
+        SavePlace {
+            call,
+            file: glob.to_owned(),
+            nth,
+            is_temporary: true,
+        }
+    }
+
+    /// Whether a call counts for `nth`. `is_new` says that the node has created the file since its start.
+    pub fn matches(&self, call: &FileCall, is_new: bool) -> bool {
+        if call.call != self.call {
+            false
+        } else if self.is_temporary {
+            is_new && matches_glob(&self.file, &call.file)
+        } else {
+            SavePlace::new(call.call, &call.file, self.nth).file == self.file
+        }
     }
 
     /// `writing wal-*.log (call 2 of a step)`
@@ -130,31 +160,6 @@ impl SavePlace {
             nth => format!("{} (call {nth} of a step)", self.call.phrase(&self.file)),
         }
     }
-}
-
-/// Replaces the parts of a name that differ between nodes, saves or rounds.
-fn pattern(name: &str) -> String {
-    let mut pattern = String::new();
-    for part in name.split_inclusive(|it: char| !it.is_ascii_alphanumeric()) {
-        let word = part.trim_end_matches(|it: char| !it.is_ascii_alphanumeric());
-        let stem = word.trim_end_matches(|it: char| it.is_ascii_digit());
-        let is_numbered = stem.len() < word.len();
-        // Libraries append random characters, even punctuation, to this prefix.
-        if word.starts_with("tmp") && name.len() >= 9 && !["tmp.", "tmp-"].contains(&part) && part != "tmp" {
-            return pattern + "tmp*";
-        }
-        // The six characters of `mkstemp` may lack a digit.
-        let has_mixed_case =
-            word.len() == 6 && word[1..].contains(char::is_uppercase) && word.contains(char::is_lowercase);
-        let is_hexadecimal = is_numbered && stem.chars().all(|it| it.is_ascii_hexdigit());
-        if has_mixed_case || is_hexadecimal || stem.contains(|it: char| it.is_ascii_digit()) {
-            pattern.push('*');
-        } else {
-            pattern.extend([stem, if is_numbered { "*" } else { "" }]);
-        }
-        pattern.push_str(&part[word.len()..]);
-    }
-    pattern
 }
 
 impl HeldCall {
@@ -207,6 +212,13 @@ impl Trace {
             || calls.any(|it| it.ended.is_some_and(|step| steps.contains(&step)))
     }
 
+    /// Whether a message has arrived at a node after the step in which its call was held, and before the end of that hold.
+    pub(crate) fn has_had_input(&self, hold: &Hold) -> bool {
+        let Some(held) = &hold.held else { return false };
+        (held.step + 1..hold.ended.unwrap_or(self.steps.len()))
+            .any(|step| self.delivered(step).is_some() && self.actor(step) == Some(hold.node))
+    }
+
     /// Whether a node has not started again after a crash during a held call.
     pub(crate) fn has_lost_node_in_save(&self) -> bool {
         self.holds.iter().any(|it| it.prevents_restart)
@@ -240,21 +252,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_hides_numbers_and_random_parts_and_is_its_own_pattern() {
-        for (name, expected) in [
-            ("state.json", "state.json"),
-            ("state.json.tmp", "state.json.tmp"),
-            ("tmp.state", "tmp.state"),
-            ("tmp-0002-0003", "tmp-*-*"),
-            ("node12.db", "node*.db"),
-            ("snapshot-2-17-1700000000.meta", "snapshot-*-*-*.meta"),
-            ("0000000000000001-00000000000000a4.wal", "*-*.wal"),
-            ("tmp_x3k9_ab", "tmp*"),
-            (".tmpAb3xYz", ".tmp*"),
-            ("state.qWeRty", "state.*"),
-            ("zustände", "zustände"),
+    fn only_a_temporary_place_matches_any_text_and_only_in_a_new_file() {
+        for (file, name, is_new, expected) in [
+            ("value.*.tmp", "value.ab3defgh.tmp", true, [true, true]),
+            ("value.*.tmp", "value.abcdefgh.tmp", true, [false, true]),
+            ("value.*.tmp", "value.tmp", true, [false, false]),
+            ("value.*", "value.json", false, [false, false]),
+            ("n*-*.new", "n1-x_y.new", true, [false, true]),
+            ("n*-*.new", "n1.new", true, [false, false]),
         ] {
-            assert_eq!([pattern(name), pattern(expected)], [expected; 2]);
+            let call = FileCall {
+                call: FileAction::Write,
+                file: name.to_owned(),
+                to: None,
+            };
+            let places = [SavePlace::new, SavePlace::temporary].map(|place| place(call.call, file, 1));
+            assert_eq!(places.map(|it| it.matches(&call, is_new)), expected, "{name}");
         }
     }
 }

@@ -4,12 +4,10 @@ use super::ClusterStepper;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::saves::{self, Bypass, Change};
 use results::text::visible;
-use std::collections::BTreeMap;
 use std::path::Path;
-use steps::{Action, Crash, FileAction, FileCall, HeldCall, Hold, SavePlace, Sighting};
-
-/// Further calls of one kind on one file in one step are a loop, and no new places.
-const REPETITIONS_MAX: usize = 3;
+use steps::{
+    Action, Crash, FileAction, FileCall, HeldCall, Hold, MemberStep, Save, SavePlace, Saver, Saves, SeenCall,
+};
 
 impl ClusterStepper<'_> {
     pub(super) fn begin_hold(&mut self, node: usize, place: &SavePlace) -> Stepped {
@@ -19,15 +17,10 @@ impl ClusterStepper<'_> {
         if self.trace.has_finding() {
             return Ok(());
         }
-        let (first, nth) = (
-            SavePlace {
-                nth: 1,
-                ..place.clone()
-            },
-            place.nth,
-        );
+        let awaited = place.clone();
         self.nodes.watchers[node].hold(move |call, earlier| {
-            place_of(call) == first && earlier.iter().filter(|it| place_of(it) == first).count() + 1 == nth
+            let matches = |call: &saves::FileCall| awaited.matches(&named(call), call.is_new);
+            matches(call) && earlier.iter().filter(|it| matches(it)).count() + 1 == awaited.nth
         });
         self.trace.holds.push(Hold {
             node,
@@ -70,17 +63,35 @@ impl ClusterStepper<'_> {
         })
     }
 
+    /// Begins the record of a round, after the start of the nodes.
+    pub(super) fn reset_saves(&mut self) {
+        self.saves = Saves::default();
+        for watcher in &self.nodes.watchers {
+            note_files(&mut self.saves, &watcher.end_step(true));
+        }
+    }
+
     /// Adds the saves of a step that is about to be recorded.
     pub(super) fn record_saves(&mut self, action: Action) {
         let step = self.trace.steps.len();
         for (node, watcher) in self.nodes.watchers.iter().enumerate() {
-            let has_crashed = match action {
+            let is_restart = match action {
                 Action::Crash { node: crashed, .. } => crashed == node,
                 Action::DeliverAndCutPower { message } => self.trace.messages[message].to == node,
                 _ => false,
             };
-            let calls = watcher.end_step(has_crashed);
-            self.saves.sightings.extend(sightings(node, &calls));
+            let request = self.trace.operator_call(step);
+            let joins = request.is_some_and(|it| it.node == node && it.is(MemberStep::Join));
+            let files = watcher.end_step(is_restart || joins);
+            note_files(&mut self.saves, &files);
+            if is_restart || !files.calls.is_empty() {
+                self.saves.steps.push(Save {
+                    node,
+                    is_restart,
+                    is_own: self.trace.origin(action) == node,
+                    calls: files.calls.iter().map(seen).collect(),
+                });
+            }
             self.saves
                 .bypasses
                 .extend(watcher.bypasses().iter().map(describe));
@@ -88,7 +99,7 @@ impl ClusterStepper<'_> {
                 if hold.held.is_none() {
                     hold.held = watcher
                         .held()
-                        .map(|(call, earlier)| held_call(step, &call, &earlier));
+                        .map(|(call, earlier)| held_call(step, &call, &earlier, &self.saves));
                 }
                 if !watcher.is_holding() || !self.nodes.is_up(node) {
                     watcher.forget_process();
@@ -107,37 +118,40 @@ impl ClusterStepper<'_> {
     }
 }
 
-fn sightings(node: usize, calls: &[saves::FileCall]) -> Vec<Sighting> {
-    let (mut counts, mut follows_change, mut sightings) = (BTreeMap::new(), false, Vec::new());
-    for mut place in calls.iter().map(place_of) {
-        place.nth = *counts.entry(place.clone()).and_modify(|it| *it += 1).or_insert(1);
-        let is_change = !place.call.is_sync();
-        if place.nth <= REPETITIONS_MAX {
-            sightings.push(Sighting {
-                node,
-                place,
-                follows_change,
-            });
-        }
-        follows_change |= is_change;
-    }
-    sightings
+fn note_files(saves: &mut Saves, files: &saves::StepFiles) {
+    saves.read.extend(files.read.iter().map(|path| name(path)));
+    saves.kept.extend(files.kept.iter().map(|path| name(path)));
 }
 
-/// The previous change of the same thread is preferred, because it probably belongs to the same save.
-fn held_call(step: usize, call: &saves::FileCall, earlier: &[saves::FileCall]) -> HeldCall {
-    let changes = earlier.iter().filter(|it| !named(it).call.is_sync());
+fn seen(call: &saves::FileCall) -> SeenCall {
+    let saver = if call.is_on_main_thread {
+        Saver::MainThread
+    } else if call.is_deferred_sync {
+        Saver::SyncThread
+    } else {
+        Saver::SideThread
+    };
+    SeenCall {
+        call: named(call),
+        is_new: call.is_new,
+        saver,
+    }
+}
+
+/// The previous change of the same thread is preferred, because it probably belongs to the same save. Before a rename, a
+/// change of another file says more than the writing of the renamed file.
+fn held_call(step: usize, call: &saves::FileCall, earlier: &[saves::FileCall], saves: &Saves) -> HeldCall {
+    let belongs_to_save = |it: &saves::FileCall| it.path == call.path || saves.has_used(&name(&it.path));
+    let changes = earlier
+        .iter()
+        .filter(|it| belongs_to_save(it) && !named(it).call.is_sync());
+    let is_renamed = |it: &saves::FileCall| matches!(call.change, Change::Rename(_)) && it.path == call.path;
+    let previous = changes.max_by_key(|it| (it.thread == call.thread, !is_renamed(it)));
     HeldCall {
         step,
         call: named(call),
-        previous: changes.max_by_key(|it| it.thread == call.thread).map(named),
+        previous: previous.map(named),
     }
-}
-
-/// The place of the first such call in a step.
-fn place_of(call: &saves::FileCall) -> SavePlace {
-    let FileCall { call, file, .. } = named(call);
-    SavePlace::new(call, &file, 1)
 }
 
 /// Leaves out the directories, which differ between runs and between networks.

@@ -8,7 +8,7 @@ use crate::run::stepped::round::Purpose;
 use crate::ui::log;
 use cluster::network::HoldEvents;
 use std::time::{Duration, Instant};
-use steps::{Fate, Outcome, Saves, Trace};
+use steps::{Fate, Outcome, Trace};
 
 /// A system with keys keeps its nodes if their start takes longer than this. Otherwise each round gets new nodes, as a
 /// replay does: state such as a ballot counter can outlive a key, and make the replay differ.
@@ -81,8 +81,7 @@ impl ClusterStepper<'_> {
             ..Trace::default()
         };
         self.events = HoldEvents::default();
-        self.saves = Saves::default();
-        self.nodes.watchers.iter().for_each(|it| drop(it.end_step(true)));
+        self.reset_saves();
         self.ids.clear();
         self.receipts = Receipts::default();
         self.exceptions

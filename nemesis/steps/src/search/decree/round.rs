@@ -101,10 +101,6 @@ impl<'a> Round<'a> {
         self.stepper.trace()
     }
 
-    pub(crate) fn stepper(&self) -> &dyn Stepper {
-        self.stepper
-    }
-
     /// Performs a step, and delivers the auxiliary messages that follow it.
     pub(crate) fn perform(&mut self, action: Action) -> Played {
         self.step(|stepper| stepper.perform(action))?;

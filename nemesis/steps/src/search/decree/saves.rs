@@ -1,21 +1,46 @@
 //! A round of saves in a decree.
 //!
-//! The proposers take turns, with majorities that share a *pivot*. A save is disturbed within a turn, usually at the pivot,
-//! so that the next proposer depends on what that node has kept.
+//! The first crash of a round follows a script from `exposure`. Then the proposers take turns, with majorities that share a
+//! *pivot*. A save is disturbed within a turn, usually at the pivot, so that the next proposer depends on what that node has kept.
+
+mod exposure;
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::round::Round;
 use super::unstructured::Odds;
-use crate::search::saves::{Places, Trial, sightings};
+use crate::saves::Save;
+use crate::search::saves::{Places, Trial};
 use crate::search::{End, Played};
 use crate::trace::Action;
 
 const TURNS: usize = 6;
+/// After a script, the value is known, but further crashes still show whether a node can start again.
+const TURNS_AFTER_SCRIPT: usize = 3;
+
+/// A node saves as the caller, or for another node.
+pub(crate) fn occasion(save: &Save) -> usize {
+    2 * save.node + usize::from(save.is_own)
+}
+
+fn is_of_caller(occasion: usize) -> bool {
+    occasion % 2 == 1
+}
 
 impl Round<'_> {
     pub(super) fn play_saves(&mut self, places: &mut Places) -> Played {
+        let first = places.choose(self.options, true, true, self.rng);
+        if let Some(trial) = &first
+            && self.expose(trial)?
+        {
+            self.play_turns(TURNS_AFTER_SCRIPT, None, places)
+        } else {
+            self.play_turns(TURNS, first, places)
+        }
+    }
+
+    fn play_turns(&mut self, turns: usize, mut first: Option<Trial>, places: &mut Places) -> Played {
         let nodes = Vec::from_iter(0..self.trace().nodes.len());
         let voters = if self.profile.has_quorums() {
             &self.profile.acceptors
@@ -24,10 +49,12 @@ impl Round<'_> {
         };
         let pivot = *voters.choose(self.rng).expect("some node votes");
         let (mut previous, mut delayed) = (None, None);
-        for turn in 0..TURNS {
+        for turn in 0..turns {
             let mut trial = None;
             if delayed.is_none() && (turn > 0 || self.rng.random_bool(0.3)) {
-                trial = places.choose(self.options, self.crashes_left > 0, self.rng);
+                trial = first
+                    .take()
+                    .or_else(|| places.choose(self.options, self.crashes_left > 0, false, self.rng));
             }
             let node = match (&trial, &delayed) {
                 (Some(trial), _) => self.node_for(trial.occasion, pivot),
@@ -36,14 +63,14 @@ impl Round<'_> {
             };
             let mut callers = self.options.proposers.clone();
             callers.shuffle(self.rng);
-            let calls = trial.as_ref().is_some_and(|it| it.occasion & 1 == 1);
+            let calls = trial.as_ref().is_some_and(|it| is_of_caller(it.occasion));
             // A node that knows the result may just repeat it.
             callers.sort_by_key(|&it| ((it == node) != calls, self.knows_result(it), Some(it) == previous));
             previous = Some(callers[0]);
             if let Some(trial) = &trial {
                 self.step(|stepper| stepper.hold(node, &trial.place))?;
             }
-            self.play_turn(callers[0], if calls { pivot } else { node }, places)?;
+            self.play_turn(callers[0], if calls { pivot } else { node })?;
             match (trial, delayed.take()) {
                 (Some(trial), _) if trial.has_input && self.trace().held_call(node).is_some() => {
                     delayed = Some((node, trial));
@@ -55,22 +82,21 @@ impl Round<'_> {
         delayed.map_or(Ok(()), |(node, trial)| self.end_trial(node, &trial))
     }
 
-    /// A node saves in its roles, and as the caller or for another node.
-    fn occasion(&self, node: usize, is_caller: bool) -> usize {
-        let roles =
-            [&self.profile.acceptors, &self.options.proposers].map(|it| usize::from(it.contains(&node)));
-        4 * roles[0] + 2 * roles[1] + usize::from(is_caller)
+    /// Whether a node has the roles of the node that has saved on an occasion.
+    fn has_roles_of(&self, node: usize, occasion: usize) -> bool {
+        [&self.profile.acceptors, &self.options.proposers]
+            .iter()
+            .all(|role| role.contains(&node) == role.contains(&(occasion / 2)))
     }
 
     /// A node with the roles of an occasion. The pivot is preferred unless the node has to call.
     fn node_for(&mut self, occasion: usize, pivot: usize) -> usize {
-        let is_caller = occasion & 1 == 1;
         let mut nodes = Vec::from_iter(0..self.trace().nodes.len());
         nodes.shuffle(self.rng);
         nodes.sort_by_key(|&node| {
             (
-                self.occasion(node, is_caller) != occasion,
-                (node == pivot) == is_caller,
+                !self.has_roles_of(node, occasion),
+                (node == pivot) == is_of_caller(occasion),
                 self.knows_result(node),
             )
         });
@@ -78,18 +104,14 @@ impl Round<'_> {
     }
 
     /// A caller works with a majority that includes `member`.
-    fn play_turn(&mut self, caller: usize, member: usize, places: &mut Places) -> Played {
+    fn play_turn(&mut self, caller: usize, member: usize) -> Played {
         let mut group = self.draw_group(caller);
         if !group.contains(&member) {
             let is_replaceable = |&node: &usize| node != caller && self.profile.acceptors.contains(&member);
             group.pop_if(|node| is_replaceable(node));
             group.push(member);
         }
-        let known = sightings(self.stepper()).len();
-        let played = self.play_episode(caller, &group, &Odds::CALM);
-        let seen = &sightings(self.stepper())[known..];
-        places.observe(seen, |node| Some(self.occasion(node, node == caller)));
-        played
+        self.play_episode(caller, &group, &Odds::CALM)
     }
 
     fn end_trial(&mut self, node: usize, trial: &Trial) -> Played {

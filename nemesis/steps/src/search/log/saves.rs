@@ -2,9 +2,10 @@
 //!
 //! The round first explores some `activities`, to see their saves. Each trial then repeats an activity until one node is
 //! held. That node has just been part of a bare majority, so other nodes depend on what it keeps. After the trial, it has to
-//! vote, to follow and to lead.
+//! vote, to follow and to lead. A forgotten term shows only to a `former_leader`.
 
 mod activities;
+mod former_leader;
 
 use std::cmp::Reverse;
 
@@ -21,6 +22,7 @@ use activities::{Activity, Occasion};
 /// The activities that a round explores while some are new. Later rounds explore one.
 const EXPLORATIONS_MAX: usize = 3;
 const TRIALS_MAX: usize = 4;
+const AIMED_TURNS: usize = 3;
 /// The explorations end after this many steps, and so do the trials. Fills count only as messages.
 const STEPS_MAX: usize = 400;
 const MESSAGES_MAX: usize = 900;
@@ -60,7 +62,7 @@ impl Tour<'_, '_> {
         for _ in 0..EXPLORATIONS_MAX {
             let (occasion, earlier_turns) = self.places.explore(&occasions);
             let occasion = Occasion::from_number(occasion);
-            if let Some(node) = self.prepare(occasion)? {
+            if let Some(node) = self.prepare(occasion, false)? {
                 self.perform(occasion.activity, node)?;
             }
             if earlier_turns > 0 || self.round.player.now() > STEPS_MAX {
@@ -78,7 +80,7 @@ impl Tour<'_, '_> {
             }
             if let Some(trial) = self
                 .places
-                .choose(self.round.options, self.may_crash, self.round.rng)
+                .choose(self.round.options, self.may_crash, true, self.round.rng)
             {
                 self.try_place(&trial)?;
             }
@@ -95,8 +97,13 @@ impl Tour<'_, '_> {
     }
 
     fn try_place(&mut self, trial: &Trial) -> Played {
+        if former_leader::suits(trial) {
+            return self.try_behind_former_leader(trial);
+        }
         let occasion = Occasion::from_number(trial.occasion);
-        let Some(node) = self.prepare(occasion)? else {
+        // The first crashes at a risky place leave nothing to chance.
+        let is_aimed = trial.risk.is_some() && trial.exposure.is_some_and(|turn| turn < AIMED_TURNS);
+        let Some(node) = self.prepare(occasion, is_aimed)? else {
             return Ok(());
         };
         self.round.make(Move::Hold(node, trial.place.clone()))?;
@@ -108,16 +115,22 @@ impl Tour<'_, '_> {
         if has_input {
             self.give_input(node, trial.is_rare)?;
         }
+        let has_crashed = self.end_hold(node, trial)?;
+        if self.round.player.trace().has_lost_node_in_save() || !has_input && !has_crashed {
+            return Ok(());
+        }
+        let elects_laggard = is_aimed || self.round.chance(if has_crashed { 0.6 } else { 0.15 });
+        self.examine(node, elects_laggard)
+    }
+
+    /// Crashes a held node if the trial and the round allow that, and otherwise completes its call. Returns whether it crashed.
+    fn end_hold(&mut self, node: usize, trial: &Trial) -> Played<bool> {
         let crash = trial.crash.filter(|_| {
             self.may_crash = self.round.take_crash(node);
             self.may_crash
         });
-        self.round
-            .make(crash.map_or(Move::Complete(node), |kind| Move::Crash(node, kind)))?;
-        if self.round.player.trace().has_lost_node_in_save() || !has_input && crash.is_none() {
-            return Ok(());
-        }
-        self.examine(node, crash.is_some())
+        let next = crash.map_or(Move::Complete(node), |kind| Move::Crash(node, kind));
+        self.round.make(next).map(|()| crash.is_some())
     }
 
     fn is_held(&self, node: usize) -> bool {
@@ -151,8 +164,8 @@ impl Tour<'_, '_> {
     }
 
     /// The nodes that have heard least elect a leader with the node's vote. Then the node follows, and then it leads.
-    fn examine(&mut self, node: usize, has_crashed: bool) -> Played {
-        if self.round.chance(if has_crashed { 0.6 } else { 0.15 }) {
+    fn examine(&mut self, node: usize, elects_laggard: bool) -> Played {
+        if elects_laggard {
             let mut nodes = others(&self.order(&Vec::from_iter(self.leader())), node);
             nodes.reverse();
             nodes.insert(self.round.majority() - 1, node);
@@ -176,14 +189,14 @@ impl Tour<'_, '_> {
     }
 
     /// Chooses a node for an occasion, and lets it help with a write. `None` without a leader that serves.
-    fn prepare(&mut self, occasion: Occasion) -> Played<Option<usize>> {
+    fn prepare(&mut self, occasion: Occasion, needs_laggard: bool) -> Played<Option<usize>> {
         for _ in 0..2 {
             let mut nodes = self.round.shuffled_nodes();
             if let Some(leader) = self.leader() {
                 let crashable = &self.round.options.crashable;
                 nodes.sort_by_key(|node| ((*node == leader) != occasion.leads, !crashable.contains(node)));
                 // A candidate that lags would get no vote.
-                if occasion.activity == Activity::Vote && self.round.chance(0.6) {
+                if occasion.activity == Activity::Vote && !needs_laggard && self.round.chance(0.6) {
                     self.round.update_all(leader, &others(&nodes, leader))?;
                     return Ok(Some(nodes[0]));
                 } else if self.commit_with(nodes[0])? {

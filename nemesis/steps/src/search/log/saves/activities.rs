@@ -6,7 +6,6 @@ use super::Tour;
 use crate::search::Played;
 use crate::search::log::execute::{Move, Until};
 use crate::search::log::round::others;
-use crate::search::saves::sightings;
 use crate::stepper::Options;
 use crate::trace::SavePlace;
 
@@ -80,7 +79,7 @@ impl Tour<'_, '_> {
         let Some(leader) = self.leader() else {
             return self.round.elect_any(self.order(&[node])).map(drop);
         };
-        let (known, was_held) = (sightings(self.round.player.stepper()).len(), self.is_held(node));
+        let (known, was_held) = (self.save_count(), self.is_held(node));
         let group = self.majority(&[leader, node]);
         match activity {
             Activity::Write => drop(self.round.commit_with(leader, &group[1..])?),
@@ -99,14 +98,27 @@ impl Tour<'_, '_> {
             self.let_save(&group, node)?;
         }
         // A held node saves in other ways than usual.
-        if !was_held {
+        if !was_held && let Some(saves) = self.round.player.stepper().saves() {
             let shows_leader = matches!(activity, Activity::Write | Activity::Fill);
-            let seen = &sightings(self.round.player.stepper())[known..];
-            self.places.observe(seen, |it| {
-                (it == node || it == leader && shows_leader).then(|| Occasion::number(activity, it == leader))
+            self.places.observe(saves, known, |save| {
+                let leads = save.node == leader;
+                (save.node == node || leads && shows_leader).then(|| Occasion::number(activity, leads))
             });
         }
         Ok(())
+    }
+
+    /// The saves of the round so far.
+    fn save_count(&self) -> usize {
+        self.round.player.stepper().saves().map_or(0, |it| it.steps.len())
+    }
+
+    /// The places that a node has passed, from the save with the index `first` on.
+    fn places_since(&mut self, first: usize, node: usize) -> Vec<SavePlace> {
+        let saves = self.round.player.stepper().saves();
+        let sightings = saves.map_or_else(Vec::new, |saves| self.places.sightings(saves, first));
+        let own = sightings.into_iter().filter(|(save, _)| save.node == node);
+        own.map(|(_, sighting)| sighting.place).collect()
     }
 
     /// A group hears of its commits, and the timers of one of its nodes run for a moment.
@@ -124,7 +136,7 @@ impl Tour<'_, '_> {
 
     /// Writes until a node is held, or else saves in a way that few writes cause. Returns the number of writes.
     fn fill(&mut self, group: &[usize], node: usize) -> Played<usize> {
-        let (known, mut written) = (sightings(self.round.player.stepper()).len(), 0);
+        let (known, mut written) = (self.save_count(), 0);
         let is_awaited = self.round.player.trace().open_hold(node).is_some() && !self.is_held(node);
         let fills = if self.round.profile.has_sent_snapshot {
             &FILLS[..]
@@ -137,14 +149,9 @@ impl Tour<'_, '_> {
             }
             written += count;
             self.let_save(group, node)?;
-            let seen = Vec::from_iter(
-                sightings(self.round.player.stepper())[known..]
-                    .iter()
-                    .filter(|it| it.node == node),
-            );
-            let is_rare =
-                |place: &SavePlace| 3 * seen.iter().filter(|it| it.place == *place).count() < written;
-            let has_compacted = seen.iter().any(|it| is_rare(&it.place));
+            let seen = self.places_since(known, node);
+            let is_rare = |place: &SavePlace| 3 * seen.iter().filter(|it| *it == place).count() < written;
+            let has_compacted = seen.iter().any(is_rare);
             // The awaited place may need another compaction.
             if is_awaited && self.is_held(node) || has_compacted && (!is_awaited || written > TRAILING_WRITES)
             {
