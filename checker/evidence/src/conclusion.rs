@@ -41,7 +41,7 @@ pub struct Finding {
     pub code: String,
     /// The finding in words. If the run has its steps, the sentence is about those steps.
     pub sentence: String,
-    /// Whether this is the finding of a stepped round, which the run's steps end in.
+    /// Whether this is the finding that the run's `steps.json` ends in.
     pub is_stepped: bool,
 }
 

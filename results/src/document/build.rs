@@ -114,6 +114,7 @@ impl Results {
                 || results.advice.first().is_some_and(AdviceRow::may_excuse_stall),
             trace: results.steps.as_ref(),
             sentence_of_trace: results.sentence_of_trace(checked),
+            other_stalls: other_stalls(history),
         });
         results.verdict = results.conclusion.verdict();
         results.exit_code = results.verdict.exit_code();
@@ -245,6 +246,20 @@ impl Results {
             ..Results::default()
         }
     }
+}
+
+/// The sentences of the confirmed stalls whose steps are in further files.
+fn other_stalls(history: &History) -> Vec<String> {
+    let is_other_stall = |group: &steps::FindingGroup| {
+        matches!(group.signature, steps::Signature::Stall { .. })
+            && group.trace_file != TRACE_FILE
+            && group.examples.first().is_some_and(|it| !it.is_unconfirmed)
+    };
+    let stalls = evidence::finding_groups(history)
+        .into_iter()
+        .filter(is_other_stall);
+    let phrases = stalls.map(|group| groups::stall_phrase(&group.nodes, group.symptom.as_ref()));
+    phrases.map(|phrase| text::capitalized(&phrase) + ".").collect()
 }
 
 /// The run info without the program file and the crash points, which have their own sections.

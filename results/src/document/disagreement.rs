@@ -11,12 +11,16 @@ const LINE_CHARS_MAX: usize = 240;
 const CONTEXT_CHARS: usize = 40;
 
 impl Results {
-    /// The disagreement of the steps, with their names of keys, or else the disagreement of the history.
+    /// The disagreement of the steps, or else of the history. The keys of the steps' round have their short names.
     pub(super) fn shown_disagreement(&self) -> Option<Disagreement> {
-        let Some(trace) = self.steps.as_ref().filter(|trace| trace.disagreement.is_some()) else {
+        let Some(trace) = &self.steps else {
             return self.disagreement.clone();
         };
-        let mut shown = trace.disagreement.clone()?;
+        let mut shown = trace
+            .disagreement
+            .as_ref()
+            .or(self.disagreement.as_ref())?
+            .clone();
         let lines = shown.lines.iter_mut();
         let texts = lines.flat_map(|line| line.value.iter_mut().chain([&mut line.text]));
         for text in texts.chain([&mut shown.position]) {

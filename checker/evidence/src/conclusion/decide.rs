@@ -51,6 +51,8 @@ pub struct Facts<'a> {
     pub trace: Option<&'a Trace>,
     /// The sentence about the violation or the crash that the steps end in.
     pub sentence_of_trace: Option<String>,
+    /// A sentence for each confirmed group of stalls besides the stall of `trace`. No rule reports these.
+    pub other_stalls: Vec<String>,
 }
 
 impl Conclusion {
@@ -64,6 +66,16 @@ impl Conclusion {
                 Some(finding) => findings.push(finding),
                 None => weaknesses.push(rule.clone()),
             }
+        }
+        // The search keeps a further stall only beside a finding that is at least as grave.
+        if findings.iter().any(Finding::is_conclusive) {
+            findings.extend(facts.other_stalls.iter().map(|sentence| Finding {
+                kind: FindingKind::Stall,
+                certainty: Certainty::Observed,
+                code: table::PROGRESS.to_owned(),
+                sentence: sentence.clone(),
+                is_stepped: false,
+            }));
         }
         // A stall with steps is worth more than an exit under timed faults, which may be deliberate.
         findings.sort_by_key(|it| (it.certainty, !it.is_conclusive(), it.kind));
@@ -244,6 +256,7 @@ mod tests {
             is_stall_excused,
             trace: None,
             sentence_of_trace: None,
+            other_stalls: vec!["Alone, this stall decides nothing.".to_owned()],
         })
     }
 
@@ -279,10 +292,10 @@ mod tests {
         assert_eq!(of(4, Strictness::Strict, false), ("CRASH", vec![crash, stall], 1));
         assert_eq!(
             of(5, Strictness::Strict, false),
-            ("INVALID", vec![unmet, crash, stall], 1)
+            ("INVALID", vec![unmet, crash, stall, stall], 1)
         );
         assert_eq!(of(4, Strictness::Off, false), ("VALID", vec![], 0));
-        assert_eq!(of(5, Strictness::Off, false), ("INVALID", vec![unmet], 0));
+        assert_eq!(of(5, Strictness::Off, false), ("INVALID", vec![unmet, stall], 0));
     }
 
     #[test]
@@ -295,7 +308,14 @@ mod tests {
         assert_eq!(limited(&[]), (("VALID", vec![], 0), false));
         assert_eq!(
             limited(&[Rule::new(table::AVAILABILITY, false, "")]),
-            (("UNKNOWN", vec![(UnmetRequirement, Suspected)], 1), true)
+            (
+                (
+                    "UNKNOWN",
+                    vec![(UnmetRequirement, Suspected), (Stall, Suspected)],
+                    1
+                ),
+                true
+            )
         );
     }
 }

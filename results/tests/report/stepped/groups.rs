@@ -89,6 +89,19 @@ fn documents(groups: &[Value], printed: &str, redact: Option<&str>) -> (Results,
 }
 
 #[test]
+fn a_confirmed_stall_of_a_group_is_among_the_findings() {
+    for is_unconfirmed in [false, true] {
+        let mut stall = group(json!({"kind": "stall", "symptoms": ["0"]}), 1, &[3]);
+        stall["examples"][0]["is_unconfirmed"] = is_unconfirmed.into();
+        let (results, _) = documents(&[violation(&[], 1, &[0]), stall], "", None);
+        let finding = results.conclusion.finding(results::FindingKind::Stall);
+        let expected = (!is_unconfirmed).then_some(&results.finding_groups[1].sentence);
+        assert_eq!(finding.map(|it| &it.sentence), expected);
+        assert_eq!(results.label(), "INVALID");
+    }
+}
+
+#[test]
 fn every_document_lists_each_group_with_its_count_first_round_and_files() {
     let mut stall = group(json!({"kind": "stall", "symptoms": ["0"]}), 1, &[3]);
     stall["symptom"] = json!({"kind": "silence"});
