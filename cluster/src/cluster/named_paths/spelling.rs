@@ -25,18 +25,51 @@ pub fn spelt_out(strings: &[String], dir: &str, nodes: &[&NodeInfo]) -> BTreeSet
             texts.extend(nodes.is_empty().then_some(string));
         }
     }
-    let is_separator = |c: char| c.is_whitespace() || ":;,'\"`=()&|<>".contains(c);
-    let words = texts
-        .iter()
-        .flat_map(|text| text.split(is_separator).chain([text.as_str()]));
-    let words = BTreeSet::from_iter(words.filter(|word| word.starts_with('/') || word.starts_with("../")));
-    let paths = Vec::from_iter(
-        words
-            .into_iter()
-            .flat_map(|word| reached(&Path::new(dir).join(word))),
-    );
+    texts.extend(Vec::from_iter(
+        texts.iter().map(|text| text.replace(['"', '\'', '\\'], "")),
+    ));
+    let mut paths = Vec::new();
+    for text in &texts {
+        // A path may follow its option without a space.
+        let words = words(text).map(|word| {
+            word.find('/')
+                .filter(|_| word.starts_with('-'))
+                .map_or(word, |at| &word[at..])
+        });
+        let words = words
+            .chain([text.as_str()])
+            .filter(|word| word.starts_with('/') || word.starts_with("../"));
+        paths.extend(words.flat_map(|word| reached(&Path::new(dir).join(word))));
+        paths.extend(
+            [TEMPORARY, SHARED_MEMORY]
+                .into_iter()
+                .flat_map(|top| named_apart(text, top)),
+        );
+    }
     texts.extend(paths.iter().map(|path| path.to_string_lossy().into_owned()));
     texts
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| c.is_whitespace() || ":;,'\"`=()&|<>".contains(c))
+}
+
+/// If a text names `top` by itself, as in `cd /tmp`, the entries that any of its names may mean.
+fn named_apart(text: &str, top: &str) -> Vec<PathBuf> {
+    let is_name_char = |c: char| c.is_alphanumeric() || "._-".contains(c);
+    let is_apart = |(at, _): (usize, &str)| {
+        !text[at + top.len()..]
+            .trim_start_matches('/')
+            .starts_with(is_name_char)
+    };
+    if !(text.match_indices(top).any(is_apart) || top == TEMPORARY && text.contains("TMPDIR")) {
+        return Vec::new();
+    }
+    let names = words(text)
+        .flat_map(|word| word.split('/'))
+        .map(|name| name.trim_start_matches('{').trim_end_matches('}'));
+    let names = names.filter(|name| name.starts_with(is_name_char));
+    names.flat_map(|name| fitting(Path::new(top), name)).collect()
 }
 
 fn for_node(text: &str, node: &NodeInfo, nodes: &[&NodeInfo]) -> String {
@@ -55,7 +88,7 @@ fn for_node(text: &str, node: &NodeInfo, nodes: &[&NodeInfo]) -> String {
 }
 
 /// The longest part of a path that exists. If its next name is only partly known, and is in `/tmp` or `/dev/shm`, all entries
-/// that fit. A name without any known part fits nothing.
+/// that fit.
 fn reached(path: &Path) -> Vec<PathBuf> {
     let Some((existing, real)) = path
         .ancestors()
@@ -71,14 +104,19 @@ fn reached(path: &Path) -> Vec<PathBuf> {
     let Some(name) = next.filter(|_| [TEMPORARY, SHARED_MEMORY].iter().any(is_top)) else {
         return vec![real];
     };
+    fitting(&real, name)
+}
+
+/// The entries of a directory that a partly known name may mean. A name without any known part fits nothing.
+fn fitting(directory: &Path, name: &str) -> Vec<PathBuf> {
     let known = Vec::from_iter(UNKNOWN.split(name).map(regex::escape));
     let pattern = Regex::new(&format!("^{}$", known.join(".*"))).ok();
     let Some(pattern) = pattern.filter(|_| !known.concat().is_empty()) else {
         return Vec::new();
     };
-    let entries = fs::read_dir(&real).into_iter().flatten().flatten();
-    let fitting = entries.filter(|entry| pattern.is_match(&entry.file_name().to_string_lossy()));
-    fitting.map(|entry| entry.path()).collect()
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let entries = entries.filter(|entry| pattern.is_match(&entry.file_name().to_string_lossy()));
+    entries.map(|entry| entry.path()).collect()
 }
 
 #[cfg(test)]
@@ -125,6 +163,13 @@ mod tests {
             "touch /usr/..//tmp/@-{index}/new",
             "{dir}/../@-{index}",
             "rm ../@-2/db",
+            "rm /tmp/\"@-{index}\"/db",
+            "rm '/tmp'/@\\-{index}/db",
+            "rm -r /tmp/{@-1,@-2}",
+            "cp -t/tmp/@-2 new",
+            "cd /tmp && rm @-{index}/db",
+            "rm ${TMPDIR:-/tmp}/@-{index}/db",
+            "D=/tmp; rm -r $D/@-*",
         ] {
             assert!(is_named(text), "{text}");
         }
@@ -132,6 +177,7 @@ mod tests {
             "/tmp/@-{index0}",
             "/tmp/@",
             "/tmp/*",
+            "cp /tmp/other @-2",
             "/tmp/{key}",
             "/keys/@-{index}",
             "/tmp/@-{index}x",
