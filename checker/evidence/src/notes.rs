@@ -45,18 +45,26 @@ impl ConsoleNote {
     /// The kind of the note.
     pub const NOTE: &str = "console";
 
-    /// The first such request that never got a response, preferably one with a line. Its node may be healthy, so the failures
-    /// of the later requests prove no stall.
-    pub fn unanswered(history: &History) -> Option<ConsoleNote> {
-        let mut open: Vec<ConsoleNote> = Vec::new();
-        for note in CONSOLE.all(history) {
+    /// The first such request that was open at some time of a period, preferably one with a line and without a response. Its
+    /// node may be healthy, so the failures of the later requests prove no stall. `is_answered` tells whether a response came.
+    pub fn open_during(history: &History, (from_ns, to_ns): (u64, u64)) -> Option<ConsoleNote> {
+        let mut requests: Vec<(ConsoleNote, u64, u64)> = Vec::new();
+        for (time_ns, note) in CONSOLE.timed(history) {
             if !note.is_answered {
-                open.push(note);
-            } else if let Some(last) = open.iter().rposition(|it| it.node == note.node) {
-                open.remove(last);
+                requests.push((note, time_ns, u64::MAX));
+            } else if let Some((request, _, end_ns)) = requests.iter_mut().rfind(|it| it.0.node == note.node)
+            {
+                (request.is_answered, *end_ns) = (true, time_ns);
             }
         }
-        open.into_iter().min_by_key(|it| it.line.is_none())
+        requests.retain(|&(_, start_ns, end_ns)| start_ns <= to_ns && from_ns <= end_ns);
+        let requests = requests.into_iter().map(|(request, ..)| request);
+        requests.min_by_key(|it| (it.is_answered, it.line.is_none()))
+    }
+
+    /// The first such request that never got a response.
+    pub fn unanswered(history: &History) -> Option<ConsoleNote> {
+        ConsoleNote::open_during(history, (u64::MAX, u64::MAX))
     }
 }
 

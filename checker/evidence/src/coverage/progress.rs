@@ -27,9 +27,9 @@ use super::attempts::{Attempt, Kind};
 use super::intervals::{contains, fully_active_ns, lasted_ns, merged};
 use crate::{SetAside, table};
 use allowance::Source;
-use history::History;
 use history::text::{names, seconds, visible};
-use history::timeline::FaultSpan;
+use history::timeline::{FaultSpan, phase_start_ns};
+use history::{History, Phase};
 use late::LateFailover;
 use spans::{Span, spans};
 use std::cmp::Reverse;
@@ -169,7 +169,9 @@ impl Progress {
             nodes: history.nodes.len(),
             ..Progress::default()
         };
-        if history.setup.rounds {
+        let has_only_steps =
+            history.setup.first_stepped_key.is_some() && phase_start_ns(history, Phase::Run).is_none();
+        if history.setup.rounds || has_only_steps {
             return progress;
         }
         let mut late = Vec::new();

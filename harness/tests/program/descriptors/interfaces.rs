@@ -99,6 +99,20 @@ fn requests_that_wait_behind_an_unanswered_one_prove_no_stall() {
 }
 
 #[test]
+#[ignore = "needs a run that outlasts a stall"]
+fn soak_requests_that_wait_behind_a_late_response_prove_no_stall() {
+    let place = Place::new();
+    let script = STORE.replace("do case", "do [ $((n += 1)) = 20 ] && sleep 9; case");
+    let path = shell_system(&place, &script, STORE_REQUESTS);
+    let options = "--nemesis none --node-count 1 --rate 30 --time-limit 14 --set bug=: --seed 1";
+    let text = place.expect_words(2, &format!("test {path} {options}"));
+    assert!(
+        !text.contains("STALL") && text.contains("no response for a long time"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_proposal_without_a_result_hides_no_value_that_was_never_proposed() {
     let place = Place::new();
     let script = r#"while read value; do : ${first:=$value}; echo "decided ${settings.bug}"; done"#;

@@ -265,8 +265,14 @@ pub fn open_files(run: &Run<'_>) -> Option<AdviceRow> {
 
 /// Advice for a node that got no more requests on its stdin, because one request had no response.
 pub fn unanswered_console(run: &Run<'_>) -> Option<AdviceRow> {
-    let request = ConsoleNote::unanswered(run.history)?;
+    let stall = run.coverage.progress.stalls.first();
+    let request = ConsoleNote::unanswered(run.history)
+        .or_else(|| ConsoleNote::open_during(run.history, stall.map(|it| (it.from_ns, it.to_ns))?))?;
     let (reason, remedy) = match request.line {
+        _ if request.is_answered => (
+            "an earlier request had no response for a long time".to_owned(),
+            "a timeout in the program, after which it prints a line that an `info` rule matches",
+        ),
         Some(line) => (
             format!(
                 "no rule matches its line `{}`",

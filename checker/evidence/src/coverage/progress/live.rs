@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The wait begins this long before a span could be judged, because a fault takes time to change.
 const MARGIN_NS: u64 = 300_000_000;
+/// Fewer failures than a span needs, because the run only sees the end of the span.
+const FAILURES_MIN: usize = IN_LONG_SPAN.operations / 2;
 
 /// The latest faults and outcomes of a main phase.
 #[derive(Debug)]
@@ -25,8 +27,8 @@ pub struct LiveProgress {
     silence_ns: u64,
     /// By function, and by whether the operations are read-only transactions.
     kinds: BTreeMap<(String, bool), Outcomes>,
-    /// Each kind that a majority has yet to serve.
-    awaited: Vec<((String, bool), Span)>,
+    /// The majorities that the run is waiting for.
+    awaited: Vec<Span>,
 }
 
 #[derive(Debug, Default)]
@@ -46,7 +48,7 @@ impl Outcomes {
     /// A kind that has never worked points to the descriptor, and waiting would not help.
     fn has_stopped(&self, span: &Span) -> bool {
         let failures = self.failed_ns.iter().filter(|&&end_ns| end_ns >= span.start_ns);
-        !self.served_ns.is_empty() && failures.count() == IN_LONG_SPAN.operations && !self.has_served(span)
+        !self.served_ns.is_empty() && failures.count() == FAILURES_MIN && !self.has_served(span)
     }
 }
 
@@ -89,7 +91,7 @@ impl LiveProgress {
             let served_ns = outcomes.served_ns.entry(node).or_default();
             *served_ns = start_ns.max(*served_ns);
         } else if cause != Some(Cause::NotSent) {
-            if outcomes.failed_ns.len() == IN_LONG_SPAN.operations {
+            if outcomes.failed_ns.len() == FAILURES_MIN {
                 outcomes.failed_ns.pop_front();
             }
             outcomes.failed_ns.push_back(event.time);
@@ -97,16 +99,13 @@ impl LiveProgress {
     }
 
     /// Whether a majority has been on its own for long, and has not served some kind of operation since. Once true, the result
-    /// stays true until that kind succeeds.
+    /// stays true until that majority serves each kind that has kept failing.
     pub fn awaits_failover(&mut self, now_ns: u64) -> bool {
         if self.awaited.is_empty() {
-            for span in self.long_spans(now_ns) {
-                let stopped = self.kinds.iter().filter(|(_, it)| it.has_stopped(&span));
-                self.awaited.extend(stopped.map(|(kind, _)| (kind.clone(), span)));
-            }
+            self.awaited = self.long_spans(now_ns);
         }
         self.awaited
-            .retain(|(kind, span)| !self.kinds[kind].has_served(span));
+            .retain(|span| self.kinds.values().any(|it| it.has_stopped(span)));
         !self.awaited.is_empty()
     }
 

@@ -397,7 +397,12 @@ impl Positions {
             let has_pieces = own.remains.exist() || own.remains.has_value_near;
             // A wrong value can look like a mixed line, but leaves the lines around it intact.
             let looks_mixed = has_pieces && !(own.is_usual && own.remains.has_usual_neighbours);
-            self.program_mixes && looks_mixed && is_isolated
+            // A program's first mixed lines come before any proof that it mixes.
+            let is_evident = own.value.line.writes > 1
+                && own.remains.has_value_near
+                && !own.is_usual
+                && own.remains.exist();
+            (self.program_mixes && looks_mixed || is_evident) && is_isolated
         };
         let key = match (mixed, suspects.iter().find(is_damaged)) {
             (Some(node), _) => (node, Excuse::Mixed),

@@ -69,7 +69,7 @@ const SLOW: &[Case] = &[
     case("overload", "serial", &[], "--concurrency 150 --rate 5000 --client-timeout 1s --time-limit 5", "a second succeeded"),
     case("rare faults", "", &[], "--nemesis pause,kill,terminate --nemesis-interval 10m --time-limit 5", "--nemesis-interval"),
     case("only the leader serves", "", &[REDIRECTS_FAIL], "--node-count 3 --nemesis pause:one --time-limit 5", "served_by"),
-    case("slow failover", "slow-election", &[REDIRECTS_FAIL, SERVED_BY], "--node-count 3 --nemesis kill:all --nemesis-interval fixed:9s --time-limit 30 --recovery-time 10", "failover_ms"),
+    case("slow failover", "slow-election", &[REDIRECTS_FAIL, SERVED_BY, ("[node]\n", "failover_ms = 1000\n[node]\n")], "--node-count 3 --nemesis kill:all --nemesis-interval fixed:9s --time-limit 30 --recovery-time 10", "failover_ms"),
     case("low rate", "", &[], "--rate 0.5 --time-limit 2", "--rate"),
     case("few operations", "", &[], "--op-limit 5 --nemesis pause,kill,terminate --time-limit 5", "--op-limit"),
     case("refusals declared unknown", "refuses-half", &[REDIRECTS_INFO], "", "status 307"),

@@ -20,45 +20,48 @@ fn fault(json: Value) -> Fault {
     serde_json::from_value(json).unwrap()
 }
 
+/// Kills nodes at 1 s.
+fn kill(live: &mut LiveProgress, nodes: &[&str]) {
+    for step in [FaultStep::Requested, FaultStep::Installed] {
+        let note = FaultNote {
+            id: 1,
+            step,
+            fault: fault(json!({"kind": "kill", "nodes": nodes})),
+            felt: None,
+            evidence: None,
+        };
+        live.add_note(1_000 * MS, &Note::Fault(note));
+    }
+}
+
+fn add(live: &mut LiveProgress, ms: u64, node: &str, f: &str, is_ok: bool) {
+    let event = Event {
+        index: 0,
+        time: ms * MS,
+        process: 0,
+        kind: if is_ok { EventType::Ok } else { EventType::Fail },
+        f: f.to_owned(),
+        key: None,
+        value: Value::Null,
+        node: Some(node.to_owned()),
+        error: None,
+    };
+    live.add_completion(&event, ms * MS, None);
+}
+
 /// The times in tenths of a second at which a run would wait. The `killed` nodes are down from 1 s on. `is_ok` takes the time
 /// in milliseconds, the node and the function.
 fn waits(killed: &[&str], is_ok: impl Fn(u64, &str, &str) -> bool) -> Vec<u64> {
     let mut live = live(&json!({})).unwrap();
     let mut waits = Vec::new();
     for ms in (0..6_000).step_by(100) {
-        for step in [FaultStep::Requested, FaultStep::Installed]
-            .into_iter()
-            .filter(|_| ms == 1_000)
-        {
-            let note = FaultNote {
-                id: 1,
-                step,
-                fault: fault(json!({"kind": "kill", "nodes": killed})),
-                felt: None,
-                evidence: None,
-            };
-            live.add_note(ms * MS, &Note::Fault(note));
+        if ms == 1_000 {
+            kill(&mut live, killed);
         }
-        for (node, f) in ["n1", "n2", "n3"]
-            .into_iter()
-            .flat_map(|it| [(it, "read"), (it, "write")])
-        {
-            let event = Event {
-                index: 0,
-                time: ms * MS,
-                process: 0,
-                kind: if is_ok(ms, node, f) {
-                    EventType::Ok
-                } else {
-                    EventType::Fail
-                },
-                f: f.to_owned(),
-                key: None,
-                value: Value::Null,
-                node: Some(node.to_owned()),
-                error: None,
-            };
-            live.add_completion(&event, ms * MS, None);
+        for node in ["n1", "n2", "n3"] {
+            for f in ["read", "write"] {
+                add(&mut live, ms, node, f, is_ok(ms, node, f));
+            }
         }
         waits.extend(live.awaits_failover(ms * MS).then_some(ms / 100));
     }
@@ -75,6 +78,21 @@ fn a_run_waits_from_shortly_before_a_doubt_until_the_majority_serves_every_funct
         waits(&["n1"], |ms, node, _| !is_down(ms) || node == "n1"),
         until_4_s
     );
+}
+
+#[test]
+fn a_function_that_begins_to_fail_during_a_wait_is_awaited_too() {
+    let mut live = live(&json!({})).unwrap();
+    add(&mut live, 0, "n2", "read", true);
+    add(&mut live, 0, "n2", "write", true);
+    kill(&mut live, &["n1"]);
+    (0..FAILURES_MIN).for_each(|_| add(&mut live, 2_900, "n2", "read", false));
+    assert!(live.awaits_failover(3_000 * MS));
+    (0..FAILURES_MIN).for_each(|_| add(&mut live, 4_000, "n2", "write", false));
+    add(&mut live, 5_000, "n2", "read", true);
+    assert!(live.awaits_failover(5_000 * MS));
+    add(&mut live, 5_100, "n2", "write", true);
+    assert!(!live.awaits_failover(5_100 * MS));
 }
 
 #[test]

@@ -279,3 +279,24 @@ fn a_long_run_adds_no_doubts_and_does_not_dilute_a_late_divergence() {
     }
     assert!(has_damaged_line);
 }
+
+#[test]
+fn a_line_with_a_piece_of_another_line_needs_no_earlier_proof_of_mixing() {
+    let mut positions = Positions::new(NODES);
+    for (index, node) in (0..30).flat_map(|index| (0..NODES).map(move |node| (index, node))) {
+        let line = format!("applied {index}: {}", command(index));
+        if (index, node) == (20, 0) {
+            add(&mut positions, node, &format!("{line}tick"), 7);
+            add(&mut positions, node, " 20 of node 0", 7);
+        } else {
+            add(&mut positions, node, &line, 6);
+            add(&mut positions, node, &format!("tick {index} of node {node}"), 8);
+        }
+    }
+    let findings = positions.take_findings();
+    assert_eq!(
+        Vec::from_iter(findings.excused.keys()),
+        [&(0, Excuse::Damaged)],
+        "{findings:?}"
+    );
+}
