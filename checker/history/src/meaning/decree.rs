@@ -7,6 +7,7 @@
 //! Read next: `words` for the vocabulary, `proposals` for the meanings of a proposal's result, `wrapped` for results
 //! such as `CHOSEN 7`, `lag` for learners that have not heard of the decision.
 
+mod ballots;
 pub mod lag;
 pub mod proposals;
 pub mod words;
@@ -36,6 +37,7 @@ pub struct Stated {
     /// Whether the file calls its proposals writes. The success of a write suggests that its value was stored.
     has_writes: bool,
     reads_may_lag: bool,
+    is_log: bool,
 }
 
 impl Stated {
@@ -44,6 +46,7 @@ impl Stated {
         let mapping = &import.mapping;
         Stated {
             reads_may_lag: import.reads_may_lag,
+            is_log: mapping.is_for_log,
             has_proposal_meaning: mapping.meaning(PROPOSE, "result").is_some(),
             has_literal_reads: mapping.meaning("read", "result") == Some(Meaning::Decision.name()),
             has_writes: (history.functions.iter()).any(|f| functions::canonical(f) == "write"),
@@ -101,7 +104,8 @@ pub fn interpret(
             is_valid(history)
         }
     };
-    let mut remarks = wrapped::unwrap(history, stated, &is_valid)?;
+    let mut remarks = Vec::from_iter(ballots::remove(history, stated, &is_valid)?);
+    remarks.extend(wrapped::unwrap(history, stated, &is_valid)?);
     remarks.extend(interpret_results(history, stated, &is_valid)?);
     Ok(remarks)
 }

@@ -445,3 +445,29 @@ fn a_client_that_continues_after_an_unknown_outcome_gets_a_new_process() {
     );
     assert_eq!(history.client_name(&history.operations[1]), "4");
 }
+
+#[test]
+fn two_ballots_in_the_values_of_a_log_are_not_two_decisions() {
+    let decisions = |history: &History| {
+        let outputs = history.operations.iter().filter(|it| !it.output.is_null());
+        Vec::from_iter(outputs.map(|it| history.values.json(it.output).into_owned()))
+    };
+    let interpret = |last: &str, options: &str| {
+        let log =
+            format!("node;event;value\n1;propose;[1,7]\n2;propose;[2,8]\n1;decide;[1,7]\n2;decide;{last}\n");
+        let mut imported = import(log, options)?;
+        let agree = |history: &History| decisions(history)[0] == decisions(history)[1];
+        imported
+            .interpret_decrees(agree)
+            .map_err(|error| error.to_string())?;
+        Ok::<_, String>(decisions(&imported.history).join(" "))
+    };
+    assert_eq!(interpret("[1,7]", "").unwrap(), "[1,7] [1,7]");
+    assert_eq!(interpret("[2,8]", "").unwrap(), "7 8");
+    assert!(
+        interpret("[2,7]", "")
+            .unwrap_err()
+            .contains("--map read.result=decision")
+    );
+    assert_eq!(interpret("[2,7]", "read.result=decision").unwrap(), "[1,7] [2,7]");
+}
